@@ -80,7 +80,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		Disk:             c.disk,
 		OnlyCopy:         c.role() == cluster.Embedded,
 		OnCorrupt:        corrupt,
-		Numbers:          func() bool { return view.State().FormatLevel() >= meta.LevelNumbers },
+		Packs:            func() bool { return view.State().FormatLevel() >= meta.LevelPacks },
 	})
 	if err != nil {
 		return nil, err

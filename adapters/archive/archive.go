@@ -30,7 +30,7 @@ const (
 func shardName(id shard.ID) string { return "shards/" + id.String() + ".duckdb" }
 
 // formatVersion numbers the layout of the archive and of the manifest, and what a reader must know of the shards. Format 2 has
-// the version of the shard map, and shards may have values as whole numbers. A backup with neither the second version nor such
+// the version of the shard map, and shards may have samples in packs. A backup with neither the second version nor such
 // shards is written in format 1, which every release reads.
 const formatVersion = 2
 
@@ -72,7 +72,7 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 	if version := b.Placement.Version(); version > 1 {
 		m.Format, m.ShardMapVersion = formatVersion, version
 	}
-	if b.Numbers {
+	if b.Packs {
 		m.Format = formatVersion
 	}
 	for _, d := range b.Documents {
@@ -100,7 +100,7 @@ func decodeManifest(text []byte) (b outbound.Backup, err error) {
 			m.Format, formatVersion, m.Version)
 	}
 	b = outbound.Backup{
-		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Numbers: m.Format > 1,
+		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Packs: m.Format > 1,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
 		b.Placement, err = b.Placement.In(max(m.ShardMapVersion, 1))

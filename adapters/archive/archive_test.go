@@ -103,7 +103,7 @@ func TestTheShardMapIsKept(t *testing.T) {
 // refuses, before it copies any of them.
 func TestReleasesRefuseWhatTheyCannotRestore(t *testing.T) {
 	b, _ := sample(t)
-	b.Numbers, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
+	b.Packs, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
 	text, err := encodeManifest(b)
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		b.Shards = append(b.Shards, s)
 	}
 	state = m.c.State() // The cluster may have been upgraded meanwhile.
-	b.Retention, b.Documents, b.Numbers = state.Retention(), state.Documents(), state.FormatLevel() >= meta.LevelNumbers
+	b.Retention, b.Documents, b.Packs = state.Retention(), state.Documents(), state.FormatLevel() >= meta.LevelPacks
 	return archive.Finish(b)
 }
 

@@ -94,7 +94,7 @@ func TestABackupHasAllShards(t *testing.T) {
 
 // TestABackupHasTheNewestForm upgrades the cluster while a backup is made: its data may have the new form.
 func TestABackupHasTheNewestForm(t *testing.T) {
-	for level := meta.LevelNumbers - 1; level <= meta.LevelNumbers; level++ {
+	for level := meta.LevelPacks - 1; level <= meta.LevelPacks; level++ {
 		state := states.New(t, "a")
 		m, to := newMaker(t, &nodes{}, func(c *backup.Config) {
 			c.State = func() *cluster.State { return state }
@@ -109,8 +109,8 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := to.finished.Numbers; got != (level >= meta.LevelNumbers) {
-			t.Errorf("at level %d numbers=%v", level, got)
+		if got := to.finished.Packs; got != (level >= meta.LevelPacks) {
+			t.Errorf("at level %d packs=%v", level, got)
 		}
 	}
 }

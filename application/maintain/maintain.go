@@ -37,8 +37,6 @@ type Machine interface {
 const (
 	// AgeMaxDefault is how long an applied entry may wait to be flushed.
 	AgeMaxDefault = time.Hour
-	// packsPerFlush is how often the samples that wait for a flush are packed, plus one.
-	packsPerFlush = 6
 	// FlushesMaxDefault bounds the flushes under way at once.
 	FlushesMaxDefault = 2
 	// mergesMax bounds the merges under way at once. One leaves the other core to writes and queries.

@@ -40,7 +40,6 @@ type rig struct {
 		wants    map[shard.ID]bool
 		cuts     map[shard.ID]uint64
 		durable  map[shard.ID]uint64 // as reported
-		packed   map[shard.ID]int
 		failures []error
 		running  int
 		most     int
@@ -105,12 +104,6 @@ func newMergingRig(t *testing.T, shards int, merger outbound.ShardKeeper) *rig {
 	t.Helper()
 	ctrl := gomock.NewController(t)
 	r := &rig{t: t, started: time.Now(), ended: make(chan error, 1), flusher: outboundmock.NewMockShardKeeper(ctrl)}
-	r.flusher.EXPECT().Pack(gomock.Any()).AnyTimes().Do(func(id shard.ID) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.mu.packed[id]++
-	})
-	r.mu.packed = map[shard.ID]int{}
 	r.mu.wants, r.mu.cuts, r.mu.durable = map[shard.ID]bool{}, map[shard.ID]uint64{}, map[shard.ID]uint64{}
 	r.machine = apply.New(apply.Options{Writer: outboundmock.NewMockShardWriter(ctrl), Keeper: cutter{rig: r}})
 	for id := range shard.ID(shards) {
@@ -207,9 +200,6 @@ func TestOldShardIsFlushed(t *testing.T) {
 		r.pass(maintain.AgeMaxDefault/2 + 2*time.Second)
 		r.wantDurable(0, 1)
 		r.pass(maintain.AgeMaxDefault + 2*time.Second) // nothing new: nothing to do
-		if n := r.mu.packed[0]; n < 4 || n > 6 {
-			t.Errorf("samples were packed %d times while they waited, want about 5", n)
-		}
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}

@@ -20,8 +20,6 @@ type run struct {
 	results chan result
 	waiting []waiting
 	merges  merges
-	packs   chan struct{} // a value when the samples of some shards are packed
-	packing bool
 }
 
 // waiting is a request under way.
@@ -37,7 +35,6 @@ type progress struct {
 	durable    uint64
 	dirty      bool          // something applied waits since the time below
 	since      time.Duration // monotonic
-	packed     time.Duration // when its samples were packed
 	queued     bool
 	flushing   bool
 	again      bool // cut while flushing
@@ -62,7 +59,6 @@ func (m *Maintainer) Run(ctx context.Context) error {
 		shards:     make(map[shard.ID]*progress),
 		results:    make(chan result, m.options.FlushesMax),
 		merges:     newMerges(),
-		packs:      make(chan struct{}, 1),
 	}
 	// Flushes outlive ctx: a stop finishes them.
 	flushes, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -85,8 +81,6 @@ func (m *Maintainer) Run(ctx context.Context) error {
 			r.finished(done)
 		case done := <-r.merges.results:
 			r.merged(done)
-		case <-r.packs:
-			r.packing = false
 		case asked := <-r.requests:
 			r.flushAll(asked)
 		case <-tick:
@@ -262,7 +256,6 @@ func (r *run) finished(done result) {
 // tick queues the retries that are due and cuts the shards that have waited long enough.
 func (r *run) tick() {
 	now := r.options.Clock.Monotonic()
-	var pack []shard.ID
 	for _, id := range r.options.Machine.Shards() {
 		p := r.progress(id)
 		if p.retryAfter != 0 && p.retryAfter <= now {
@@ -281,26 +274,8 @@ func (r *run) tick() {
 			if !r.options.Machine.Cut(id) {
 				p.durable = max(p.durable, applied) // restored from disk, or in a cut on its way there
 			}
-		case !r.packing && now-max(p.since, p.packed) >= r.options.AgeMax/packsPerFlush:
-			p.packed = now
-			pack = append(pack, id)
 		}
 	}
-	r.pack(pack)
-}
-
-// pack has the samples of shards that wait for their flush take less memory.
-func (r *run) pack(shards []shard.ID) {
-	if len(shards) == 0 {
-		return
-	}
-	r.packing = true
-	go func() {
-		for _, id := range shards {
-			r.options.Flusher.Pack(id)
-		}
-		r.packs <- struct{}{}
-	}()
 }
 
 // stop flushes everything once and waits for it, for as long as the stop may take.
@@ -335,9 +310,6 @@ func (r *run) stop(ctx context.Context, cancel context.CancelFunc) error {
 			r.forgetAgain()
 			cancel()
 		}
-	}
-	if r.packing {
-		<-r.packs
 	}
 	if left > 0 {
 		r.options.Unfinished(left)

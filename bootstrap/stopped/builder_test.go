@@ -10,11 +10,11 @@ import (
 // TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest form that its cluster has.
 func TestFilesHaveTheFormatOfTheirCluster(t *testing.T) {
 	b := &nodeBuilder{state: states.New(t, "a")}
-	for level := meta.LevelNumbers - 1; level <= meta.LevelNumbers; level++ {
+	for level := meta.LevelPacks - 1; level <= meta.LevelPacks; level++ {
 		if err := b.state.SetFormatLevel(level); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.storageOptions(t.TempDir(), "c").Numbers; got == nil || got() != (level >= meta.LevelNumbers) {
+		if got := b.storageOptions(t.TempDir(), "c").Packs; got == nil || got() != (level >= meta.LevelPacks) {
 			t.Errorf("at level %d the files are written in the other form", level)
 		}
 	}

@@ -8,7 +8,6 @@ type Column struct {
 	first, step int64   // if times is nil, sample i is at first + i*step
 	times       []int64 // nil if times are regular, as they mostly are
 	values      []float64
-	packed      *packed // in place of times and values
 }
 
 // NewColumn returns a column of samples, ascending by time. It keeps values, and copies times if they are irregular.
@@ -35,21 +34,10 @@ func NewRegularColumn(first, step int64, values []float64) Column {
 }
 
 // Step returns the time between two samples, if it is the same everywhere.
-func (c *Column) Step() (step int64, regular bool) { return c.step, c.isRegular() }
+func (c *Column) Step() (step int64, regular bool) { return c.step, c.times == nil }
 
-func (c *Column) isRegular() bool {
-	return c.times == nil && (c.packed == nil || c.packed.others == nil)
-}
-
-// Slice returns samples lo to hi, exclusive, which are not packed. They share the memory of c if it is not packed either.
+// Slice returns samples lo to hi, exclusive. They share the memory of c.
 func (c *Column) Slice(lo, hi int) Column {
-	if c.packed != nil {
-		part := Column{first: c.At(lo), step: c.step, values: c.ValuesOf(lo, hi, nil)}
-		if !c.isRegular() {
-			part.times = c.Times(lo, hi, make([]int64, 0, hi-lo))
-		}
-		return part
-	}
 	part := Column{first: c.At(lo), step: c.step, values: c.values[lo:hi:hi]}
 	if c.times != nil {
 		part.times = c.times[lo:hi:hi]
@@ -58,35 +46,18 @@ func (c *Column) Slice(lo, hi int) Column {
 }
 
 // Len returns the number of samples.
-func (c *Column) Len() int {
-	if c.packed != nil {
-		return int(c.packed.count)
-	}
-	return len(c.values)
-}
+func (c *Column) Len() int { return len(c.values) }
 
 // At returns the time of sample i, in microseconds.
 func (c *Column) At(i int) int64 {
 	if c.times != nil {
 		return c.times[i]
 	}
-	at := c.first + int64(i)*c.step
-	if c.packed != nil && c.packed.others != nil {
-		at += c.packed.others.at(i)
-	}
-	return at
+	return c.first + int64(i)*c.step
 }
 
 // Values returns the values; callers must not change them.
-func (c *Column) Values() []float64 { return c.ValuesOf(0, c.Len(), nil) }
-
-// ValuesOf returns the values of samples lo to hi, exclusive. It may use scratch for them; callers must not change them.
-func (c *Column) ValuesOf(lo, hi int, scratch []float64) []float64 {
-	if c.packed != nil {
-		return c.packed.valuesOf(lo, hi, scratch)
-	}
-	return c.values[lo:hi]
-}
+func (c *Column) Values() []float64 { return c.values }
 
 // Times returns the times of samples lo to hi, exclusive. It may use scratch for them; callers must not change them.
 func (c *Column) Times(lo, hi int, scratch []int64) []int64 {
@@ -97,24 +68,19 @@ func (c *Column) Times(lo, hi int, scratch []int64) []int64 {
 	for i := lo; i < hi; i++ {
 		scratch = append(scratch, c.first+int64(i)*c.step)
 	}
-	if !c.isRegular() {
-		for i := range scratch {
-			scratch[i] += c.packed.others.at(lo + i)
-		}
-	}
 	return scratch
 }
 
 // From returns the least index from lo on whose sample is at or after time at.
 func (c *Column) From(lo int, at int64) int {
-	n := c.Len()
+	n := len(c.values)
 	switch {
 	case lo >= n || c.At(lo) >= at:
 		return lo
 	case c.At(n-1) < at:
 		return n
-	case !c.isRegular():
-		return lo + sort.Search(n-lo, func(i int) bool { return c.At(lo+i) >= at })
+	case c.times != nil:
+		return lo + sort.Search(n-lo, func(i int) bool { return c.times[lo+i] >= at })
 	case c.step == 0:
 		return n
 	}
@@ -122,9 +88,4 @@ func (c *Column) From(lo int, at int64) int {
 }
 
 // Bytes returns the memory in use, without the struct.
-func (c *Column) Bytes() int64 {
-	if c.packed != nil {
-		return c.packed.bytes()
-	}
-	return 8 * int64(cap(c.times)+cap(c.values))
-}
+func (c *Column) Bytes() int64 { return 8 * int64(cap(c.times)+cap(c.values)) }

@@ -20,7 +20,7 @@ type Backup struct {
 	Placement         shard.Map
 	ReplicationFactor int
 	Retention         metric.RetentionPolicy
-	Numbers           bool // the data may have a form that release 03c388b refuses: values as whole numbers
+	Packs             bool // the data may have a form that release 03c388b refuses: samples in packs
 	Documents         []cluster.Document
 	Shards            []BackupShard // every shard, ascending
 }

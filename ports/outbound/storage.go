@@ -201,8 +201,6 @@ type ShardKeeper interface {
 
 	// WantsCut reports, at once, whether the shard has enough recent samples for a cut.
 	WantsCut(id shard.ID) bool
-	// Pack has the shard's recent samples take less memory. It may run concurrently with everything.
-	Pack(id shard.ID)
 	// Cut freezes everything appended so far as the content of state. It returns at once. It must not run
 	// concurrently with Append of the same shard. If the previous cut is not flushed yet, the two become one.
 	Cut(id shard.ID, state AppliedState)

@@ -49,7 +49,6 @@ func testDifferential(t env) {
 			"digest":   d.digestOne,
 			"series":   d.numberAll,
 			"merge":    d.mergeOne,
-			"pack":     func(r *rapid.T) { d.store.Pack(shard.ID(anyShard.Draw(r, "shard"))) },
 		})
 		d.queryAny(r)
 	})

@@ -7,31 +7,18 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-// ticksASecond is the unit of the processor times that the kernel reports.
-const ticksASecond = 100
+	"golang.org/x/sys/unix"
+)
 
 // CPUOf returns the processor time that a running process has used, 0 when there is none (Linux only).
 func CPUOf(pid int) time.Duration {
-	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	const scheduled = 2 // the clock that clock_getcpuclockid(3) names
+	var used unix.Timespec
+	if unix.ClockGettime(int32(^pid<<3|scheduled), &used) != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(content), ") ") // the name before it may hold spaces
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0
-	}
-	var ticks int64
-	for _, f := range fields[11:13] { // user and system time
-		n, err := strconv.ParseInt(f, 10, 64)
-		if err != nil {
-			return 0
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * time.Second / ticksASecond
+	return time.Duration(used.Nano())
 }
 
 // MemoryOf returns the resident memory of a running process, now and at its most, in bytes (Linux only).

@@ -18,13 +18,15 @@ import (
 // TestCacheAnswersAlike applies the same random operations to stores with and without a cache, and compares every
 // answer: new, late and repeated samples, flushes, deletions and merges must all affect cached data.
 func TestCacheAnswersAlike(t *testing.T) {
-	for seed, kibibytes := range []int64{1024, 96, 24, 1024, 96} {
+	for seed, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
 		dense := seed > 2
 		t.Run(fmt.Sprintf("seed %d, %d KiB, dense %t", seed, kibibytes, dense), func(t *testing.T) {
 			p := newTwins(t, uint64(seed), kibibytes<<10)
 			p.dense = dense
 			for range 400 {
-				p.step(t)
+				if p.step(t); seed%3 == 2 { // so that decoded samples answer
+					p.stores[0].ForgetRecent()
+				}
 			}
 			hits, misses, bytes := p.stores[0].CacheUse()
 			t.Logf("%d hits, %d misses, %d bytes", hits, misses, bytes)
@@ -46,7 +48,7 @@ func TestRefill(t *testing.T) {
 // refills refills the cache when the clock shows now, from 40 hours of samples and one at each time of others.
 func refills(t *testing.T, now int64, others ...int64) {
 	t.Helper()
-	n := newNode(t, duckdb.Options{})
+	n := newNode(t, duckdb.Options{CacheBytesMax: 16 << 10}) // for some hours
 	s := start(t, n)
 	open(t, s, 0)
 	last := int64(40 * 3_600_000_000)
@@ -191,9 +193,8 @@ func (p *twins) step(t *testing.T) {
 			})
 		}
 	case 5:
-		if p.random.IntN(2) == 0 {
-			p.stores[0].ExpectRefill(math.MaxInt64) // which questions begin
-			break
+		if p.random.IntN(4) == 0 {
+			p.stores[0].Forget()
 		}
 		if err := p.stores[0].RefillAt(t.Context(), 0, math.MaxInt64); err != nil {
 			t.Fatal(err)

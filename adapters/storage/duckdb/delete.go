@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -57,7 +55,7 @@ func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion
 // lookUpLeft passes the newest remaining rows of the unsettled series to plan.
 func (s *Store) lookUpLeft(ctx context.Context, r *replica, plan *memtable.Removal) error {
 	unsettled := plan.Unsettled()
-	if len(unsettled) == 0 || !r.stored.Load() {
+	if len(unsettled) == 0 {
 		return nil
 	}
 	ids := make([]int64, len(unsettled))
@@ -65,21 +63,17 @@ func (s *Store) lookUpLeft(ctx context.Context, r *replica, plan *memtable.Remov
 		ids[i] = int64(id)
 	}
 	from, to := plan.Span()
-	text := "SELECT series_id, max(ts), arg_max(value, {'ts': ts, 'gen': gen, 'place': place}) FROM " + r.samples() +
-		" WHERE metric_id = $1 AND series_id IN (SELECT unnest($2::BIGINT[])) AND ts >= $3 AND until >= $3 AND ts <= $4 AND since <= $4 AND gen <= $5"
-	args := []any{int64(plan.Metric()), ids, from, to, int64(plan.Durable())}
-	var dead strings.Builder
+	spans := []shardfile.Span{{From: from, To: to}}
+	left := s.source(r, spans[0], plan.Durable())
+	left.Where, left.Args = "metric_id = $1 AND series_id IN (SELECT unnest($2::BIGINT[]))", []any{int64(plan.Metric()), ids}
 	for _, t := range plan.Tombstones() {
-		fmt.Fprintf(&dead, " AND NOT (ts >= $%d AND ts <= $%d)", len(args)+1, len(args)+2)
-		args = append(args, t.From, t.To)
+		spans = shardfile.Without(spans, shardfile.Span{From: t.From, To: t.To})
 	}
-	return s.readFile(ctx, forQueries, r, text+dead.String()+" GROUP BY series_id", args, func(chunk engine.Chunk) error {
-		series, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Float64s(2)
-		for row, id := range series {
-			plan.Observe(catalogue.SeriesID(id), memtable.Point{At: times[row], Value: values[row]})
-		}
-		return nil
-	})
+	found, err := left.Newest(ctx, spans)
+	for id, newest := range found {
+		plan.Observe(id, newest.Point)
+	}
+	return err
 }
 
 // Retain implements outbound.ShardWriter. Merge removes the rows from the file once whole windows have expired.

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -68,7 +69,7 @@ func isLostWrite(err error) bool {
 func isCorruption(err error) bool {
 	var e *engine.Error
 	if !errors.As(err, &e) || e.IsFatal() {
-		return false
+		return errors.Is(err, pack.ErrMalformed)
 	}
 	for _, sign := range []string{"Corrupt", "checksum", "Serialization Error", "not a valid DuckDB"} {
 		if strings.Contains(e.Error(), sign) {

@@ -2,10 +2,14 @@ package duckdb
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -21,12 +25,6 @@ func (o Options) WithRewriteFrom(bytes int64) Options {
 	return o
 }
 
-// WithAlteredMax returns o with the rows up to which a file gets other columns in place.
-func (o Options) WithAlteredMax(rows int64) Options {
-	o.alteredMax = rows
-	return o
-}
-
 // ReopeningsMax is how often DuckDB is restarted before its error is permanent.
 const ReopeningsMax = reopeningsMax
 
@@ -38,18 +36,25 @@ func (s *Store) Ask(ctx context.Context, id shard.ID, text string, use func(engi
 		return err
 	}
 	return s.with(ctx, forQueries, func(ctx context.Context, c *engine.Conn) error {
-		text = strings.ReplaceAll(text, "file.samples()", r.samples())
+		if strings.Contains(text, "file.samples()") {
+			if err := r.unpackAll(ctx, c); err != nil {
+				return err
+			}
+			text = strings.ReplaceAll(text, "file.samples()", "temp.samples")
+		}
 		return c.Query(ctx, strings.ReplaceAll(text, "file.", r.catalog+"."), nil, use)
 	}, r)
 }
 
-// StreamSamples calls use with the samples in a shard's file as they are read.
+// StreamSamples calls use with a row for each sample in a shard's file as they are read.
 func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.Chunk) error) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
 	}
-	return s.Stream(ctx, []read.Shard{r}, func() (string, []any) { return "SELECT * FROM " + r.samples(), nil }, use)
+	return s.Stream(ctx, []read.Shard{r}, func() (string, []any) {
+		return "SELECT series_id, unnest(range(count)) FROM " + r.catalog + ".packs", nil
+	}, use)
 }
 
 // HoldRows delays commits that remove rows of a shard's file until release is called, as a query does in its last
@@ -74,16 +79,50 @@ func (s *Store) RefillAt(ctx context.Context, id shard.ID, now int64) error {
 	if err != nil {
 		return err
 	}
-	s.reader.ExpectRefill(r, now)
-	return s.reader.Refill(ctx, r)
-}
-
-// ExpectRefill has questions read the newest samples of all shards back, as after a start.
-func (s *Store) ExpectRefill(now int64) {
-	for _, r := range s.open() {
-		s.reader.ExpectRefill(r, now)
-	}
+	s.options.now = func() int64 { return now }
+	return s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
+		s.keepRecent(ctx, c, r, r.table.Durable(), s.recentRoom(r, 1))
+		return nil
+	})
 }
 
 // Forget empties the cache, as a restart does. Nothing else may run.
-func (s *Store) Forget() { s.reader = read.New(s, s.options.CacheBytesMax, s.options.Threads) }
+func (s *Store) Forget() {
+	s.reader = s.newReader()
+	s.ForgetRecent()
+}
+
+// ForgetRecent drops the newest packs of all files from memory.
+func (s *Store) ForgetRecent() {
+	for _, r := range s.open() {
+		r.recent.Store(nil)
+	}
+}
+
+// unpackAll fills the table temp.samples with all samples in the file, whatever its runs say.
+func (r *replica) unpackAll(ctx context.Context, c *engine.Conn) error {
+	err := c.Exec(ctx, "CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
+		shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
+	if err != nil || r.fileFormat() < shardfile.FormatPacks {
+		return err
+	}
+	a, err := c.Appender("temp", "samples")
+	if err != nil {
+		return err
+	}
+	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsPacks.Columns() + " FROM " + r.catalog + ".packs"
+	err = c.Query(ctx, text, nil, shardfile.AsPacks.Scanner(func(p *shardfile.Pack) error {
+		s, err := p.Samples(&pack.Samples{})
+		for column, same := range []int64{p.Of >> 32, int64(shardfile.SeriesAt(p.Of)), p.Gen, p.Since} {
+			copy(a.Batch().Int64s(column), slices.Repeat([]int64{same}, s.Len()))
+		}
+		places := a.Batch().Int64s(4)
+		for i := range s.Len() {
+			places[i] = p.Row*pack.SamplesMax + int64(i)
+		}
+		copy(a.Batch().Int64s(5), s.Times)
+		copy(a.Batch().Float64s(6), s.Values)
+		return errors.Join(err, a.Append(ctx, s.Len()))
+	}))
+	return errors.Join(err, a.Close(ctx, err == nil))
+}

@@ -178,7 +178,7 @@ func BenchmarkFirst(b *testing.B) {
 }
 
 // BenchmarkDashboards has eight people look at 20 panels each, of an hour and one metric each, after a start: with the refill
-// that questions begin, and with what they need alone.
+// of the start, and with what they need alone.
 func BenchmarkDashboards(b *testing.B) {
 	const viewers, panels = 8, 20
 	d := scraped{metrics: 2000, pods: 10, scrapes: 240, flushes: 4}
@@ -188,10 +188,12 @@ func BenchmarkDashboards(b *testing.B) {
 			var spent time.Duration
 			for b.Loop() {
 				n.store.Forget()
-				if refill {
-					n.store.ExpectRefill(math.MaxInt64)
-				}
 				before := cpu(b)
+				for id := shard.ID(0); refill && id < 8; id++ {
+					if err := n.store.RefillAt(b.Context(), id, math.MaxInt64); err != nil {
+						b.Fatal(err)
+					}
+				}
 				var all sync.WaitGroup
 				for viewer := range viewers {
 					all.Go(func() {

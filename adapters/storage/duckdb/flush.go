@@ -35,12 +35,14 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	for attempt := 1; ; attempt++ {
 		err = s.with(running, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-			err := s.tidy(ctx, c, r)
-			if err == nil {
-				err = s.addNumbers(ctx, c, r)
-			}
+			err := s.makeReady(ctx, c, r)
 			if err == nil {
 				err = r.write(ctx, c, *cut, frozen)
+			}
+			if err != nil {
+				r.recent.Store(nil) // The file may have the new runs, and merge them with older ones.
+			} else if len(frozen) > 0 {
+				s.keepRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentRoom(r, 1))
 			}
 			return s.recovered(ctx, c, r, err)
 		}, r)
@@ -54,7 +56,6 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	if len(frozen) > 0 {
 		r.table.Drop(frozen[len(frozen)-1].Last())
-		s.reader.Keep(r, frozen)
 	}
 	r.settle(cut)
 	s.release(r)
@@ -62,28 +63,17 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	return cut.Index, nil
 }
 
-// alteredRowsMax bounds the rows of a file that gets other columns in place: DuckDB writes these for every row, 24 bytes, with
-// all of them in memory or in temporary files.
-const alteredRowsMax = 1 << 20
-
-// addNumbers brings the file of r to shardfile.FormatNumbers as soon as all members of the cluster read that. The next
-// checkpoint makes it durable. Files with many rows stay as they are until they are rewritten, see wantsNumbers.
-func (s *Store) addNumbers(ctx context.Context, c *engine.Conn, r *replica) error {
-	if !r.lacksNumbers() || shardfile.RowsOf(r.runList()) > r.alteredMax {
-		return nil
+// makeReady prepares the file of r for a write. It brings it to the newest format that all members of the cluster read.
+func (s *Store) makeReady(ctx context.Context, c *engine.Conn, r *replica) error {
+	if err := s.tidy(ctx, c, r); err != nil {
+		return err
 	}
-	err := r.transact(ctx, c, func() error { return shardfile.AddNumbers(ctx, c, r.catalog) }, func(commit func() error) error {
-		return r.guard.rearrange(ctx, func() error {
-			err := commit()
-			if err == nil {
-				r.format.Store(int64(shardfile.FormatNumbers))
-			}
-			return err
-		})
-	})
-	if err != nil {
-		return fmt.Errorf("bring to format %d: %w", shardfile.FormatNumbers, err)
+	to := max(r.fileFormat(), s.options.format())
+	if err := shardfile.Upgrade(ctx, c, r.catalog, r.fileFormat(), to); err != nil {
+		r.litter = true // The format is read again.
+		return err
 	}
+	r.format.Store(int64(to))
 	return nil
 }
 
@@ -140,7 +130,6 @@ func (r *replica) write(ctx context.Context, c *engine.Conn, cut outbound.Applie
 	if err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
-	r.stored.Store(true)
 	r.noteRetention(done.State)
 	if len(frozen) > 0 {
 		series := frozen[len(frozen)-1].Series()

@@ -83,22 +83,14 @@ func (s *Store) wake() {
 	s.mu.freed = make(chan struct{})
 }
 
-// Pack implements outbound.ShardKeeper.
-func (s *Store) Pack(id shard.ID) {
-	if r, err := s.replica(id); err == nil {
-		r.table.Pack()
-		s.release(r)
-	}
-}
-
 // WantsCut implements outbound.ShardKeeper. Few large runs are better than many small ones, so a shard wants a cut only
 // when memory runs short:
 //
 //   - at three quarters of the limit, the shard with the most samples;
 //   - at seven eighths, every shard with a share worth a flush, since the largest one may be idle and is then not asked;
 //   - a shard that alone uses half of the limit, at any time: the other half is needed while it is written;
-//   - when the samples would fill the limit if they were not packed, every shard with a share worth a flush: a start replays them
-//     from the log faster than it could pack or flush them.
+//   - when the samples would fill the limit if they were not packed, every shard with a share worth a flush: that bounds
+//     the log that a start replays, and what a flush unpacks.
 func (s *Store) WantsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	if err != nil {

@@ -102,8 +102,8 @@ func TestSomeShardAlwaysWantsACut(t *testing.T) {
 	t.Logf("flushes by shard: %v", flushed)
 }
 
-// TestPackedSamplesFitIntoMemoryUnpacked packs samples all the time: shards want cuts nevertheless, before a start that replays
-// the samples would exceed the limit.
+// TestPackedSamplesFitIntoMemoryUnpacked has samples that are packed: shards want cuts nevertheless, before the samples
+// would exceed the limit unpacked.
 func TestPackedSamplesFitIntoMemoryUnpacked(t *testing.T) {
 	const limit, bytes = 4 << 20, 16
 	s := start(t, newNode(t, duckdb.Options{MemtableBytesMax: limit}))
@@ -113,10 +113,11 @@ func TestPackedSamplesFitIntoMemoryUnpacked(t *testing.T) {
 	waiting, cuts := map[shard.ID]int{}, 0
 	for index := uint64(1); index <= 200; index++ {
 		for id := range shard.ID(2) {
-			if err := s.Append(t.Context(), id, columns(20, 2_000, index)); err != nil {
-				t.Fatal(err)
+			for range 100 {
+				if err := s.Append(t.Context(), id, columns(20, 20, index)); err != nil {
+					t.Fatal(err)
+				}
 			}
-			s.Pack(id)
 			waiting[id] += 2_000
 			if s.WantsCut(id) {
 				s.Cut(id, outbound.AppliedState{Index: index})

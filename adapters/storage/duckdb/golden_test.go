@@ -25,7 +25,8 @@ func goldenFile(format int) string {
 
 const (
 	goldenFormatOldest = 3
-	goldenFormat       = 5
+	goldenFormatPlain  = 4
+	goldenFormat       = 6
 )
 
 // TestGoldenFile opens stored files, reads them and continues to write: data directories of these formats must stay
@@ -34,7 +35,7 @@ func TestGoldenFile(t *testing.T) {
 	if *rewrite {
 		rewriteGoldenFile(t)
 	}
-	for format := goldenFormatOldest; format <= goldenFormat; format++ {
+	for _, format := range []int{goldenFormatOldest, goldenFormatPlain, goldenFormat} {
 		t.Run(strconv.Itoa(format), func(t *testing.T) { readGoldenFile(t, format) })
 	}
 }

@@ -358,13 +358,13 @@ func timeBlocks(t *testing.T, path string) (blocks []int64) {
 	for _, table := range []string{"series", "metrics", "newest", "hours", "runs", "state", "meta"} {
 		others.WriteString(" AND block_id NOT IN (SELECT block_id FROM pragma_storage_info('looked." + table + "') WHERE block_id >= 0)")
 	}
-	text := "SELECT DISTINCT block_id::BIGINT FROM pragma_storage_info('looked.points') WHERE column_name = 't' AND block_id >= 0" + others.String()
+	text := "SELECT DISTINCT block_id::BIGINT FROM pragma_storage_info('looked.packs') WHERE column_name = 'data' AND block_id >= 0" + others.String()
 	err = c.Query(t.Context(), text, nil, func(chunk engine.Chunk) error {
 		blocks = append(blocks, chunk.Int64s(0)...)
 		return nil
 	})
 	if err != nil || len(blocks) == 0 {
-		t.Fatalf("blocks of times: %v, %v", blocks, err)
+		t.Fatalf("blocks of packs: %v, %v", blocks, err)
 	}
 	return blocks
 }

@@ -16,7 +16,7 @@ import (
 func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	read := ""
 	options := duckdb.Options{CacheBytesMax: 1 << 20}.WithFault(func(statement string) string {
-		if strings.HasPrefix(statement, "SELECT") && (strings.Contains(statement, ".points") || strings.Contains(statement, ".hours")) {
+		if strings.HasPrefix(statement, "SELECT") && (strings.Contains(statement, ".packs") || strings.Contains(statement, ".hours")) {
 			read = statement
 		}
 		return ""

@@ -15,7 +15,7 @@ import (
 // WantsMerge implements outbound.ShardKeeper.
 func (s *Store) WantsMerge(id shard.ID) bool {
 	r, err := s.usable(id)
-	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !r.planMerge(false).isEmpty())
+	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planMerge(r, false).isEmpty())
 }
 
 // Merge implements outbound.ShardKeeper. It also builds the indexes of series that questions want. Unless all is set it does
@@ -41,15 +41,15 @@ func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, er
 	if !all && r.isPinned() {
 		return false, nil
 	}
-	todo := r.planMerge(all)
+	todo := s.planMerge(r, all)
 	if todo.isEmpty() {
 		return false, nil
 	}
 	err = s.with(running, forMerges, func(ctx context.Context, c *engine.Conn) error {
-		if todo.rewrite {
+		err := s.makeReady(ctx, c, r)
+		if err == nil && todo.rewrite {
 			return s.rewriteFile(ctx, c, r, todo)
 		}
-		err := s.tidy(ctx, c, r)
 		if err == nil {
 			err = s.mergeInside(ctx, c, r, todo)
 		}
@@ -60,7 +60,7 @@ func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, er
 		return false, fmt.Errorf("merge shard %d: %w", id, err)
 	}
 	_ = s.folder(r.id).ReleaseZeros(r.generation)
-	return !r.planMerge(all).isEmpty(), nil
+	return !s.planMerge(r, all).isEmpty(), nil
 }
 
 // mergePlan says what one step of merging does.
@@ -75,12 +75,12 @@ func (c mergePlan) isEmpty() bool { return len(c.merges) == 0 && len(c.expired) 
 
 // planMerge returns the next step. Expired days are dropped first, since they need no merging. The file is rewritten
 // last, since merges free most of its space, or while merging, see mergesWhileCopying.
-func (r *replica) planMerge(all bool) mergePlan {
+func (s *Store) planMerge(r *replica, all bool) mergePlan {
 	runs := r.runList()
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
 		return mergePlan{expired: expired, cutoffs: cutoffs}
 	}
-	merges := shardfile.ChooseMerges(runs, all)
+	merges := shardfile.ChooseMerges(runs, max(r.fileFormat(), s.options.format()), all)
 	switch {
 	case len(merges) == 0:
 		return mergePlan{rewrite: r.wantsRewrite(all)}

@@ -49,18 +49,10 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 	return nil
 }
 
-// wantsRewrite reports whether a rewrite would release enough disk space, or let the file have numbers. all ignores the time of
-// the last one.
+// wantsRewrite reports whether a rewrite would release enough disk space. all ignores the time of the last one.
 func (r *replica) wantsRewrite(all bool) bool {
 	s := r.space.Load()
-	return s != nil && (s.wasteful(r.rewriteFrom) || !s.rewritten && r.wantsNumbers(all)) && r.mayRewrite(all)
-}
-
-// wantsNumbers reports whether the file is rewritten only to have numbers: it is too large for addNumbers, and may never have
-// much free space. Without all it must not be so large that flushes had to wait for long.
-func (r *replica) wantsNumbers(all bool) bool {
-	rows := shardfile.RowsOf(r.runList())
-	return rows > r.alteredMax && (all || rows <= copiedRowsMax) && r.lacksNumbers()
+	return s != nil && s.wasteful(r.rewriteFrom) && r.mayRewrite(all)
 }
 
 func (r *replica) mayRewrite(all bool) bool {
@@ -92,10 +84,6 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, tod
 	r.rewrittenAt.Store(time.Now().UnixNano())
 	before := r.space.Load()
 	if err := s.hasRoom(before.bytes - before.free); err != nil {
-		if len(todo.merges) == 0 && !before.wasteful(r.rewriteFrom) { // It can wait, see wantsNumbers.
-			r.space.Store(&space{bytes: before.bytes, free: before.free, rewritten: true})
-			return nil
-		}
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	f := s.folder(r.id)
@@ -103,12 +91,8 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, tod
 	if err != nil {
 		return fmt.Errorf("rewrite: %w", err)
 	}
-	format := shardfile.Format(r.format.Load())
-	if r.lacksNumbers() {
-		format = shardfile.FormatNumbers
-	}
 	err = s.newFile(ctx, c, r.id, next, func(catalog string) error {
-		return shardfile.Copy(ctx, c, r.catalog, catalog, format, todo.merges)
+		return shardfile.Copy(ctx, c, r.catalog, catalog, todo.merges)
 	})
 	if err != nil {
 		return s.recovered(ctx, c, r, fmt.Errorf("rewrite: %w", err))

@@ -51,15 +51,15 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 func TestMergeKeepsContent(t *testing.T) {
 	t.Run("inside", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("anew", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
-	t.Run("plain", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{Numbers: no}.WithRewriteFrom(1)) })
+	t.Run("plain", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{Packs: no}.WithRewriteFrom(1)) })
 }
 
 func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 1))
-	if flushes := 0; o.Numbers == nil { // The cluster is upgraded after some flushes.
-		o.Numbers = func() bool { flushes++; return flushes > 4 }
+	if flushes := 0; o.Packs == nil { // The cluster is upgraded after some flushes.
+		o.Packs = func() bool { flushes++; return flushes > 4 }
 	}
 	p := newPairOf(t, o)
 	for range 60 {

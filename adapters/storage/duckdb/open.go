@@ -29,9 +29,6 @@ func (s *Store) Open(ctx context.Context, id shard.ID) (outbound.AppliedState, e
 		return outbound.AppliedState{}, err
 	}
 	r, state, err := s.bringUp(running, id)
-	if err == nil {
-		defer s.refillSoon(r) //nolint:contextcheck // it goes on when the shard is open
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -118,11 +115,7 @@ func (s *Store) create(ctx context.Context, c *engine.Conn, id shard.ID) (uint64
 		return 0, err
 	}
 	err = s.newFile(ctx, c, id, first, func(catalog string) error {
-		err := shardfile.CreateTables(ctx, c, catalog, s.options.Cluster, id)
-		if err != nil || !s.options.Numbers() {
-			return err
-		}
-		return c.Transact(ctx, func() error { return shardfile.AddNumbers(ctx, c, catalog) })
+		return shardfile.CreateTables(ctx, c, catalog, s.options.Cluster, id, s.options.format())
 	})
 	if err != nil {
 		return 0, err
@@ -201,7 +194,7 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	}
 	format, err := shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
 	if err == nil {
-		err = shardfile.Upgrade(ctx, c, r.catalog, format)
+		err = shardfile.Upgrade(ctx, c, r.catalog, format, shardfile.FormatPlain)
 	}
 	if err != nil {
 		return none, err
@@ -237,7 +230,9 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 		return none, err
 	}
 	r.runs.Store(&runs)
-	r.stored.Store(len(runs) > 0)
 	r.mu.durable = state.Index
-	return state.AppliedState, r.measure(ctx, c)
+	if err = r.measure(ctx, c); err == nil && s.options.Refill {
+		s.keepRecent(ctx, c, r, state.Generation, s.recentRoom(r, shardsExpected))
+	}
+	return state.AppliedState, err
 }

@@ -78,7 +78,11 @@ func (s *Store) usableShards(ids []shard.ID) ([]read.Shard, error) {
 }
 
 // CacheUse returns the hits and misses of the cache, and its size.
-func (s *Store) CacheUse() (hits, misses uint64, bytes int64) { return s.reader.CacheUse() }
+func (s *Store) CacheUse() (hits, misses uint64, bytes int64) {
+	hits, misses, bytes = s.reader.CacheUse()
+	recent, _ := s.recentBytes(nil)
+	return hits, misses, bytes + recent
+}
 
 // Latest implements outbound.ShardReader. The newest samples are in memory, except of series that have ended.
 func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -20,15 +21,13 @@ type replica struct {
 	owner       uint64       // see Owner
 	generation  uint64       // of the file
 	catalog     string       // name of the attached file in SQL
-	format      atomic.Int64 // of the file, a shardfile.Format; see samples
+	format      atomic.Int64 // of the file, a shardfile.Format
 	table       *memtable.Table
-	stored      atomic.Bool                     // the file may have samples
 	retention   atomic.Pointer[string]          // the cut-offs in the file, encoded
 	series      atomic.Pointer[catalogue.List]  // the series in the file
 	pagesStored atomic.Uint64                   // see PagesStored
 	runs        atomic.Pointer[[]shardfile.Run] // see runList; never changed in place, replaced by opening, flushes and merges
-	numbers     func() bool                     // Options.Numbers
-	alteredMax  int64                           // Options.alteredMax
+	recent      atomic.Pointer[cache.Recent]    // see keepRecent
 	rewriteFrom int64                           // Options.rewriteFrom
 	space       atomic.Pointer[space]           // used by the file, as of the newest checkpoint
 	rewrittenAt atomic.Int64                    // time of the last rewrite of the file, in ns since 1970
@@ -64,7 +63,7 @@ type replica struct {
 }
 
 func (s *Store) newReplica(id shard.ID) *replica {
-	r := &replica{id: id, owner: s.serial.Add(1), numbers: s.options.Numbers, alteredMax: s.options.alteredMax, rewriteFrom: s.options.rewriteFrom}
+	r := &replica{id: id, owner: s.serial.Add(1), rewriteFrom: s.options.rewriteFrom}
 	r.ended, r.end = context.WithCancelCause(context.Background())
 	return r
 }
@@ -82,10 +81,10 @@ func (r *replica) Owner() uint64 { return r.owner }
 // Memtable implements read.Shard.
 func (r *replica) Memtable() *memtable.Table { return r.table }
 
-// File implements read.Shard. When the format changes readers start again, see readGuard.
-func (r *replica) File() (catalog string, format shardfile.Format) {
-	return r.catalog, shardfile.Format(r.format.Load())
-}
+// Catalog implements read.Shard.
+func (r *replica) Catalog() string { return r.catalog }
+
+func (r *replica) fileFormat() shardfile.Format { return shardfile.Format(r.format.Load()) }
 
 // Watch implements read.Shard.
 func (r *replica) Watch(hold bool) (now read.Rows, release func()) {
@@ -102,14 +101,6 @@ func (r *replica) Watch(hold bool) (now read.Rows, release func()) {
 
 // Kept implements read.Shard.
 func (r *replica) Kept(then read.Rows) bool { return r.guard.unchanged(then.Removals) }
-
-// samples returns the file's samples, see shardfile.Samples.
-func (r *replica) samples() string { return shardfile.Samples(r.File()) }
-
-// lacksNumbers reports whether the file has an older format than shardfile.FormatNumbers, which it may have by now.
-func (r *replica) lacksNumbers() bool {
-	return shardfile.Format(r.format.Load()) < shardfile.FormatNumbers && r.numbers()
-}
 
 // usable returns an open shard that is not known to be corrupt.
 func (s *Store) usable(id shard.ID) (*replica, error) {

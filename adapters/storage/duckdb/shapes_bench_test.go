@@ -144,7 +144,7 @@ func fileBytes(b *testing.B, s *duckdb.Store, id shard.ID) (used, all int64) {
 func logColumns(b *testing.B, s *duckdb.Store, samples float64) {
 	b.Helper()
 	var parts []string
-	for _, t := range []string{"metrics", "series", "newest", "points", "hours", "minutes", "runs", "state"} {
+	for _, t := range []string{"metrics", "series", "newest", "packs", "hours", "minutes", "runs", "state"} {
 		parts = append(parts, "SELECT '"+t+"' AS tab, column_name, compression, block_id, block_offset FROM pragma_storage_info('file."+t+"')")
 	}
 	text := `SELECT tab || '.' || column_name, string_agg(DISTINCT compression, ','), sum(size)::BIGINT FROM (

@@ -167,7 +167,7 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 	s.mu.Lock()
 	s.mu.shards[old.id] = r
 	s.mu.Unlock()
-	s.refillSoon(r) //nolint:contextcheck // it goes on when the snapshot is installed
+
 	s.retire(old)
 	s.kept.ReleaseAll(old.id)
 	_ = s.detachFile(old) // A failure does not affect the new content.

@@ -93,8 +93,7 @@ func (s *Store) findCorrupt(ctx context.Context, c *engine.Conn, replicas []*rep
 	for _, r := range replicas {
 		alone := err
 		if len(replicas) > 1 {
-			catalog, format := r.File()
-			_, alone = shardfile.ReadThrough(ctx, c, catalog, format)
+			_, alone = shardfile.ReadThrough(ctx, c, r.catalog, r.fileFormat())
 		}
 		if isCorruption(alone) {
 			err := corrupt(r.id, alone)
@@ -105,13 +104,23 @@ func (s *Store) findCorrupt(ctx context.Context, c *engine.Conn, replicas []*rep
 	return err
 }
 
+// source returns the samples in the file of r up to a generation, of the runs that may have some in a span.
+func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfile.Source {
+	return shardfile.Source{
+		Catalog: r.catalog, Runs: shardfile.RunsIn(r.runList(), in, int64(generation)),
+		Stream: func(ctx context.Context, text string, args []any, use func(engine.Chunk) error) error {
+			return s.readFile(ctx, forQueries, r, text, args, use)
+		},
+	}
+}
+
 // readFile runs one statement on the file of r. It returns errReplaced if r is closed or replaced meanwhile.
 func (s *Store) readFile(ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.Chunk) error) error {
 	ctx, stop := untilEnded(ctx, []*replica{r})
 	defer stop()
 	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {
 		return runOn([]*replica{r}, func() error {
-			err := c.Query(ctx, text, args, use)
+			err := c.Stream(ctx, text, args, use)
 			if isCorruption(err) {
 				err = corrupt(r.id, err)
 				s.checkCorrupt(r, err)

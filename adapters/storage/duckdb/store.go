@@ -30,6 +30,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -68,10 +69,10 @@ type Options struct {
 	Threads int
 	// QueriesMax bounds concurrent statements of queries; others wait. 0 means twice Threads.
 	QueriesMax int
-	// CacheBytesMax bounds the cache of decoded samples for queries (QUERY_CACHE_MEMORY_LIMIT). 0 means the default, a
+	// CacheBytesMax bounds the cache of packed and decoded samples for queries (QUERY_CACHE_MEMORY_LIMIT). 0 means the default, a
 	// negative number no cache.
 	CacheBytesMax int64
-	// Refill reads the newest samples of a file back into the cache after the shard was opened or installed.
+	// Refill reads the newest samples of a file into the cache when the shard is opened or installed.
 	Refill bool
 	// SeriesMax bounds the series of a shard; 0 means metric.SeriesPerShardMax.
 	SeriesMax int
@@ -82,9 +83,9 @@ type Options struct {
 	// OnlyCopy says that no other node has these shards. Then a file is opened however often the process has ended during that:
 	// it may be whole, and the process have been killed for want of memory.
 	OnlyCopy bool
-	// Numbers reports whether every member of the cluster reads shardfile.FormatNumbers. Then flushes bring small files to it,
-	// and merges large ones. nil: no.
-	Numbers func() bool
+	// Packs reports whether every member of the cluster reads shardfile.FormatPacks. Then flushes and merges bring files to it.
+	// nil: no.
+	Packs func() bool
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard refuses everything but
 	// Append and Cut, as Corrupt, until it is quarantined and opened again. OnCorrupt is called with locks held: it
 	// must return at once and not call the store. nil means no call.
@@ -92,7 +93,7 @@ type Options struct {
 
 	fault       func(statement string) string // engine.Options.Fault
 	rewriteFrom int64                         // a file with fewer free bytes is not rewritten
-	alteredMax  int64                         // see alteredRowsMax
+	now         func() int64                  // microseconds since 1970
 }
 
 func (o Options) withDefaults() Options {
@@ -103,13 +104,15 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.QueriesMax, 2*o.Threads)
 	setDefault(&o.DiskFreeBytesMin, DiskFreeBytesMinDefault)
 	setDefault(&o.rewriteFrom, rewriteFreeBytesMin)
-	setDefault(&o.alteredMax, alteredRowsMax)
+	if o.now == nil {
+		o.now = func() int64 { return time.Now().UnixMicro() }
+	}
 	if o.CacheBytesMax == 0 {
 		o.CacheBytesMax = CacheBytesMaxDefault
 	}
 	o.CacheBytesMax = max(0, o.CacheBytesMax)
-	if o.Numbers == nil {
-		o.Numbers = func() bool { return false }
+	if o.Packs == nil {
+		o.Packs = func() bool { return false }
 	}
 	if o.OnCorrupt == nil {
 		o.OnCorrupt = func(shard.ID, error) {}
@@ -118,6 +121,14 @@ func (o Options) withDefaults() Options {
 		o.Disk = FileSystem{Path: o.Directory}
 	}
 	return o
+}
+
+// format returns the format that files may have by now.
+func (o Options) format() shardfile.Format {
+	if o.Packs() {
+		return shardfile.FormatPacks
+	}
+	return shardfile.FormatPlain
 }
 
 func setDefault[T int | int64](v *T, to T) {
@@ -139,7 +150,6 @@ type Store struct {
 	short    chan struct{} // see Short
 	totals   mergeCounters
 	reader   *read.Reader
-	refill   refill
 
 	closing context.Context //nolint:containedctx // canceled by Close, to stop statements
 	close   context.CancelCauseFunc
@@ -191,7 +201,7 @@ func New(options Options) (*Store, error) {
 	s := &Store{
 		options: o, kept: snapshot.NewKept(), short: make(chan struct{}, 1),
 	}
-	s.reader = read.New(s, o.CacheBytesMax, o.Threads)
+	s.reader = s.newReader()
 	s.Numbering = s.table
 	s.engine.session = e
 	s.closing, s.close = context.WithCancelCause(context.Background())

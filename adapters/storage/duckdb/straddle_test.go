@@ -15,12 +15,18 @@ import (
 // TestFlushBetweenViewAndCache makes a flush between a query's view and its cache lookup, and another query that caches
 // the new rows. Samples in the view's memory must not be counted again from the cache.
 func TestFlushBetweenViewAndCache(t *testing.T) {
+	t.Run("packed", func(t *testing.T) { flushBetween(t, func(*duckdb.Store) {}) })
+	t.Run("decoded", func(t *testing.T) { flushBetween(t, (*duckdb.Store).ForgetRecent) })
+}
+
+func flushBetween(t *testing.T, flushed func(*duckdb.Store)) {
+	t.Helper()
 	const (
 		minute = 60_000_000
-		series = 65 // so many that cached samples are not used in place of hours
+		series = 1500 // so many that cached samples are not used in place of hours
 	)
 	var between func()
-	options := duckdb.Options{CacheBytesMax: 1 << 20}.WithFault(func(statement string) string {
+	options := duckdb.Options{CacheBytesMax: 64 << 20}.WithFault(func(statement string) string {
 		if do := between; do != nil && strings.Contains(statement, ".hours") {
 			between = nil
 			do()
@@ -46,6 +52,7 @@ func TestFlushBetweenViewAndCache(t *testing.T) {
 		if _, err := s.Flush(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
+		flushed(s)
 	}
 	from := metric.Timestamp(5 * minute)
 	since, err := aggregate.NewTimeRange(&from, nil)
@@ -88,6 +95,7 @@ func TestFlushBetweenViewAndCache(t *testing.T) {
 	add(10, 6*minute, minute)
 	between = func() {
 		flush(2)
+		count(columns) // So many are cached at the second time.
 		if n := count(columns); n != 110 {
 			t.Errorf("%d samples after the flush, want 110", n)
 		}

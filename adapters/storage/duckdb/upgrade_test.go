@@ -15,14 +15,14 @@ import (
 // TestUpgradeWhileAsked brings a file to the format of a new format level while questions run: all of them are answered as
 // before.
 func TestUpgradeWhileAsked(t *testing.T) {
-	t.Run("in place", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}) })
-	t.Run("anew", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}.WithAlteredMax(1)) })
+	t.Run("in place", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60)) })
+	t.Run("anew", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1)) })
 }
 
 func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	var upgraded atomic.Bool
-	o.Numbers = upgraded.Load
+	o.Packs = upgraded.Load
 	n := newNode(t, o)
 	s := start(t, n)
 	open(t, s, 0)
@@ -67,22 +67,27 @@ func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
 	}
 }
 
-func formatOf(t *testing.T, s *duckdb.Store) (format int64) {
+func formatOf(t *testing.T, s *duckdb.Store) int64 {
 	t.Helper()
-	if err := s.Ask(t.Context(), 0, "SELECT format FROM file.meta", func(c engine.Chunk) error {
-		format = c.Int64s(0)[0]
+	return numberOf(t, s, "SELECT format FROM file.meta")
+}
+
+func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
+	t.Helper()
+	if err := s.Ask(t.Context(), 0, text, func(c engine.Chunk) error {
+		number = c.Int64s(0)[0]
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return format
+	return number
 }
 
-// TestLargeFilesAreUpgradedByMerges flushes into a large file after the upgrade of the cluster, which must not alter all its
-// rows. Copies of it in either format have the same digest.
-func TestLargeFilesAreUpgradedByMerges(t *testing.T) {
+// TestOldRunsArePackedByMerges flushes into a file after the upgrade of the cluster, which must leave its rows to
+// merges. Copies of it in either format have the same digest.
+func TestOldRunsArePackedByMerges(t *testing.T) {
 	var upgraded atomic.Bool
-	p := newPairOf(t, duckdb.Options{Numbers: upgraded.Load}.WithAlteredMax(500))
+	p := newPairOf(t, duckdb.Options{Packs: upgraded.Load})
 	flush := func(from int64) {
 		c := columns(3, 400, 1)
 		for i := range c.Values {
@@ -96,13 +101,8 @@ func TestLargeFilesAreUpgradedByMerges(t *testing.T) {
 	}
 	flush(0)
 	flush(hour)
-	upgraded.Store(true)
-	flush(2 * hour)
-	if got := formatOf(t, p.duck); got != goldenFormat-1 {
-		t.Fatalf("a flush has brought the large file to format %d", got)
-	}
 	var others []*duckdb.Store
-	for want, o := range map[int64]duckdb.Options{goldenFormat - 1: {Numbers: no}, goldenFormat: {Numbers: yes}} {
+	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Packs: no}, goldenFormat: {Packs: yes}} {
 		s := start(t, newNode(t, o))
 		open(t, s, 0)
 		manifest, _, err := move(t.Context(), p.duck, s, 0)
@@ -118,32 +118,23 @@ func TestLargeFilesAreUpgradedByMerges(t *testing.T) {
 		}
 		others = append(others, s)
 	}
+	upgraded.Store(true)
+	p.append(columns(3, 3, 100))
+	p.flush()
+	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 800 {
+		t.Errorf("a flush has left %d rows of the old form, want all", got)
+	}
 	if !p.duck.WantsMerge(0) {
 		t.Error("the file is not rewritten by itself")
 	}
 	mergeFully(t, p.duck, false)
-	if got := formatOf(t, p.duck); got != goldenFormat {
-		t.Errorf("merging has left format %d, want %d", got, goldenFormat)
+	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 0 {
+		t.Errorf("merging has left %d rows of the old form", got)
 	}
-	p.append(columns(3, 3, 100))
-	p.flush()
 	want := p.pin(p.memory)()
 	for _, s := range append(others, p.duck) {
 		if got := p.pin(s)(); !bytes.Equal(got, want) {
 			t.Errorf("the digest in format %d is %x, in memory %x", formatOf(t, s), got, want)
 		}
-	}
-}
-
-// TestUpgradeWaitsForRoom merges a large file of the old format where the disk has no room for a copy: that is no failure.
-func TestUpgradeWaitsForRoom(t *testing.T) {
-	var upgraded atomic.Bool
-	s := start(t, newNode(t, duckdb.Options{Numbers: upgraded.Load, Disk: &disk{}}.WithAlteredMax(500)))
-	open(t, s, 0)
-	fill(t, s, 0, 3, 1000, 1)
-	upgraded.Store(true)
-	mergeFully(t, s, true)
-	if got := formatOf(t, s); got != goldenFormat-1 {
-		t.Errorf("the file has format %d, want %d", got, goldenFormat-1)
 	}
 }

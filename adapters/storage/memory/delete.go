@@ -29,13 +29,6 @@ func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) e
 	return nil
 }
 
-// Pack implements outbound.ShardKeeper.
-func (s *Store) Pack(id shard.ID) {
-	if table, err := s.table(id); err == nil {
-		table.Pack()
-	}
-}
-
 // WantsMerge implements outbound.ShardKeeper. Flushes merge already, so what is left are indexes that questions want.
 func (s *Store) WantsMerge(id shard.ID) bool {
 	table, err := s.table(id)

@@ -51,6 +51,7 @@ func (t *Table) appendLocked(ids []catalogue.SeriesID, columns outbound.Columns)
 	if columns.Replace {
 		t.scratch.newest = append(t.scratch.newest[:0], make([]Point, len(ids))...)
 	}
+	trickle := len(columns.Series) <= trickleMax*len(ids)
 	for at := 0; at < len(columns.Series); {
 		key := columns.Series[at]
 		end := at + 1
@@ -58,13 +59,14 @@ func (t *Table) appendLocked(ids []catalogue.SeriesID, columns outbound.Columns)
 			end++
 		}
 		times, values := columns.Timestamps[at:end], columns.Values[at:end]
-		switch {
+		plain := !columns.Replace || t.isPlainLocked(ids, key, times)
+		switch c := t.columnLocked(ids, key); {
 		case !columns.Replace:
-			t.appendRunLocked(ids, key, times, values)
-		case t.isPlainLocked(ids, key, times):
-			t.appendRunLocked(ids, key, times, values)
+			t.appendRunLocked(c, times, values, trickle)
+		case plain:
+			t.appendRunLocked(c, times, values, trickle)
 			t.scratch.newest[key] = Point{At: times[len(times)-1], Value: values[len(values)-1]}
-			t.columnLocked(ids, key).single = true
+			c.single = true
 		default:
 			t.replaceLocked(ids, key, times, values)
 		}
@@ -81,9 +83,12 @@ func (t *Table) columnLocked(ids []catalogue.SeriesID, key uint32) *column {
 	return t.mu.active.columns.At(*slot - 1)
 }
 
-func (t *Table) appendRunLocked(ids []catalogue.SeriesID, key uint32, times []int64, values []float64) {
+func (t *Table) appendRunLocked(c *column, times []int64, values []float64, trickle bool) {
 	g := t.mu.active
-	g.bytes += t.columnLocked(ids, key).appendRun(times, values)
+	if trickle && c.packs(len(times)) {
+		g.bytes += c.pack()
+	}
+	g.bytes += c.appendRun(times, values)
 	g.samples += len(times)
 }
 

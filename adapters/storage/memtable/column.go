@@ -2,7 +2,6 @@ package memtable
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 	"math"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // Point is the time and value of a sample.
@@ -39,9 +37,9 @@ const (
 // struct, taken under the table's lock, is an immutable snapshot: appending only writes beyond the lengths in the copy.
 type column struct {
 	tail    []Point
-	full    *[][]Point      // never changed in place; nil in short columns, which are most
-	packed  *rawdata.Column // see Table.Pack; nil if nothing is packed
-	newest  Point           // the sample with the latest time; of several, the last in the log
+	full    *[][]Point // never changed in place; nil in short columns, which are most
+	packed  *[]byte    // a list of packs; nil if nothing is packed
+	newest  Point      // the sample with the latest time; of several, the last in the log
 	oldest  int64
 	series  catalogue.SeriesID
 	ordered bool // timestamps never fall
@@ -154,27 +152,15 @@ func (c *column) chunks() [][]Point {
 	return *c.full
 }
 
-// errEnough ends a loop over packed samples.
-var errEnough = errors.New("enough")
-
 // pieces returns all samples and marks in log order. A piece is valid until the next one.
-func (c *column) pieces() iter.Seq[[]Point] {
+func (c *column) pieces() iter.Seq[[]Point] { return c.piecesIn(math.MinInt64, math.MaxInt64) }
+
+// piecesIn is pieces without some of those that have no sample in [from, to].
+func (c *column) piecesIn(from, to int64) iter.Seq[[]Point] {
 	return func(yield func([]Point) bool) {
-		if c.packed != nil && c.unpack(0, c.packed.Len(), func(piece []Point) error {
-			if !yield(piece) {
-				return errEnough
-			}
-			return nil
-		}) != nil {
+		if c.packed != nil && !c.unpack(from, to, yield) {
 			return
 		}
-		c.unpacked()(yield)
-	}
-}
-
-// unpacked returns the pieces that are not packed.
-func (c *column) unpacked() iter.Seq[[]Point] {
-	return func(yield func([]Point) bool) {
 		for _, chunk := range c.chunks() {
 			if !yield(chunk) {
 				return
@@ -187,19 +173,7 @@ func (c *column) unpacked() iter.Seq[[]Point] {
 // each calls use with pieces that together have every sample in [from, to], in log order. Pieces of an unordered column
 // may also have samples outside the range. c must have no marks.
 func (c *column) each(from, to int64, use func([]Point) error) error {
-	if c.packed != nil {
-		lo, hi := 0, c.packed.Len()
-		if c.ordered {
-			lo = c.packed.From(0, from)
-			if c.newest.At > to {
-				hi = c.packed.From(lo, to+1)
-			}
-		}
-		if err := c.unpack(lo, hi, use); err != nil {
-			return err
-		}
-	}
-	for piece := range c.unpacked() {
+	for piece := range c.piecesIn(from, to) {
 		if c.ordered {
 			piece = clip(piece, from, to)
 		}

@@ -1,97 +1,83 @@
 package memtable
 
-import "github.com/raftmetrics/raftmetrics/domain/rawdata"
+import (
+	"fmt"
+	"slices"
+	"sync"
 
-// packSeries and packSamples bound what is packed while appends and questions wait: about 0.2 ms. Series with more samples than
-// that stay as they are. They come from loads that fill the memory, and are flushed soon.
-const packSeries, packSamples = 1024, 16_384
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
 
-// Pack has the samples of the active generation take less memory, where series have many. It may run concurrently with
-// everything.
-func (t *Table) Pack() {
-	t.mu.RLock()
-	g := t.mu.active
-	t.mu.RUnlock()
-	var p packer
-	for next, more := 0, true; more; {
-		next, more = t.packSome(g, next, &p)
-	}
-}
+const (
+	// packPoints is the number of samples that a series collects before they are packed.
+	packPoints = 32
+	// trickleMax is the most samples for each series that an append has if it packs. More come from loads, which are
+	// flushed soon.
+	trickleMax = 4
+)
 
-// packSome packs some columns of g from an index on, and returns the next index. more is false if there are none any more, or g
-// is no longer active.
-func (t *Table) packSome(g *Generation, from int, p *packer) (next int, more bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.mu.active != g {
-		return from, false
-	}
-	end := min(from+packSeries, g.columns.Len())
-	grown := int64(0)
-	for next, p.samples = from, 0; next < end && p.samples < packSamples; next++ {
-		grown += p.pack(g.columns.At(uint32(next)))
-	}
-	g.bytes += grown
-	t.activeBytes.Add(grown)
-	return next, next < g.columns.Len()
-}
-
-// packer packs columns. It has memory for their samples.
+// packer has the memory for packing and unpacking.
 type packer struct {
-	times   []int64
-	values  []float64
-	samples int // packed since the lock was taken
+	encoder pack.Encoder
+	samples pack.Samples
+	points  []Point
 }
 
-// pack packs the samples of c, if they are many, and returns the number of bytes that this allocates. Marks are not packed, so
-// that nobody has to look for them there.
-func (p *packer) pack(c *column) (grown int64) {
-	samples := len(c.tail) + len(c.chunks())*chunkPoints
-	if c.marked || samples < rawdata.PackedMin || samples > packSamples {
-		return 0
+var packers = sync.Pool{New: func() any { return new(packer) }}
+
+// SetSamples replaces the samples of s by points.
+func SetSamples(s *pack.Samples, points []Point) {
+	times, values := slices.Grow(s.Times[:0], len(points))[:len(points)], slices.Grow(s.Values[:0], len(points))[:len(points)]
+	for i, p := range points {
+		times[i], values[i] = p.At, p.Value
 	}
-	p.samples += samples
-	p.times, p.values = p.times[:0], p.values[:0]
-	for chunk := range c.unpacked() {
-		grown -= int64(cap(chunk)) * pointBytes
-		for _, point := range chunk {
-			p.times, p.values = append(p.times, point.At), append(p.values, point.Value)
-		}
-	}
-	var earlier rawdata.Column
+	s.Times, s.Values = times, values
+}
+
+// packs reports whether the tail is packed to make room for so many samples. Marks are not packed, so that nobody
+// has to look for them there.
+func (c *column) packs(expected int) bool {
+	return len(c.tail)+expected > packPoints && len(c.tail) > packPoints/2 && c.full == nil && !c.marked
+}
+
+// pack moves the tail behind the packed samples, and returns the number of bytes that this allocates.
+func (c *column) pack() (grown int64) {
+	p, _ := packers.Get().(*packer)
+	defer packers.Put(p)
+	var packed []byte
 	if c.packed != nil {
-		earlier = *c.packed
-		grown -= earlier.Bytes()
-	} else {
-		grown += packedBytes
+		packed = *c.packed
 	}
-	packed := earlier.With(p.times, p.values)
-	c.packed, c.full, c.tail = &packed, nil, nil
-	return grown + packed.Bytes()
+	grown = int64(packPoints-cap(c.tail))*pointBytes - int64(cap(packed))
+	SetSamples(&p.samples, c.tail)
+	for _, data := range p.encoder.Packs(p.samples.Times, p.samples.Values) {
+		packed = pack.AppendTo(packed, data)
+	}
+	c.packed, c.tail = &packed, make([]Point, 0, packPoints)
+	return grown + int64(cap(packed))
 }
 
-// packedBytes is what packing takes for a column besides its samples.
-const packedBytes = 80
-
-// unpackedPoints is the number of packed samples that are read at once.
-const unpackedPoints = 128
-
-// unpack calls use with packed samples lo to hi, exclusive, piece by piece. These are valid until use returns.
-func (c *column) unpack(lo, hi int, use func([]Point) error) error {
-	points := make([]Point, 0, min(hi-lo, unpackedPoints))
-	var times [unpackedPoints]int64
-	var values [unpackedPoints]float64
-	for lo < hi {
-		next := min(lo+unpackedPoints, hi)
-		points = points[:0]
-		all := c.packed.ValuesOf(lo, next, values[:])
-		for i, at := range c.packed.Times(lo, next, times[:]) {
-			points = append(points, Point{At: at, Value: all[i]})
+// unpack yields the packed samples, pack by pack, until yield returns false; then so does unpack. Of an ordered column it
+// leaves out packs that have no sample in [from, to].
+func (c *column) unpack(from, to int64, yield func([]Point) bool) bool {
+	p, _ := packers.Get().(*packer)
+	defer packers.Put(p)
+	for rest := *c.packed; len(rest) > 0; {
+		var data []byte
+		data, rest = pack.Cut(rest)
+		if h, _ := pack.HeadOf(data); c.ordered && (h.Last < from || h.First > to) {
+			continue
 		}
-		if err := use(points); err != nil {
-			return err
+		if err := p.samples.Unpack(data); err != nil {
+			panic(fmt.Sprintf("memtable: series %d: %v: %x", c.series, err, data))
 		}
-		lo = next
+		points := slices.Grow(p.points[:0], p.samples.Len())[:p.samples.Len()]
+		for i, at := range p.samples.Times {
+			points[i] = Point{At: at, Value: p.samples.Values[i]}
+		}
+		if p.points = points; !yield(points) {
+			return false
+		}
 	}
-	return nil
+	return true
 }

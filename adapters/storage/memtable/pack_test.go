@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestPackedTableAnswersAlike has two tables with the same samples, one of which is packed now and then.
+// TestPackedTableAnswersAlike has two tables with the same samples, one of which has generations that are too short to be packed.
 func TestPackedTableAnswersAlike(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		plain, packed := memtable.New(0, 0), memtable.New(0, 0)
@@ -30,16 +30,16 @@ func TestPackedTableAnswersAlike(t *testing.T) {
 			if rapid.IntRange(0, 4).Draw(r, "late") == 0 {
 				at -= rapid.Int64Range(0, 500).Draw(r, "back")
 			}
-			for _, table := range []*memtable.Table{plain, packed} {
-				if err := table.Append(c); err != nil {
-					r.Fatal(err)
+			for i := range c.Series {
+				single := c
+				single.Series, single.Timestamps, single.Values = c.Series[i:i+1], c.Timestamps[i:i+1], c.Values[i:i+1]
+				mustAppend(t, packed, single)
+				mustAppend(t, plain, single)
+				if i%16 == 0 {
+					plain.Freeze()
 				}
 			}
-			if rapid.Bool().Draw(r, "pack") {
-				packed.Pack()
-			}
 			if rapid.IntRange(0, 5).Draw(r, "freeze") == 0 {
-				plain.Freeze()
 				packed.Freeze()
 			}
 		}
@@ -77,9 +77,6 @@ func TestPackingSavesMemory(t *testing.T) {
 	table := memtable.New(0, 0)
 	for i := range int64(240) {
 		mustAppend(t, table, one("requests_total", memtable.Point{At: i * 15_000_000, Value: float64(3 * i)}))
-		if i%40 == 39 {
-			table.Pack()
-		}
 	}
 	if got := table.Usage().Active; got > 1000 {
 		t.Errorf("240 samples take %d bytes, want at most 1000", got)

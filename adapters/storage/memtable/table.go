@@ -216,7 +216,7 @@ func (t *Table) Keep(merged *Generation) {
 // Usage is a table's memory in bytes.
 type Usage struct {
 	Active    int64 // samples that Freeze would freeze, plus tombstoneBytes for each deletion
-	Unpacked  int64 // what these samples take at least when the log is replayed, see Pack
+	Unpacked  int64 // what these samples take at least if none is packed
 	Sealed    int64 // samples of frozen and kept generations
 	Catalogue int64 // series, estimated
 }

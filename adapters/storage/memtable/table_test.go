@@ -192,9 +192,7 @@ func TestLatestSurvivesDrop(t *testing.T) {
 
 func TestUsageFollowsGenerations(t *testing.T) {
 	table := memtable.New(0, 0)
-	for i := range 10_000 {
-		mustAppend(t, table, one("m", memtable.Point{At: int64(i), Value: 1}))
-	}
+	mustAppend(t, table, one("m", make([]memtable.Point, 10_000)...))
 	active := table.Usage()
 	if active.Active < 160_000 || active.Active > 170_000 || active.Sealed != 0 {
 		t.Errorf("usage of 10,000 samples is %+v, want 160,000 to 170,000 bytes active", active)

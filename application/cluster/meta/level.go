@@ -27,8 +27,8 @@ const LevelListedNames cluster.FormatLevel = 3
 // LevelLead is the level from which on nodes ask each other for the steps that lead into a range.
 const LevelLead cluster.FormatLevel = 3
 
-// LevelNumbers is the level from which on files of shards have values as whole numbers, and may lack rollups.
-const LevelNumbers cluster.FormatLevel = 3
+// LevelPacks is the level from which on files of shards have samples in packs, and may lack rollups.
+const LevelPacks cluster.FormatLevel = 3
 
 // LevelEvenShards is the level from which on a cluster may be founded with version 2 of the shard map.
 const LevelEvenShards cluster.FormatLevel = 3

@@ -15,6 +15,8 @@ import (
 	reflect "reflect"
 	time "time"
 
+	gomock "go.uber.org/mock/gomock"
+
 	aggregate "github.com/raftmetrics/raftmetrics/domain/aggregate"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	consistency "github.com/raftmetrics/raftmetrics/domain/consistency"
@@ -26,7 +28,6 @@ import (
 	shard "github.com/raftmetrics/raftmetrics/domain/shard"
 	target "github.com/raftmetrics/raftmetrics/domain/target"
 	outbound "github.com/raftmetrics/raftmetrics/ports/outbound"
-	gomock "go.uber.org/mock/gomock"
 )
 
 // MockClock is a mock of Clock interface.
@@ -2172,42 +2173,6 @@ func (c *MockShardKeeperOpenCall) Do(f func(context.Context, shard.ID) (outbound
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardKeeperOpenCall) DoAndReturn(f func(context.Context, shard.ID) (outbound.AppliedState, error)) *MockShardKeeperOpenCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// Pack mocks base method.
-func (m *MockShardKeeper) Pack(id shard.ID) {
-	m.ctrl.T.Helper()
-	m.ctrl.Call(m, "Pack", id)
-}
-
-// Pack indicates an expected call of Pack.
-func (mr *MockShardKeeperMockRecorder) Pack(id any) *MockShardKeeperPackCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Pack", reflect.TypeOf((*MockShardKeeper)(nil).Pack), id)
-	return &MockShardKeeperPackCall{Call: call}
-}
-
-// MockShardKeeperPackCall wrap *gomock.Call
-type MockShardKeeperPackCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockShardKeeperPackCall) Return() *MockShardKeeperPackCall {
-	c.Call = c.Call.Return()
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockShardKeeperPackCall) Do(f func(shard.ID)) *MockShardKeeperPackCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardKeeperPackCall) DoAndReturn(f func(shard.ID)) *MockShardKeeperPackCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

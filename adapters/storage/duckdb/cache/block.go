@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"math"
 	"slices"
 	"unsafe"
 
@@ -15,16 +14,12 @@ type Content interface {
 }
 
 // Version identifies the samples that a block has: those of generations up to Generation, when the file's count of changes
-// to earlier samples was Changes, and from the time From on.
+// to earlier samples was Changes.
 type Version struct {
 	Generation uint64
 	Changes    uint64
-	From       int64  // Always if the block has its whole window
 	Sparse     uint64 // for Hours: identifies the runs that have none, see shardfile.Extent.SparseIn
 }
-
-// Always is before all samples.
-const Always = math.MinInt64
 
 // Validity says what a block is worth to its user.
 type Validity uint8
@@ -34,8 +29,6 @@ const (
 	Outdated Validity = iota
 	// Newer blocks are of use to later questions.
 	Newer
-	// Short blocks begin too late.
-	Short
 	// Valid blocks have exactly the samples that are wanted.
 	Valid
 )
@@ -132,14 +125,6 @@ func union[T Content](a, b *Block[T]) *Block[T] {
 	case a.all:
 		return a
 	}
-	return b.joined(a, false)
-}
-
-// Over returns a block with the series of b, and those of old that b does not have. It knows as many as old.
-func (b *Block[T]) Over(old *Block[T]) *Block[T] { return b.joined(old, old.all) }
-
-// joined returns a block with the series of b and the others of a.
-func (b *Block[T]) joined(a *Block[T], all bool) *Block[T] {
 	ids := make([]catalogue.SeriesID, 0, len(a.ids)+len(b.ids))
 	items := make([]T, 0, cap(ids))
 	i := 0
@@ -152,5 +137,5 @@ func (b *Block[T]) joined(a *Block[T], all bool) *Block[T] {
 		ids, items = append(ids, id), append(items, b.items[j])
 	}
 	ids, items = append(ids, a.ids[i:]...), append(items, a.items[i:]...)
-	return NewBlock(b.version, ids, items, all)
+	return NewBlock(b.version, ids, items, false)
 }

@@ -47,8 +47,7 @@ type Cache struct {
 	mu struct {
 		sync.Mutex
 		blocks  map[Key]*list.Element
-		recent  *list.List // of *kept that questions have used, the most recently used in front
-		offered *list.List // of *kept that no question has used yet, the newest in front
+		recent  *list.List // of *kept, the most recently used in front
 		bytes   int64      // of blocks
 		reading int64      // reserved for running reads
 		touched map[Key]tooLarge
@@ -63,9 +62,8 @@ type tooLarge struct {
 }
 
 type kept struct {
-	key     Key
-	block   block
-	offered bool // it is in the list of that name
+	key   Key
+	block block
 }
 
 // block is a Block with any content.
@@ -83,7 +81,7 @@ type Stats struct {
 // New returns an empty cache of up to bytesMax bytes; 0 means no caching.
 func New(bytesMax int64) *Cache {
 	c := &Cache{bytesMax: bytesMax}
-	c.mu.blocks, c.mu.recent, c.mu.offered, c.mu.touched = map[Key]*list.Element{}, list.New(), list.New(), map[Key]tooLarge{}
+	c.mu.blocks, c.mu.recent, c.mu.touched = map[Key]*list.Element{}, list.New(), map[Key]tooLarge{}
 	return c
 }
 
@@ -108,7 +106,7 @@ func Get[T Content](c *Cache, key Key, ids []catalogue.SeriesID, worth func(Vers
 		return nil
 	}
 	c.mu.stats.Hits++
-	c.use(c.mu.blocks[key])
+	c.mu.recent.MoveToFront(c.mu.blocks[key])
 	return b
 }
 
@@ -128,30 +126,8 @@ func find[T Content](c *Cache, key Key, worth func(Version) Validity) (b *Block[
 		return nil, true
 	case Outdated:
 		c.drop(e)
-	case Short:
 	}
 	return nil, false
-}
-
-// Has reports whether there is a block of key, whatever it is worth.
-func Has[T Content](c *Cache, key Key) bool {
-	key.kind = kindOf[T]()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	_, ok := c.mu.blocks[key]
-	return ok
-}
-
-// use marks a block as the one that was used last. The caller holds the lock.
-func (c *Cache) use(e *list.Element) {
-	k, _ := e.Value.(*kept)
-	if !k.offered {
-		c.mu.recent.MoveToFront(e)
-		return
-	}
-	c.mu.offered.Remove(e)
-	k.offered = false
-	c.mu.blocks[k.key] = c.mu.recent.PushFront(k)
 }
 
 // Put adds b. It joins b with the block of key if that is valid and the result is not too large.
@@ -163,7 +139,7 @@ func Put[T Content](c *Cache, key Key, b *Block[T], worth func(Version) Validity
 	if newer {
 		return
 	}
-	if old != nil && old.version.From == b.version.From {
+	if old != nil {
 		if joined := union(old, b); joined.bytes <= c.bytesMax/shareMax {
 			b = joined
 		}
@@ -176,45 +152,6 @@ func Put[T Content](c *Cache, key Key, b *Block[T], worth func(Version) Validity
 	}
 	c.mu.blocks[key] = c.mu.recent.PushFront(&kept{key: key, block: b})
 	c.mu.bytes += b.bytes
-}
-
-// Take removes the block of key and returns it if it is valid, otherwise nil. asked reports whether a question has used it.
-// The caller may extend its columns, which nobody else gets any more.
-func Take[T Content](c *Cache, key Key, worth func(Version) Validity) (b *Block[T], asked bool) {
-	key.kind = kindOf[T]()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if b, _ = find[T](c, key, worth); b == nil {
-		return nil, false
-	}
-	e := c.mu.blocks[key]
-	k, _ := e.Value.(*kept)
-	c.drop(e)
-	return b, !k.offered
-}
-
-// Offer adds a block that no question has asked for yet, in place of the one of key. It evicts only blocks that were
-// offered, too. It returns false if there is no room.
-func Offer[T Content](c *Cache, key Key, b *Block[T]) bool {
-	key.kind = kindOf[T]()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if e, ok := c.mu.blocks[key]; ok {
-		c.drop(e)
-	}
-	if b.bytes > c.bytesMax/shareMax {
-		return false
-	}
-	for c.mu.bytes+c.mu.reading+b.bytes > c.bytesMax {
-		if c.mu.offered.Len() == 0 {
-			return false
-		}
-		c.drop(c.mu.offered.Back())
-		c.mu.stats.Evictions++
-	}
-	c.mu.blocks[key] = c.mu.offered.PushFront(&kept{key: key, block: b, offered: true})
-	c.mu.bytes += b.bytes
-	return true
 }
 
 // Reserve reserves memory for a read until release is called. ok is false if that is too much.
@@ -271,11 +208,7 @@ func (c *Cache) makeRoom(bytes int64) bool {
 		return false
 	}
 	for c.mu.bytes+c.mu.reading+bytes > c.bytesMax {
-		least := c.mu.offered.Back()
-		if least == nil {
-			least = c.mu.recent.Back()
-		}
-		c.drop(least)
+		c.drop(c.mu.recent.Back())
 		c.mu.stats.Evictions++
 	}
 	return true
@@ -283,11 +216,7 @@ func (c *Cache) makeRoom(bytes int64) bool {
 
 func (c *Cache) drop(e *list.Element) {
 	k, _ := e.Value.(*kept)
-	if k.offered {
-		c.mu.offered.Remove(e)
-	} else {
-		c.mu.recent.Remove(e)
-	}
+	c.mu.recent.Remove(e)
 	delete(c.mu.blocks, k.key)
 	c.mu.bytes -= k.block.Bytes()
 }

@@ -115,43 +115,6 @@ func TestCacheKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestOfferedBlocksGoFirst: blocks that no question has used make room for each other and for used ones, never the other
-// way round.
-func TestOfferedBlocksGoFirst(t *testing.T) {
-	block := func() *cache.Block[rawdata.Column] { return blockOf(cache.Version{}, 1, 100, 0) }
-	valid := is(cache.Version{})
-	c := cache.New(block().Bytes() * 4)
-	key := func(day int64) cache.Key { return cache.Key{Owner: 1, Day: day} }
-	has := func(day int64) bool {
-		return cache.Get[rawdata.Column](c, key(day), []catalogue.SeriesID{0}, valid) != nil
-	}
-	for day := range int64(5) {
-		if !cache.Offer(c, key(day), block()) {
-			t.Fatalf("block %d was refused", day)
-		}
-	}
-	if has(0) || !has(1) || !has(2) { // 1 and 2 are used from now on
-		t.Fatal("the oldest block did not make room, or another did")
-	}
-	cache.Put(c, key(5), block(), valid)
-	cache.Put(c, key(6), block(), valid)
-	if !has(1) || !has(2) || has(3) || has(4) {
-		t.Error("a used block made room before an offered one")
-	}
-	if cache.Offer(c, key(7), block()) {
-		t.Error("an offered block replaced a used one")
-	}
-	if b, asked := cache.Take[rawdata.Column](c, key(1), valid); b == nil || !asked || has(1) {
-		t.Error("a used block was not taken")
-	}
-	if !cache.Offer(c, key(7), block()) {
-		t.Error("an offered block was refused though there is room")
-	}
-	if b, asked := cache.Take[rawdata.Column](c, key(7), valid); b == nil || asked {
-		t.Error("an offered block was not taken")
-	}
-}
-
 // TestOlderQuestionsLeaveNewerBlocks: a question with an earlier view neither gets a newer block nor removes it.
 func TestOlderQuestionsLeaveNewerBlocks(t *testing.T) {
 	c, key, ids := cache.New(1<<20), cache.Key{Owner: 1}, []catalogue.SeriesID{0}

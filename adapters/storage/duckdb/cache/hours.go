@@ -1,6 +1,8 @@
-// Package cache keeps decoded data of shard files in memory, so that repeated queries need no SQL.
+// Package cache keeps data of shard files in memory, so that queries need no SQL.
 //
-// Cache maps a Key (file, metric, window of time) to a Block, which has the samples (sample.Column) or hourly partials
+// Recent has the newest samples of a file, packed.
+//
+// Cache maps a Key (file, metric, window of time) to a Block, which has the samples (rawdata.Column) or hourly partials
 // (Hours) of some series there. A caller looks a block up with Get. If it is missing the caller calls Reserve, reads the
 // data and calls Put. Blocks carry a Version; callers decide with it whether a block is still valid. DESIGN.md describes
 // how queries use it.

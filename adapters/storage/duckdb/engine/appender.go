@@ -56,6 +56,11 @@ func (b Batch) SetText(column, row int, text string) {
 	mapping.VectorAssignStringElement(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)), mapping.IdxT(row), text)
 }
 
+// SetBytes sets one value of a BLOB column.
+func (b Batch) SetBytes(column, row int, data []byte) {
+	mapping.VectorAssignStringElementLen(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)), mapping.IdxT(row), data)
+}
+
 // Batch returns the memory for the next rows. It is valid until Append.
 func (a *Appender) Batch() Batch { return Batch{chunk: a.chunk} }
 

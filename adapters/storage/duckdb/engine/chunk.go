@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"strings"
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
@@ -23,9 +22,23 @@ func (c Chunk) Int64s(column int) []int64 { return data[int64](c.chunk, column, 
 func (c Chunk) Float64s(column int) []float64 { return data[float64](c.chunk, column, c.rows) }
 
 // Text returns a copy of one value of a VARCHAR or BLOB column.
-func (c Chunk) Text(column, row int) string {
-	texts := data[mapping.StringT](c.chunk, column, c.rows)
-	return strings.Clone(mapping.StringTData(&texts[row]))
+func (c Chunk) Text(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
+
+// Blobs returns a VARCHAR or BLOB column. It is valid as long as the chunk.
+func (c Chunk) Blobs(column int) []Blob { return data[Blob](c.chunk, column, c.rows) }
+
+// Blob is duckdb_string_t of duckdb.h. Up to 12 bytes follow the length; of more, 4 do, and then the address of all.
+type Blob struct {
+	length uint32
+	inline [12]byte
+}
+
+// Bytes returns the bytes in DuckDB's memory.
+func (b *Blob) Bytes() []byte {
+	if int(b.length) <= len(b.inline) {
+		return b.inline[:b.length]
+	}
+	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.inline[4])), b.length) //nolint:gosec // see Blob
 }
 
 // data views a column's numbers in DuckDB's memory. The one place for it: going through the driver

@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"math"
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -9,9 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
-// sampleBytes bounds the memory of a sample while it is read: DuckDB's result (number, time, value), the growing lists,
-// and the column made from them.
-const sampleBytes = 3*8 + 2*16 + 16
+// sampleBytes bounds the memory of a sample while it is read: its pack, the list of its series, and the column.
+const sampleBytes = 3 * 16
 
 // lookup is the result of looking selections up in the cache.
 type lookup[T cache.Content] struct {
@@ -148,11 +148,14 @@ func (p *selection) hoursMax() (n int64) {
 // samples returns the samples of selections, by selection and window. It returns nil if they were never asked for
 // before or are too many for the cache.
 func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
+	if blocks, err := s.fewRecent(ctx, selections); blocks != nil || err != nil {
+		return blocks, err
+	}
 	w := newLookup[rawdata.Column](s, selections)
 	if w.missing == 0 {
 		return w.blocks, nil
 	}
-	if s.cacheBytesMax == 0 {
+	if s.cacheBytesMax == 0 || areRecent(selections) && !fillWindows(selections) {
 		return nil, nil
 	}
 	if err := s.fetchFew(ctx, w, selections); err != nil {
@@ -204,6 +207,35 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 		}
 	}
 	return w.blocks, nil
+}
+
+// fewRecent returns the samples in the spans of selections if they are in memory, and so few that unpacking them for each
+// question costs little. Otherwise it returns nil.
+func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
+	if !areFewRecent(selections) {
+		return nil, nil
+	}
+	return s.loadSamples(ctx, selections, fewSamples)
+}
+
+// areFewRecent reports whether fewRecent is likely to return samples.
+func areFewRecent(selections []selection) bool {
+	return areRecent(selections) && samplesAbout(selections) <= fewSamples
+}
+
+// fillWindows reports whether selections need most samples of their windows, which the cache keeps whole.
+func fillWindows(selections []selection) bool {
+	var needed, all float64
+	for i := range selections {
+		p := &selections[i]
+		for _, s := range p.spans {
+			needed += p.extent.RowsAbout(s)
+		}
+		for _, w := range p.windows() {
+			all += float64(p.extent.RowsIn(w))
+		}
+	}
+	return 2*needed > all
 }
 
 // askedBefore reports whether an earlier query needed all missing windows, and records that this one does.
@@ -267,11 +299,11 @@ func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *sele
 		part.spans = []shardfile.Span{{From: windows[0].Span().From, To: windows[step-1].Span().To}}
 		err := func() error {
 			defer release()
-			load, err := s.loadSamples(ctx, []selection{part}, 0)
+			blocks, err := s.loadSamples(ctx, []selection{part}, math.MaxInt64)
 			if err != nil {
 				return err
 			}
-			return w.fill(s, &part, i, windows[:step], load.blocks(0, windows[:step]))
+			return w.fill(s, &part, i, windows[:step], blocks[0])
 		}()
 		if err != nil {
 			return false, err
@@ -281,11 +313,16 @@ func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *sele
 	return true, nil
 }
 
-// count returns the number of samples in the hours that overlap selections, by selection and series.
+// count returns the number of samples in the hours or packs that overlap selections, by selection and series.
 func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, error) {
-	c := newCountStatement(selections)
-	err := s.runStatement(ctx, selections, c)
-	return c.counts, err
+	if c := newCountStatement(selections); c != nil && !areRecent(selections) {
+		return c.counts, s.runStatement(ctx, selections, c)
+	}
+	counts := perSeries[int64](selections)
+	return counts, s.eachPack(ctx, selections, func(f *found) error {
+		counts[f.selection][f.index] += int64(f.Count)
+		return nil
+	})
 }
 
 func total(counts []int64) (sum int64) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -26,10 +25,6 @@ func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], select
 		return nil
 	}
 	missing, of := w.missingSelections(selections)
-	if s.refillFor(ctx, missing) {
-		*w = *newLookup[rawdata.Column](s, selections)
-		missing, of = w.missingSelections(selections)
-	}
 	next := fewRead{}
 	for len(missing) > 0 {
 		n := 1
@@ -84,52 +79,31 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fe
 		return nil
 	}
 	defer release()
-	load, err := s.loadTogether(ctx, what.gaps, most)
-	if err != nil || load == nil {
+	files := gather(what.gaps)
+	together := make([]selection, len(files))
+	for i := range files {
+		together[i] = files[i].selection
+	}
+	packs, err := s.loadPacks(ctx, together, most)
+	if err != nil {
 		return err
 	}
-	for i := range what.gaps {
-		gap := &what.gaps[i]
-		if err := w.fill(s, gap, what.of[i], gap.windows(), load.blocks(i, cache.Always)); err != nil {
-			return err
+	for i := range packs {
+		for _, n := range files[i].of {
+			gap := &what.gaps[n]
+			blocks, err := gap.unpack(func(k int) []shardfile.Pack {
+				at, _ := slices.BinarySearch(files[i].ids, gap.ids[k])
+				return packs[i][at]
+			})
+			if err == nil {
+				err = w.fill(s, gap, what.of[n], gap.windows(), blocks)
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
-}
-
-// loadTogether reads the samples of selections, each of which has one span, with one statement. It returns nil if there are more
-// than most.
-func (s *Reader) loadTogether(ctx context.Context, selections []selection, most int64) (*togetherLoad, error) {
-	t := &togetherLoad{selections: selections, files: gather(selections), file: make([]int, len(selections))}
-	files := make([]selection, len(t.files))
-	for i := range t.files {
-		files[i] = t.files[i].selection
-		for _, k := range t.files[i].of {
-			t.file[k] = i
-		}
-	}
-	var err error
-	if t.load, err = s.loadSamples(ctx, files, int(most)); err != nil || int64(t.load.rows) >= most {
-		return nil, err
-	}
-	return t, nil
-}
-
-// togetherLoad has the samples of selections that were read with one statement.
-type togetherLoad struct {
-	selections []selection
-	files      []gathered
-	file       []int // by selection: the index in files
-	load       *samplesLoad
-}
-
-// blocks returns the samples of the i-th selection by window. They begin at from.
-func (t *togetherLoad) blocks(i int, from int64) []*cache.Block[rawdata.Column] {
-	p, file := &t.selections[i], t.file[i]
-	return cutBlocks(p, p.windows(), from, func(k int, span shardfile.Span) rawdata.Column {
-		at, _ := slices.BinarySearch(t.files[file].ids, p.ids[k])
-		return t.load.column(file, at, span)
-	})
 }
 
 // gathered is what a statement reads of a file in one range of time, for several selections.
@@ -150,7 +124,7 @@ func gather(selections []selection) (files []gathered) {
 		p := &selections[i]
 		key := part{of: p.shard.ID(), span: p.spans[0], durable: p.durable}
 		at, joins := known[key]
-		if !joins || len(files[at].metrics.ids) == fewMax {
+		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) { // Packs in memory are found by metric.
 			known[key] = len(files)
 			at, files = len(files), append(files, gathered{selection: *p})
 			files[at].ids, files[at].metrics.all = nil, true

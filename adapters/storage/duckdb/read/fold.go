@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -14,11 +15,15 @@ func (r *collector) fold(ctx context.Context, t table, selections []selection) e
 	workers := r.workers(rowsMax(t, selections), len(selections), selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
 		part := share(selections, w, workers)
-		return runWith(ctx, r.reader.files.Stream, part, &folding{finder: newFinder(part), table: t, query: r.query, builder: b})
+		f := &folding{finder: newFinder(part), table: t, query: r.query, builder: b}
+		if t == samplesTable {
+			return r.reader.eachPack(ctx, part, f.addPack)
+		}
+		return r.reader.files.Stream(ctx, shardsOf(part), f.sql, f.add)
 	})
 }
 
-// folding is the statement that reads samples or rollups, and folds them.
+// folding folds samples, or rollups, which it reads as a statement.
 type folding struct {
 	finder
 	table   table
@@ -27,42 +32,34 @@ type folding struct {
 	fold    *aggregate.Fold
 	of      int64 // the series of fold
 	parts   catalogue.Parts
+	scratch pack.Samples
 }
 
 func (f *folding) sql() (text string, args []any) {
 	var a parameters
-	if f.table != samplesTable {
-		return members(&a, f.table, f.selections, rollupColumns, ""), a
-	}
-	condition := ""
-	if w := f.query.Where(); !w.IsZero() {
-		condition = " AND value " + operators[w.Op()] + " " + a.bind(w.Value())
-	}
-	return members(&a, samplesTable, f.selections, "ts, value", condition), a
-}
-
-// operators are SQL's comparisons.
-var operators = map[aggregate.Comparison]string{
-	aggregate.Greater: ">", aggregate.GreaterOrEqual: ">=", aggregate.Less: "<", aggregate.LessOrEqual: "<=",
-	aggregate.Equal: "=", aggregate.NotEqual: "<>",
+	return members(&a, f.table, f.selections, rollupColumns), a
 }
 
 func (f *folding) add(chunk engine.Chunk) error {
-	if f.table != samplesTable {
-		return f.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
-			err := f.enter()
-			if err == nil {
-				_, err = f.fold.AddBucket(metric.Timestamp(start), part)
-			}
-			return err
-		})
-	}
-	return f.eachSeries(chunk, func(times []int64, values []float64) error {
-		if err := f.enter(); err != nil {
-			return err
+	return f.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
+		err := f.enter()
+		if err == nil {
+			_, err = f.fold.AddBucket(metric.Timestamp(start), part)
 		}
-		return f.fold.AddAll(times, values)
+		return err
 	})
+}
+
+func (f *folding) addPack(p *found) error {
+	some, err := p.Samples(&f.scratch)
+	if err != nil || some.Len() == 0 {
+		return err
+	}
+	f.selection, f.index, f.number = p.selection, p.index, seriesNumber(p.selection, int64(p.index))
+	if err := f.enter(); err != nil {
+		return err
+	}
+	return f.fold.AddAll(some.Times, some.Values)
 }
 
 // enter makes sure that the fold is that of the present series' group.

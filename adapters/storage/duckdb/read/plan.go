@@ -10,12 +10,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // collector adds the samples of shards to the answer of one attempt. Recent samples come from memory (memtable.View), stored
 // ones from the first of these that has them and fits the question:
 //
+//   - the newest packs, which are in memory, if the question needs few (packs.go);
 //   - hours or samples in the cache, which few statements fill (cached.go, few.go);
 //   - rollups or samples in the files, folded as they are read (fold.go);
 //   - where order matters, samples in the files, series by series (uncached.go).
@@ -61,14 +61,14 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 	if width == 0 {
 		return r.addSamples(ctx, selections, false)
 	}
+	inMemory := r.reader.fewRecent // Adding so few costs less than one statement.
 	if t == minutesTable {
-		if done, err := r.addCached(ctx, selections); done || err != nil {
-			return err
-		}
-	} else if columnsMax(selections) <= narrowMax && newLookup[cache.Hours](r.reader, selections).missing > 0 {
-		if w := newLookup[rawdata.Column](r.reader, selections); w.missing == 0 {
-			return r.scan(ctx, decoded{selections: selections, samples: w.blocks}, false)
-		}
+		inMemory = r.reader.samples // Cached samples are several times cheaper than SQL over minute rollups.
+	}
+	if blocks, err := inMemory(ctx, selections); err != nil {
+		return err
+	} else if blocks != nil {
+		return r.scan(ctx, decoded{selections: selections, samples: blocks}, false)
 	}
 	whole := make([]selection, 0, len(selections))
 	var rest []selection
@@ -86,20 +86,6 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 		return err
 	}
 	return r.addSamples(ctx, rest, false)
-}
-
-// narrowMax bounds the columns, one per series and window, of a question by hours that is answered from cached samples
-// where hours are not cached: adding so many costs less than one SQL statement.
-const narrowMax = 64
-
-// addCached adds the samples of selections from the cache, which is several times cheaper than SQL over minute rollups.
-// If the cache does not keep them it adds nothing, and done is false.
-func (r *collector) addCached(ctx context.Context, selections []selection) (done bool, err error) {
-	blocks, err := r.reader.samples(ctx, selections)
-	if blocks == nil || err != nil {
-		return false, err
-	}
-	return true, r.scan(ctx, decoded{selections: selections, samples: blocks}, false)
 }
 
 // chooseRollup returns the rollup table whose buckets fit the query's windows, and their width; 0 if there is none.
@@ -161,7 +147,7 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	switch {
 	case blocks != nil:
 		var hours [][]*cache.Block[cache.Hours]
-		if !overlay && bucketsHelp(r.query) && haveHours(selections) {
+		if !overlay && bucketsHelp(r.query) && haveHours(selections) && !areFewRecent(selections) {
 			if hours, err = r.reader.hours(ctx, selections); err != nil {
 				return err
 			}

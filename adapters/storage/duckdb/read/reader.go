@@ -1,16 +1,16 @@
 // Package read answers questions from what shards have in memory and in their files, in three steps:
 //
 //	select   which series and times of each shard the question needs, and in which form (source.go, selection.go, plan.go)
-//	load     from the cache, or with few statements from the files (cached.go, few.go, load.go, uncached.go)
+//	load     from the cache, or with few statements from the files (packs.go, cached.go, few.go, load.go, uncached.go)
 //	fold     into the answer: what is in memory (scan.go), or rows as they are read (fold.go)
 //
-// It also keeps in the cache what flushes have written (keep.go), and reads the newest samples back after a start
-// (refill.go). ../cache/DESIGN.md has the reasons.
+// ../cache/DESIGN.md has the reasons.
 package read
 
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -30,8 +30,10 @@ type Shard interface {
 	Memtable() *memtable.Table
 	// Extent is that of the file's runs as of the newest flush or merge. Taken after a view, it has all that the view needs.
 	Extent() *shardfile.Extent
-	// File names the file in a statement. Call it only in the text function of Files.Query.
-	File() (catalog string, format shardfile.Format)
+	// Recent returns the newest packs of the file, or nil.
+	Recent() *cache.Recent
+	// Catalog names the file in a statement.
+	Catalog() string
 	// Watch returns the present state of the file's rows. With hold none is removed until release is called.
 	Watch(hold bool) (now Rows, release func())
 	// Kept reports whether no row was removed since Watch returned then.
@@ -59,21 +61,21 @@ type Reader struct {
 	cacheBytesMax int64
 	threads       int
 	uncached      chan struct{} // one value for each running step, see awaitUncached
-	refills       refills
+	recentHits    atomic.Uint64
 }
 
 // New returns a reader that keeps up to cacheBytesMax bytes of decoded samples, and uses up to so many threads for a question.
 func New(files Files, cacheBytesMax int64, threads int) *Reader {
 	return &Reader{
 		files: files, cache: cache.New(cacheBytesMax), cacheBytesMax: cacheBytesMax, threads: threads,
-		uncached: make(chan struct{}, uncachedStepsMax), refills: refills{of: map[uint64]*refill{}, turns: make(chan struct{}, threads)},
+		uncached: make(chan struct{}, uncachedStepsMax),
 	}
 }
 
 // CacheUse returns the hits and misses of the cache, and its size.
 func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 	stats := s.cache.Stats()
-	return stats.Hits, stats.Misses, stats.Bytes
+	return stats.Hits + s.recentHits.Load(), stats.Misses, stats.Bytes
 }
 
 // ErrRewritten fails an answer during which rows were removed.

@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
@@ -89,7 +90,7 @@ type sampleCollector struct {
 func (c *sampleCollector) collectAll(ctx context.Context, parts []samplesPart) (rawdata.Answer, error) {
 	var stored []selection
 	for i := range parts {
-		stored = append(stored, withSpans(parts[i].others)...)
+		stored = append(stored, parts[i].inFiles()...)
 	}
 	w := newLookup[rawdata.Column](c.reader, stored)
 	if w.missing > 0 {
@@ -105,13 +106,21 @@ func (c *sampleCollector) collectAll(ctx context.Context, parts []samplesPart) (
 				return nil, err
 			}
 		}
-		n := len(withSpans(parts[i].others))
+		n := len(parts[i].inFiles())
 		if err := c.add(ctx, parts[i].others, w.blocks[:n]); err != nil {
 			return nil, err
 		}
 		answer[i], w.blocks = c.series, w.blocks[n:]
 	}
 	return answer, nil
+}
+
+// inFiles returns the selections that need something of their files, unless all of that is in memory.
+func (p *samplesPart) inFiles() []selection {
+	if areRecent(p.others) {
+		return nil
+	}
+	return withSpans(p.others)
 }
 
 // withSpans returns the selections that need something of their files.
@@ -121,12 +130,12 @@ func withSpans(all []selection) []selection {
 
 // collect adds the series of a selection, which may have no spans.
 func (c *sampleCollector) collect(ctx context.Context, all selection) error {
-	return c.add(ctx, []selection{all}, make([][]*cache.Block[rawdata.Column], 1))
+	return c.add(ctx, []selection{all}, nil)
 }
 
 // add adds the series of selections, shard by shard. found has the blocks of those with spans as far as they are known.
 func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*cache.Block[rawdata.Column]) (err error) {
-	if slices.ContainsFunc(found, func(of []*cache.Block[rawdata.Column]) bool { return len(of) == 0 || slices.Contains(of, nil) }) {
+	if len(found) == 0 || slices.ContainsFunc(found, func(of []*cache.Block[rawdata.Column]) bool { return len(of) == 0 || slices.Contains(of, nil) }) {
 		if found, err = c.reader.samples(ctx, withSpans(all)); err != nil {
 			return err
 		}
@@ -175,11 +184,11 @@ func (c *sampleCollector) load(ctx context.Context, p selection) error {
 		return err
 	}
 	defer release()
-	load, err := c.reader.loadSamples(ctx, []selection{p}, 0)
+	blocks, err := c.reader.loadSamples(ctx, []selection{p}, math.MaxInt64)
 	if err != nil {
 		return err
 	}
-	return c.addSelection(ctx, &p, load.blocks(0, p.windows()))
+	return c.addSelection(ctx, &p, blocks[0])
 }
 
 // addSelection adds the series of p. blocks has their stored samples by window.

@@ -37,7 +37,7 @@ func (r *collector) scan(ctx context.Context, in decoded, overlay bool) error {
 func samplesIn(in decoded) (n int64) {
 	for i, of := range in.samples {
 		for _, b := range of {
-			n += b.Samples() * int64(min(len(in.selections[i].ids), b.Len())) / int64(max(1, b.Len()))
+			n += b.Bytes() / 8 * int64(min(len(in.selections[i].ids), b.Len())) / int64(max(1, b.Len()))
 		}
 	}
 	return n
@@ -232,17 +232,16 @@ func (s *scanner) addColumn(ctx context.Context, fold *aggregate.Fold, c *rawdat
 			return context.Cause(ctx)
 		}
 		next := min(lo+stepMax, hi)
-		s.values = slices.Grow(s.values[:0], next-lo)
 		var err error
 		if ordered {
 			s.times = slices.Grow(s.times[:0], next-lo)
-			err = fold.AddAll(c.Times(lo, next, s.times), c.ValuesOf(lo, next, s.values))
+			err = fold.AddAll(c.Times(lo, next, s.times), c.Values()[lo:next])
 		} else {
 			at := metric.Timestamp(c.At(lo))
 			if !window.IsZero() {
 				next = min(next, c.From(lo, int64(window.End(window.Start(at)))))
 			}
-			err = fold.AddWithin(at, c.ValuesOf(lo, next, s.values))
+			err = fold.AddWithin(at, c.Values()[lo:next])
 		}
 		if err != nil {
 			return err
@@ -277,8 +276,8 @@ func (s *scanner) addBoth(fold *aggregate.Fold, c *rawdata.Column, lo, hi int, r
 
 // appendPoints appends samples lo to hi, exclusive, of a column.
 func appendPoints(points []memtable.Point, c *rawdata.Column, lo, hi int) []memtable.Point {
-	for i, value := range c.ValuesOf(lo, hi, nil) {
-		points = append(points, memtable.Point{At: c.At(lo + i), Value: value})
+	for i := lo; i < hi; i++ {
+		points = append(points, memtable.Point{At: c.At(i), Value: c.Values()[i]})
 	}
 	return points
 }

@@ -20,9 +20,8 @@ type selection struct {
 
 // metrics are those whose series a selection has. The zero value means that of its view.
 type metrics struct {
-	ids     []catalogue.MetricID // ascending
-	all     bool                 // the selection has every series of each
-	between bool                 // those between the first and the last of ids, too
+	ids []catalogue.MetricID // ascending
+	all bool                 // the selection has every series of each
 }
 
 // statement is a SQL statement over files, and the receiver of its result.
@@ -86,14 +85,13 @@ func (a *parameters) bind(value any) string {
 // table is a table that statements read.
 type table struct {
 	name   string
-	time   string // the column that spans refer to
-	perDay int64  // rows of a series; 0 for any number
+	perDay int64 // rows of a series; 0 for any number
 }
 
 var (
-	samplesTable = table{name: "samples", time: "ts"}
-	hoursTable   = table{name: "hours", time: "bucket", perDay: 24}
-	minutesTable = table{name: "minutes", time: "bucket", perDay: 24 * 60}
+	samplesTable = table{name: "samples"}
+	hoursTable   = table{name: "hours", perDay: 24}
+	minutesTable = table{name: "minutes", perDay: 24 * 60}
 )
 
 // rowsMax bounds the rows of a table in the selections' windows.
@@ -111,29 +109,16 @@ func rowsMax(t table, selections []selection) (n int64) {
 	return n
 }
 
-// from returns the table of a shard's file as text for FROM.
-func (t table) from(of Shard) string {
-	catalog, format := of.File()
-	if t == samplesTable {
-		return shardfile.Samples(catalog, format)
-	}
-	return catalog + "." + t.name
-}
-
-// where returns the condition for the rows of p in s up to the view's durable generation.
-func (a *parameters) where(t table, p *selection, s shardfile.Span, f filtering) string {
+// where returns the condition for the rows of the series of p up to the view's durable generation.
+func (a *parameters) where(p *selection, f filtering) string {
 	text := "metric_id = "
 	if n := len(p.metrics.ids); n > 1 {
 		text = "metric_id >= " + a.bind(int64(p.metrics.ids[0])) + " AND metric_id <= " + a.bind(int64(p.metrics.ids[n-1]))
-		if f == filterNone && !p.metrics.between {
+		if f == filterNone {
 			text += " AND list_contains(" + list(a, p.metrics.ids) + ", metric_id)"
 		}
 	} else {
 		text += a.bind(int64(p.metric))
-	}
-	text += " AND " + t.time + " >= " + a.bind(s.From) + " AND " + t.time + " <= " + a.bind(s.To)
-	if t == samplesTable {
-		text += " AND until >= " + a.bind(s.From) + " AND since <= " + a.bind(s.To)
 	}
 	text += " AND gen <= " + a.bind(int64(p.durable))
 	switch f {
@@ -182,18 +167,15 @@ func union(members []string) string { return strings.Join(members, " UNION ALL "
 
 // runStatement runs a statement over selections, which are ascending by shard.
 func (s *Reader) runStatement(ctx context.Context, selections []selection, st statement) error {
-	return runWith(ctx, s.files.Query, selections, st)
+	return s.files.Query(ctx, shardsOf(selections), st.sql, st.add)
 }
 
-// runner is one of the methods of Files.
-type runner func(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.Chunk) error) error
-
-func runWith(ctx context.Context, run runner, selections []selection, st statement) error {
+func shardsOf(selections []selection) []Shard {
 	shards := make([]Shard, 0, len(selections))
 	for i := range selections {
 		if i == 0 || selections[i].shard != selections[i-1].shard {
 			shards = append(shards, selections[i].shard)
 		}
 	}
-	return run(ctx, shards, st.sql, st.add)
+	return shards
 }

@@ -19,11 +19,12 @@ type source struct {
 	view    *memtable.View
 	extent  *shardfile.Extent
 	metric  catalogue.MetricID
+	recent  *cache.Recent
 	durable uint64 // the newest generation that is read from the file
 }
 
 func newSource(w watched, q aggregate.Query, view *memtable.View) source {
-	src := source{watched: w, query: q, view: view, extent: w.shard.Extent(), durable: view.Durable()}
+	src := source{watched: w, query: q, view: view, extent: w.shard.Extent(), durable: view.Durable(), recent: w.shard.Recent()}
 	id, known := view.Metric()
 	if src.metric = id; known {
 		src.extent = src.extent.Of(int64(id))
@@ -87,7 +88,7 @@ func (all watchedShards) unchanged() error {
 
 // versionIn identifies the content of a window that belongs to the source.
 func versionIn[T cache.Content](src *source, w shardfile.Window) cache.Version {
-	v := cache.Version{Generation: src.durable, Changes: src.since.Changes, From: cache.Always}
+	v := cache.Version{Generation: src.durable, Changes: src.since.Changes}
 	if _, hours := any(*new(T)).(cache.Hours); hours {
 		v.Sparse = src.extent.SparseIn(w)
 	}
@@ -98,20 +99,12 @@ func versionIn[T cache.Content](src *source, w shardfile.Window) cache.Version {
 // newer than the view are refused: they may contain a later flush of samples that the view has in memory.
 func sees[T cache.Content](src *source, w shardfile.Window) func(cache.Version) cache.Validity {
 	want := versionIn[T](src, w)
-	want.From, _ = src.view.Span()
-	return validity(want, src.extent, w)
-}
-
-// validity returns the test what a cached block of the window is worth to a reader of version want.
-func validity(want cache.Version, extent *shardfile.Extent, w shardfile.Window) func(cache.Version) cache.Validity {
 	return func(v cache.Version) cache.Validity {
 		switch {
 		case v.Changes > want.Changes || v.Changes == want.Changes && v.Generation > want.Generation:
 			return cache.Newer
-		case v.Changes < want.Changes || v.Sparse != want.Sparse || extent.Changed(w, v.Generation, want.Generation):
+		case v.Changes < want.Changes || v.Sparse != want.Sparse || src.extent.Changed(w, v.Generation, want.Generation):
 			return cache.Outdated
-		case v.From > want.From:
-			return cache.Short
 		}
 		return cache.Valid
 	}

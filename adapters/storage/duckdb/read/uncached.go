@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -76,13 +77,9 @@ func (r *collector) uncachedStep(ctx context.Context, selections []selection, ov
 		return err
 	}
 	defer release()
-	load, err := r.reader.loadSamples(ctx, selections, 0)
+	blocks, err := r.reader.loadSamples(ctx, selections, math.MaxInt64)
 	if err != nil {
 		return err
-	}
-	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
-	for i := range selections {
-		blocks[i] = load.blocks(i, selections[i].windows())
 	}
 	return r.scan(ctx, decoded{selections: selections, samples: blocks}, overlay)
 }
@@ -98,11 +95,11 @@ func (r *collector) uncachedSeries(ctx context.Context, p selection, overlay boo
 	s := newScanner(r.query, r.builder, overlay)
 	return s.seriesOf(ctx, &p, p.ids[0], len(windows), func(w int) (*rawdata.Column, *cache.Hours, error) {
 		part := p.inWindow(windows[w])
-		load, err := r.reader.loadSamples(ctx, []selection{part}, 0)
+		blocks, err := r.reader.loadSamples(ctx, []selection{part}, math.MaxInt64)
 		if err != nil {
 			return nil, nil, err
 		}
-		cursor := load.blocks(0, windows[w:w+1])[0].Cursor()
+		cursor := blocks[0][0].Cursor()
 		column, _ := cursor.Find(p.ids[0])
 		return column, nil, nil
 	})

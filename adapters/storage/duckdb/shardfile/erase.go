@@ -3,8 +3,9 @@ package shardfile
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -18,8 +19,7 @@ type eraser struct {
 	ctx     context.Context //nolint:containedctx // lives for one transaction
 	conn    *engine.Conn
 	catalog string
-	format  Format // of what is written
-	stored  Format // of what is read
+	format  Format
 	runs    map[runKey]*Run
 	erased  int64 // number of samples
 	renewed bool  // runs were merged
@@ -36,18 +36,30 @@ func newEraser(ctx context.Context, c *engine.Conn, catalog string) (*eraser, er
 		return nil, err
 	}
 	e := &eraser{ctx: ctx, conn: c, catalog: catalog, runs: make(map[runKey]*Run, len(runs))}
-	if e.stored, _, _, err = identity(ctx, c, catalog); err != nil {
+	if e.format, _, _, err = identity(ctx, c, catalog); err != nil {
 		return nil, err
 	}
-	e.format = e.stored
 	for i := range runs {
 		e.runs[runs[i].key()] = &runs[i]
 	}
 	return e, nil
 }
 
-// samples returns the file's samples, see Samples.
-func (e *eraser) samples() string { return Samples(e.catalog, e.stored) }
+// source returns the samples of runs, of the series that where selects.
+func (e *eraser) source(runs []Run, where string, args ...any) Source {
+	return Source{Catalog: e.catalog, Runs: runs, Where: where, Args: args, Stream: e.conn.Stream}
+}
+
+// runsIn returns the runs that may still have samples in s.
+func (e *eraser) runsIn(s Span) (runs []Run) {
+	for _, r := range e.runs {
+		if r.Rows > 0 {
+			runs = append(runs, *r)
+		}
+	}
+	slices.SortFunc(runs, compareRuns)
+	return RunsIn(runs, s, math.MaxInt64)
+}
 
 // finish updates the table of runs.
 func (e *eraser) finish() error {
@@ -62,14 +74,7 @@ func (e *eraser) finish() error {
 
 // writeRuns adds the runs that still have rows to the file catalog.
 func (e *eraser) writeRuns(catalog string) error {
-	var left []Run
-	for _, r := range e.runs {
-		if r.Rows > 0 {
-			left = append(left, *r)
-		}
-	}
-	slices.SortFunc(left, compareRuns)
-	return writeRuns(e.ctx, e.conn, catalog, left)
+	return writeRuns(e.ctx, e.conn, catalog, e.runsIn(Always))
 }
 
 func (e *eraser) exec(text string, args ...any) error {
@@ -106,22 +111,6 @@ func (e *eraser) replaceRuns(old, merged []Run) error {
 	return nil
 }
 
-// countRemovedWhere records that the rows selected by where are removed, and reports whether there are any.
-func (e *eraser) countRemovedWhere(where string, args []any) (found bool, err error) {
-	text := "SELECT gen, since, count(*) FROM " + e.catalog + ".points WHERE " + where + " GROUP BY gen, since"
-	err = e.conn.Query(e.ctx, text, args, func(chunk engine.Chunk) error {
-		gens, since, counts := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
-		for row, gen := range gens {
-			found = true
-			if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return found, err
-}
-
 // rollups are the rollup tables.
 var rollups = []struct {
 	table string
@@ -129,68 +118,75 @@ var rollups = []struct {
 }{{"hours", HourMicros}, {"minutes", MinuteMicros}}
 
 // ofMetrics returns the condition that selects the rows of metrics, and the value of its parameter.
-func ofMetrics(metrics []catalogue.MetricID, parameter string) (where string, value any) {
+func ofMetrics(metrics []catalogue.MetricID) (where string, value any) {
 	if len(metrics) == 1 { // A comparison lets DuckDB skip blocks, a join does not.
-		return "metric_id = " + parameter, int64(metrics[0])
+		return "metric_id = $1", int64(metrics[0])
 	}
 	ids := make([]int64, len(metrics))
 	for i, id := range metrics {
 		ids[i] = int64(id)
 	}
-	return "metric_id IN (SELECT unnest(" + parameter + "::BIGINT[]))", ids
+	return "metric_id IN (SELECT unnest($1::BIGINT[]))", ids
 }
 
 // applyTombstone deletes the rows that a deletion covers. All rows in the file are older than the deletion.
 func (e *eraser) applyTombstone(x memtable.Erasure) error {
-	selected, metrics := ofMetrics(x.Metrics, "$1")
-	where := selected + " AND " + tsSQL + " >= $2 AND until >= $2 AND " + tsSQL + " <= $3 AND since <= $3"
-	args := []any{metrics, x.From, x.To}
-	found, err := e.countRemovedWhere(where, args)
-	if err != nil {
+	selected, metrics := ofMetrics(x.Metrics)
+	if err := e.erase(Span{From: x.From, To: x.To}, selected, metrics); err != nil {
 		return err
-	}
-	if !found { // Expired days may have left newest samples.
-		return e.restoreNewest(x)
-	}
-	if err := e.exec("DELETE FROM "+e.catalog+".points WHERE "+where, args...); err != nil {
-		return err
-	}
-	for _, r := range rollups {
-		if err := e.exec("DELETE FROM "+e.catalog+"."+r.table+" WHERE "+selected+" AND bucket > $2 AND bucket <= $3",
-			metrics, x.From-r.width, x.To); err != nil {
-			return err
-		}
-		// The first and the last bucket may have remaining samples.
-		edges, _ := ofMetrics(x.Metrics, "$3")
-		edges += " AND (ts >= $4 AND until >= $4 AND ts < $4 + $2 AND since < $4 + $2" +
-			" OR ts >= $5 AND until >= $5 AND ts < $5 + $2 AND since < $5 + $2)"
-		if err := e.exec("INSERT INTO "+e.catalog+"."+r.table+" "+rollupOf(e.samples(), edges+e.rolledUpBy(r.width), r.width),
-			Lift(r.width), r.width, metrics, FloorTo(x.From, r.width), FloorTo(x.To, r.width)); err != nil {
-			return err
-		}
 	}
 	return e.restoreNewest(x)
 }
 
-// rolledUpBy returns the condition that selects the samples which have rollups of a width.
-func (e *eraser) rolledUpBy(width int64) string {
-	all := true
-	for _, r := range e.runs {
-		all = all && r.by(width)
+// dropBefore deletes the samples and rollups of metrics, nil for all, before a cut-off.
+func (e *eraser) dropBefore(metrics []int64, cutoff int64) error {
+	before := Span{From: math.MinInt64, To: cutoff - 1}
+	if metrics == nil {
+		return e.erase(before, "true")
 	}
-	if all {
-		return ""
+	return e.erase(before, "metric_id IN (SELECT unnest($1::BIGINT[]))", metrics)
+}
+
+// erase removes the samples in a span of the series that where selects. Only the windows at its ends are read.
+func (e *eraser) erase(s Span, where string, args ...any) error {
+	erased, runs := e.erased, e.runsIn(s)
+	for _, f := range formsOf(runs) {
+		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To), args); err != nil {
+			return err
+		}
 	}
-	numbers := strconv.Itoa(rolledUpMinutes)
-	if width == HourMicros {
-		numbers += ", " + strconv.Itoa(rolledUpHours)
+	for i := 0; i < len(rollups) && e.erased > erased; i++ {
+		r := rollups[i]
+		text := fmt.Sprintf("DELETE FROM %s.%s WHERE %s AND bucket >= %d AND bucket <= %d", e.catalog, r.table, where, s.From, s.To-r.width+1)
+		if err := e.exec(text, args...); err != nil {
+			return err
+		}
 	}
-	return " AND (gen, since) IN (SELECT gen, day * 86400000000 FROM " + e.catalog + ".runs WHERE minutes IN (" + numbers + "))"
+	ends := slices.DeleteFunc(runs, func(r Run) bool { return s.With(r.span()) == s })
+	return e.removeFrom(e.source(ends, where, args...), func([]Pack) ([]Span, error) { return []Span{s}, nil })
+}
+
+// deleteRows deletes the rows of a form that where selects, and counts their samples.
+func (e *eraser) deleteRows(f Form, where string, args []any) error {
+	from, erased := " FROM "+f.Table(e.catalog)+" WHERE "+where, e.erased
+	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args, func(chunk engine.Chunk) error {
+		since, counts := chunk.Int64s(1), chunk.Int64s(2)
+		for row, gen := range chunk.Int64s(0) {
+			if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil || e.erased == erased {
+		return err
+	}
+	return e.exec("DELETE"+from, args...)
 }
 
 // restoreNewest updates the newest samples of series that may have lost theirs.
 func (e *eraser) restoreNewest(x memtable.Erasure) error {
-	selected, metrics := ofMetrics(x.Metrics, "$1")
+	selected, metrics := ofMetrics(x.Metrics)
 	series := "series_id IN (SELECT id FROM " + e.catalog + ".series WHERE " + selected + ")"
 	if x.From <= int64(metric.TimestampMin) { // A newest sample after the range is still the newest.
 		return e.exec("DELETE FROM "+e.catalog+".newest WHERE ts <= $2 AND "+series, metrics, x.To)
@@ -207,30 +203,14 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	if err := e.exec("DELETE FROM "+e.catalog+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))", lost); err != nil {
 		return err
 	}
-	order, value, args := "{'ts': ts, 'gen': gen, 'place': place}", "value", []any{metrics, lost}
-	if e.format >= FormatNumbers {
-		value, args = "CASE WHEN value = 0 AND signbit(value) THEN $3 ELSE value END", append(args, negativeZero)
-	}
-	return e.exec("INSERT INTO "+e.catalog+".newest SELECT series_id, max(ts), arg_max("+value+", "+order+"), arg_max(gen, "+order+") FROM "+
-		e.samples()+" WHERE "+selected+" AND series_id IN (SELECT unnest($2::BIGINT[])) GROUP BY series_id", args...)
-}
-
-// dropBefore deletes the samples and rollups of metrics, nil for all, before a cut-off, which is the begin of a day.
-func (e *eraser) dropBefore(metrics []int64, cutoff int64) error {
-	of, args := "", []any{cutoff}
-	if metrics != nil {
-		of = " AND metric_id IN (SELECT unnest($2::BIGINT[]))"
-		args = append(args, metrics)
-	}
-	where := "since < $1 AND " + tsSQL + " < $1" + of
-	found, err := e.countRemovedWhere(where, args)
-	if err != nil || !found {
+	left := e.source(e.runsIn(Always), selected+" AND series_id IN (SELECT unnest($2::BIGINT[]))", metrics, lost)
+	found, err := left.Newest(e.ctx, []Span{Always})
+	if err != nil {
 		return err
 	}
-	for _, r := range rollups {
-		if err := e.exec("DELETE FROM "+e.catalog+"."+r.table+" WHERE bucket < $1"+of, args...); err != nil {
-			return err
-		}
+	var rows []newest
+	for _, id := range slices.Sorted(maps.Keys(found)) {
+		rows = append(rows, newest{id, found[id]})
 	}
-	return e.exec("DELETE FROM "+e.catalog+".points WHERE "+where, args...)
+	return e.writeNewest(rows)
 }

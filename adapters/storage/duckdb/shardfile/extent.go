@@ -5,16 +5,23 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+	"sort"
 )
 
 // Span is a range of time in microseconds, both ends included.
 type Span struct{ From, To int64 }
+
+// Always has the times of all samples.
+var Always = Span{From: math.MinInt64, To: math.MaxInt64}
 
 // Intersect returns the intersection of s and o. ok is false if it is empty.
 func (s Span) Intersect(o Span) (both Span, ok bool) {
 	both = Span{From: max(s.From, o.From), To: min(s.To, o.To)}
 	return both, both.From <= both.To
 }
+
+// With returns the least span that has s and o.
+func (s Span) With(o Span) Span { return Span{From: min(s.From, o.From), To: max(s.To, o.To)} }
 
 // Without returns spans, ascending and disjoint, without hole.
 func Without(spans []Span, hole Span) []Span {
@@ -67,7 +74,7 @@ func NewExtent(runs []Run) *Extent {
 	e := &Extent{runs: runs, All: Span{From: math.MaxInt64, To: math.MinInt64}}
 	var windows []Window
 	for _, r := range runs {
-		e.All = Span{From: min(e.All.From, r.From), To: max(e.All.To, r.To)}
+		e.All = e.All.With(Span{From: r.From, To: r.To})
 		windows = append(windows, Window{Day: r.Day, Days: r.Days})
 	}
 	slices.SortFunc(windows, func(a, b Window) int {
@@ -213,14 +220,16 @@ func (e *Extent) Cut(spans []Span, width int64) (whole, rest []Span) {
 // ceilTo returns the least multiple of width that is at or after at.
 func ceilTo(at, width int64) int64 { return -FloorTo(-at, width) }
 
-// RunsIn returns the number of runs that may have samples in s.
-func (e *Extent) RunsIn(s Span) (n int) {
+// Generations returns the oldest and the newest generation of the runs of a form that may have samples in s. Without such runs
+// the oldest is greater.
+func (e *Extent) Generations(f Form, s Span) (oldest, newest int64) {
+	oldest = math.MaxInt64
 	for i := range e.runs {
-		if e.runs[i].From <= s.To && e.runs[i].To >= s.From {
-			n++
+		if r := &e.runs[i]; r.Form == f && r.From <= s.To && r.To >= s.From {
+			oldest, newest = min(oldest, r.Gen), max(newest, r.Gen)
 		}
 	}
-	return n
+	return oldest, newest
 }
 
 // HasMinutes reports whether every run with samples in s has minute rollups.
@@ -242,6 +251,16 @@ func (e *Extent) RowsAbout(s Span) (n float64) {
 		}
 	}
 	return n
+}
+
+// BeginOfLast estimates from when on the file has no more than so many samples: math.MinInt64 if it has no more at all.
+func (e *Extent) BeginOfLast(samples float64) int64 {
+	if float64(RowsOf(e.runs)) <= samples {
+		return math.MinInt64
+	}
+	return e.All.From + int64(sort.Search(int(e.All.To-e.All.From+1), func(i int) bool {
+		return e.RowsAbout(Span{From: e.All.From + int64(i), To: e.All.To}) <= samples
+	}))
 }
 
 // RowsIn bounds the number of samples in a window.

@@ -1,6 +1,7 @@
 package shardfile
 
 import (
+	"math"
 	"slices"
 	"testing"
 
@@ -145,7 +146,7 @@ func TestExtent(t *testing.T) {
 	if e.HasMinutes(Span{0, 6 * DayMicros}) || !e.HasMinutes(Span{0, 2 * DayMicros}) {
 		t.Error("haveMinutes is not that of the runs in the span")
 	}
-	if e.RowsIn(Window{4, 4}) != 11 || e.RunsIn(Span{0, 5 * DayMicros}) != 3 {
+	if e.RowsIn(Window{4, 4}) != 11 || len(RunsIn(e.runs, Span{0, 5 * DayMicros}, math.MaxInt64)) != 3 {
 		t.Error("rows or runs are not those of the runs there")
 	}
 }

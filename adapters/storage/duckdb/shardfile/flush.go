@@ -3,12 +3,13 @@ package shardfile
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -49,14 +50,30 @@ func WriteFlush(
 // newest is the newest sample of a series in one flush.
 type newest struct {
 	series catalogue.SeriesID
-	point  memtable.Point
+	Newest
+}
+
+// negativeZero stands for one in the table newest, because DuckDB's compressions take it for a zero. No sample has this NaN.
+var negativeZero = math.Float64frombits(math.Float64bits(metric.NaN) + 1)
+
+// writeNewest adds rows to the table newest.
+func (e *eraser) writeNewest(all []newest) error {
+	return appendRows(e.ctx, e.conn, e.catalog, "newest", len(all), func(b engine.Batch, first, rows int) {
+		ids, times, values, gens := b.Int64s(0), b.Int64s(1), b.Float64s(2), b.Int64s(3)
+		for row, n := range all[first : first+rows] {
+			ids[row], times[row], values[row], gens[row] = int64(n.series), n.At, n.Value, n.gen
+			if e.format >= FormatPacks && n.Value == 0 && math.Signbit(n.Value) {
+				values[row] = negativeZero
+			}
+		}
+	})
 }
 
 // writeGenerations writes generations, and reports whether it removed rows of the file. It updates the next numbers of
 // state.
 func writeGenerations(ctx context.Context, c *engine.Conn, catalog string, state *State, generations []*memtable.Generation) (erased bool, err error) {
 	last := generations[len(generations)-1]
-	list, gen := last.Series(), int64(last.Last())
+	list := last.Series()
 	before, err := countRows(ctx, c, catalog)
 	if err != nil {
 		return false, err
@@ -80,15 +97,7 @@ func writeGenerations(ctx context.Context, c *engine.Conn, catalog string, state
 	if err := writeSeries(ctx, c, catalog, list, before, state); err != nil {
 		return false, fmt.Errorf("series: %w", err)
 	}
-	err = appendRows(ctx, c, catalog, "newest", len(observed), func(b engine.Batch, first, rows int) {
-		ids, times, values, gens := b.Int64s(0), b.Int64s(1), b.Float64s(2), b.Int64s(3)
-		for row, n := range observed[first : first+rows] {
-			ids[row], times[row], values[row], gens[row] = int64(n.series), n.point.At, n.point.Value, gen
-			if e.format >= FormatNumbers && rawdata.IsNegativeZero(n.point.Value) {
-				values[row] = negativeZero
-			}
-		}
-	})
+	err = e.writeNewest(observed)
 	if err == nil && before.newest+len(observed) > newestRowsPerSeries*max(list.Stored(), engine.RowsMax()) {
 		err = compactNewest(ctx, c, catalog)
 	}

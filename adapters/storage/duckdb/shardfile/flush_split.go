@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // writeSamples appends the samples of generations, except the unchanged ones (see eraseFor), as one run per window. It
@@ -19,26 +20,17 @@ func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable
 		return nil, nil, nil
 	}
 	by := Rollups{
-		Hours:   e.format < FormatNumbers || isHourly(extent),
+		Hours:   e.format < FormatPacks || isHourly(extent),
 		Minutes: int64(extent.Samples) >= minutesDensityMin*extent.SeriesMinutes,
 	}
-	w, err := newRunWriter(e.ctx, e.conn, e.catalog, e.format, int64(last.Last()), by, int64(extent.Samples))
-	if err != nil {
-		return nil, nil, err
-	}
+	w := newRunWriter(e.ctx, e.conn, e.catalog)
 	o := newWindowSplitter(w, last.Series(), layoutOf(extent, last.Retention(), e.runs, time.Now().UnixMicro()))
-	o.unchanged = unchanged
-	err = memtable.EachResolved(generations, o.resolved)
+	o.unchanged, o.run = unchanged, Run{Gen: int64(last.Last()), Form: e.format.form(), Rollups: by}
+	err := memtable.EachResolved(generations, o.resolved)
 	if err == nil {
 		err = o.finish()
 	}
-	var runs []Run
-	if err == nil {
-		runs, err = w.finish()
-	}
-	if e := w.close(err == nil); err == nil {
-		err = e
-	}
+	runs, err := w.close(err)
 	return runs, o.observed, err
 }
 
@@ -57,12 +49,14 @@ func isHourly(e memtable.Extent) bool { return int64(e.Samples)*60 >= hoursDensi
 // samples of the first series, since that is mostly the fullest one.
 type windowSplitter struct {
 	writer   *runWriter
+	run      Run // what all runs have in common
 	list     catalogue.List
 	layout   layout
 	observed []newest
 
 	unchanged []bool // of the replacing samples that are still to come
 	scratch   []memtable.Point
+	samples   pack.Samples
 
 	current Window // the one that is being written
 	begun   bool
@@ -105,7 +99,7 @@ func (o *windowSplitter) resolved(id catalogue.SeriesID, points []memtable.Point
 // series adds the samples of the next series, at least one, sorted.
 func (o *windowSplitter) series(id catalogue.SeriesID, points []memtable.Point) error {
 	newestPoint := points[len(points)-1]
-	o.observed = append(o.observed, newest{series: id, point: newestPoint})
+	o.observed = append(o.observed, newest{series: id, Newest: Newest{Point: newestPoint, gen: o.run.Gen}})
 	if !o.begun {
 		if err := o.begin(o.fullest(points)); err != nil {
 			return err
@@ -148,12 +142,18 @@ func (o *windowSplitter) fullest(points []memtable.Point) (best Window) {
 
 func (o *windowSplitter) begin(w Window) error {
 	o.current, o.begun = w, true
-	return o.writer.begin(w.Day, w.Days)
+	o.run.Day, o.run.Days = w.Day, w.Days
+	return o.writer.begin(o.run)
 }
 
 func (o *windowSplitter) write(id catalogue.SeriesID, points []memtable.Point) error {
-	metric := o.list.MetricOf(id)
-	return o.writer.add(int64(metric), int64(id), points)
+	for some := range slices.Chunk(points, waitingMax) {
+		memtable.SetSamples(&o.samples, some)
+		if err := o.writer.add(PlaceOf(o.list.MetricOf(id), id), o.samples); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (o *windowSplitter) keep(in Window, id catalogue.SeriesID, points []memtable.Point) {

@@ -35,59 +35,47 @@ func (e *eraser) mergeAll(merges [][]Run, expired []Expiry) error {
 			return fmt.Errorf("drop expired days: %w", err)
 		}
 	}
-	if len(merges) > 0 {
-		last := int64(-1)
-		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+e.catalog+".points", nil, func(chunk engine.Chunk) error {
-			last = chunk.Int64s(0)[0]
+	lastRows := map[Form]int64{}
+	for _, f := range formsOf(slices.Concat(merges...)) {
+		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.catalog), nil, func(chunk engine.Chunk) error {
+			lastRows[f] = chunk.Int64s(0)[0]
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		for _, runs := range merges {
-			if err := e.mergeRuns(runs, last); err != nil {
-				return err
-			}
+	}
+	for _, runs := range merges {
+		if err := e.mergeRuns(runs, lastRows); err != nil {
+			return err
 		}
 	}
 	return e.finish()
 }
 
-// Copy fills the new file to, of the format of from or a later one, with the content of from: first the rows that are not
+// Copy fills the new file to with the content of from: first the rows that are not
 // merged, in their order, then one run for each element of merges.
-func Copy(ctx context.Context, c *engine.Conn, from, to string, format Format, merges [][]Run) error {
+func Copy(ctx context.Context, c *engine.Conn, from, to string, merges [][]Run) error {
 	return c.Transact(ctx, func() error {
 		e, err := newEraser(ctx, c, from)
 		if err != nil {
 			return err
 		}
-		if err := create(ctx, c, to, all); err != nil {
+		if err := create(ctx, c, to, 0, e.format); err != nil {
 			return err
-		}
-		if format >= FormatNumbers {
-			if err := AddNumbers(ctx, c, to); err != nil {
-				return err
-			}
 		}
 		for _, t := range tables {
-			if t.name == "runs" {
+			if t.name == "runs" || !hasTable(e.format, t.name) {
 				continue
 			}
-			columns, where := "*", unmerged(t.name, merges)
-			switch {
-			case t.name == "points" && format > e.format:
-				columns = "*, 0, 0, 0"
-			case t.name == "newest":
+			where := unmerged(t.name, merges)
+			if t.name == "newest" {
 				where = " WHERE rowid IN (" + newestRows(from) + ")"
 			}
-			if err := c.Exec(ctx, "INSERT INTO "+to+"."+t.name+" SELECT "+columns+" FROM "+from+"."+t.name+where); err != nil {
+			if err := c.Exec(ctx, "INSERT INTO "+to+"."+t.name+" SELECT * FROM "+from+"."+t.name+where); err != nil {
 				return err
 			}
 		}
-		if err := setFormat(ctx, c, to, format); err != nil { // The copied row has that of from.
-			return err
-		}
-		e.format = format
 		for _, runs := range merges {
 			if err := e.writeMerged(to, runs); err != nil {
 				return err
@@ -99,7 +87,7 @@ func Copy(ctx context.Context, c *engine.Conn, from, to string, format Format, m
 
 // unmerged returns the clause that excludes the rows of a table which merges replace.
 func unmerged(table string, merges [][]Run) string {
-	if !slices.Contains([]string{"points", "hours", "minutes"}, table) || len(merges) == 0 {
+	if !slices.Contains([]string{"points", "packs", "hours", "minutes"}, table) || len(merges) == 0 {
 		return ""
 	}
 	replaced := make([]string, len(merges))

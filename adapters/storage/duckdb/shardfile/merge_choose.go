@@ -18,9 +18,9 @@ const (
 	stepWindowsMax = 64
 )
 
-// ChooseMerges returns the runs to merge next, of at most stepWindowsMax windows. Each element has at least two runs of
-// one window, consecutive in the log. With all their sizes do not matter.
-func ChooseMerges(runs []Run, all bool) (merges [][]Run) {
+// ChooseMerges returns the runs to merge next, of at most stepWindowsMax windows. Each element has runs of one window,
+// consecutive in the log: at least two, or one that has not the form of the file's format yet. With all their sizes do not matter.
+func ChooseMerges(runs []Run, format Format, all bool) (merges [][]Run) {
 	sorted := slices.SortedFunc(slices.Values(runs), compareRuns)
 	for len(sorted) > 0 && len(merges) < stepWindowsMax {
 		n := 1
@@ -28,6 +28,9 @@ func ChooseMerges(runs []Run, all bool) (merges [][]Run) {
 			n++
 		}
 		chosen := chooseRuns(withBarriers(sorted[:n], runs), all)
+		if i := slices.IndexFunc(sorted[:n], func(r Run) bool { return r.Form != format.form() }); i >= 0 && chosen == nil {
+			chosen = sorted[i : i+1]
+		}
 		sorted = sorted[n:]
 		if len(chosen) > 0 {
 			merges = append(merges, chosen)

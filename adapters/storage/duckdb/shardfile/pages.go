@@ -112,7 +112,7 @@ func dropPages(ctx context.Context, c *engine.Conn, catalog string, gone []int64
 		return nil
 	}
 	where := " WHERE number >= $1 AND number <= $2 AND number IN (SELECT unnest($3::BIGINT[]))"
-	for _, table := range pageTables {
+	for _, table := range []string{"pages", "page_rows"} {
 		if err := c.Query(ctx, "DELETE FROM "+catalog+"."+table+where, []any{gone[0], gone[len(gone)-1], gone}, nil); err != nil {
 			return err
 		}

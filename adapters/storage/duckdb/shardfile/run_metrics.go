@@ -12,7 +12,7 @@ import (
 const (
 	// runMetricsMax bounds the metrics that are listed for a run.
 	runMetricsMax = 1000
-	// metricsRowsMax bounds the samples that are read to list metrics, which takes up to 20 ns of processor time for each.
+	// metricsRowsMax bounds the samples that are read to list metrics.
 	metricsRowsMax = 1 << 25
 )
 
@@ -27,9 +27,9 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, catalog string, runs, know
 	for _, r := range missing {
 		of[r.key()] = r
 	}
-	text := "SELECT DISTINCT gen, since, metric_id FROM " + catalog + ".points WHERE gen >= $1 AND gen <= $2 AND (gen, since) IN (" +
+	text := "SELECT DISTINCT gen, since, metric_id FROM " + catalog + ".packs WHERE gen >= $1 AND gen <= $2 AND (gen, since) IN (" +
 		"SELECT gen, day * 86400000000 FROM " + catalog + ".runs WHERE minutes = $3) ORDER BY ALL"
-	args := []any{missing[len(missing)-1].Gen, missing[0].Gen, int64(rolledUpNot)}
+	args := []any{missing[len(missing)-1].Gen, missing[0].Gen, int64(formStep + rolledUpNot)}
 	err := c.Query(ctx, text, args, func(chunk engine.Chunk) error {
 		gens, since, metrics := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range gens {

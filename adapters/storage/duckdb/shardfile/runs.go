@@ -24,6 +24,7 @@ type Run struct {
 	Days     int64 // width of the window: a power of two; Day is a multiple of it
 	Rows     int64 // number of samples
 	From, To int64 // times of the first and the last sample
+	Form     Form
 	Rollups
 	Metrics []int64 // of a run without hours, ascending, see LoadMetrics; nil means any
 }
@@ -31,11 +32,12 @@ type Run struct {
 // Rollups says by what a run's samples are rolled up. Where minutes are, hours are, too.
 type Rollups struct{ Hours, Minutes bool }
 
-// The numbers of Rollups in the table of runs. Only files of FormatNumbers have rolledUpNot.
+// The numbers of Rollups in the table of runs. Only runs AsPacks have rolledUpNot, and they add formStep.
 const (
 	rolledUpHours = iota
 	rolledUpMinutes
 	rolledUpNot
+	formStep
 )
 
 func (r Rollups) number() int64 {
@@ -46,14 +48,6 @@ func (r Rollups) number() int64 {
 		return rolledUpHours
 	}
 	return rolledUpNot
-}
-
-// by reports whether there are rollups of a width.
-func (r Rollups) by(width int64) bool {
-	if width == MinuteMicros {
-		return r.Minutes
-	}
-	return r.Hours
 }
 
 // span returns the run's window.
@@ -131,10 +125,11 @@ func LoadRuns(ctx context.Context, c *engine.Conn, catalog string) ([]Run, error
 	text := "SELECT gen, day, days, rows, min_ts, max_ts, minutes FROM " + catalog + ".runs"
 	err := c.Query(ctx, text, nil, func(chunk engine.Chunk) error {
 		for row := range chunk.Rows() {
+			form, rolled := Form(chunk.Int64s(6)[row]/formStep), chunk.Int64s(6)[row]%formStep
 			runs = append(runs, Run{
 				Gen: chunk.Int64s(0)[row], Day: chunk.Int64s(1)[row], Days: chunk.Int64s(2)[row], Rows: chunk.Int64s(3)[row],
 				From: chunk.Int64s(4)[row], To: chunk.Int64s(5)[row],
-				Rollups: Rollups{Hours: chunk.Int64s(6)[row] != rolledUpNot, Minutes: chunk.Int64s(6)[row] == rolledUpMinutes},
+				Form: form, Rollups: Rollups{Hours: rolled != rolledUpNot, Minutes: rolled == rolledUpMinutes},
 			})
 		}
 		return nil
@@ -149,7 +144,7 @@ func LoadRuns(ctx context.Context, c *engine.Conn, catalog string) ([]Run, error
 func writeRuns(ctx context.Context, c *engine.Conn, catalog string, runs []Run) error {
 	return appendRows(ctx, c, catalog, "runs", len(runs), func(b engine.Batch, first, rows int) {
 		for row, r := range runs[first : first+rows] {
-			for column, value := range []int64{r.Gen, r.Day, r.Days, r.Rows, r.From, r.To, r.number()} {
+			for column, value := range []int64{r.Gen, r.Day, r.Days, r.Rows, r.From, r.To, int64(r.Form)*formStep + r.number()} {
 				b.Int64s(column)[row] = value
 			}
 		}

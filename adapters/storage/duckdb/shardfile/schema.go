@@ -2,7 +2,7 @@
 // samples in them.
 //
 // A file has samples in runs (Run), one per flush and window of time, with rollups by hour and minute, the catalogue of
-// series and the applied state (State). Queries take a table from Samples and choose times with an Extent.
+// series and the applied state (State). Readers get samples as Packs (Form, Source), and choose times with an Extent.
 //
 // All functions work on an attached file, which SQL knows as catalog. CreateTables fills a new one, ReadState,
 // LoadSeries, LoadNewest and LoadRuns read an existing one. WriteFlush and Merge run in a transaction of the caller,
@@ -13,7 +13,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -29,14 +28,17 @@ const (
 	formatWithoutPages Format = 3
 	// FormatPlain is what the members of a cluster of any format level read.
 	FormatPlain Format = 4
-	// FormatNumbers has numberColumns in points, and may have runs without hours. Files get it once all members read it.
-	FormatNumbers Format = 5
+	// FormatPacks has runs AsPacks, which may lack hours. Files get it once all members read it. No release wrote format 5.
+	FormatPacks Format = 6
 )
 
-// pageTables are the tables that format 4 has added.
-var pageTables = []string{"pages", "page_rows"}
-
-func all(string) bool { return true }
+// form returns the form in which new runs are written.
+func (f Format) form() Form {
+	if f >= FormatPacks {
+		return AsPacks
+	}
+	return AsPoints
+}
 
 // NewFileOptions are the options of Attach for a new file. Small blocks waste less space at the end of each column, and
 // only this storage version compresses doubles in them.
@@ -50,6 +52,12 @@ const groupOption = "ROW_GROUP_SIZE 20480"
 // repeated is the type of a column with long sequences of one value. Types name their compression where it is known,
 // because DuckDB would otherwise try all of them for each block at each checkpoint.
 const repeated = "BIGINT NOT NULL USING COMPRESSION rle"
+
+// near is the type of a column whose neighbouring values differ little, mostlyZero that of one with few other values.
+const (
+	near       = "BIGINT NOT NULL USING COMPRESSION bitpacking"
+	mostlyZero = "DOUBLE NOT NULL USING COMPRESSION rle"
+)
 
 // random is the type of a column that cannot be compressed.
 const random = "BIGINT NOT NULL USING COMPRESSION uncompressed"
@@ -65,8 +73,10 @@ var tables = []struct{ name, columns string }{
 	{"metrics", "id BIGINT NOT NULL, name VARCHAR NOT NULL"},
 	{"series", "id BIGINT NOT NULL, metric_id BIGINT NOT NULL, key " + similar},
 	{"newest", "series_id BIGINT NOT NULL, ts BIGINT NOT NULL, value DOUBLE NOT NULL, gen BIGINT NOT NULL"},
-	{"points", "metric_id " + repeated + ", series_id " + repeated + ", t BIGINT NOT NULL USING COMPRESSION bitpacking, value DOUBLE NOT NULL, " +
+	{"points", "metric_id " + repeated + ", series_id " + repeated + ", t " + near + ", value DOUBLE NOT NULL, " +
 		"gen " + repeated + ", since " + repeated + ", until " + repeated + ", unit " + repeated + ", shift " + repeated},
+	{"packs", "metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated + ", until " + repeated +
+		", count " + near + ", data BLOB NOT NULL USING COMPRESSION uncompressed"},
 	{"hours", rollupColumns},
 	{"minutes", rollupColumns},
 	{"runs", "gen BIGINT NOT NULL, day BIGINT NOT NULL, days BIGINT NOT NULL, rows BIGINT NOT NULL, " +
@@ -74,32 +84,6 @@ var tables = []struct{ name, columns string }{
 	{"pages", "number BIGINT NOT NULL"},
 	{"page_rows", "number " + repeated + ", bytes " + repeated + ", a " + random + ", b " + random + ", c " + random + ", d " + random},
 }
-
-// numberColumns are the columns that FormatNumbers has added to points, see numbers.go.
-var numberColumns = []string{
-	"number BIGINT USING COMPRESSION bitpacking DEFAULT 0", "base BIGINT USING COMPRESSION rle DEFAULT 0", "scale DOUBLE USING COMPRESSION rle DEFAULT 0",
-}
-
-// Samples returns the samples of a file as a subquery for FROM. Its columns are metric_id, series_id, ts, value, gen,
-// since, until and place, which is the log order among samples of one gen, series and time; and plain, which is finite
-// where value is.
-//
-// A sample's time is stored as a number of steps of length unit since the begin of its window: t + shift. t continues
-// from series to series (see stepCount), and shift corrects that, with one value for all samples of a series. So t has
-// no jumps between two series and compresses well.
-//
-// DuckDB cannot skip blocks by ts. Queries for a range of time must also ask for since <= its end and until >= its
-// begin: these are the first and last instant of the window.
-func Samples(catalog string, format Format) string {
-	value := "value"
-	if format >= FormatNumbers {
-		value = "CASE WHEN scale = 0 THEN value ELSE (number + base) / scale END AS value"
-	}
-	return "(SELECT metric_id, series_id, " + tsSQL + " AS ts, " + value + ", value AS plain, gen, since, until, rowid AS place FROM " + catalog + ".points)"
-}
-
-// tsSQL is the time of a row of points, see Samples.
-const tsSQL = "since + unit * (t + shift)"
 
 // Attach attaches a file as catalog. Empty options open an existing file for writing.
 func Attach(ctx context.Context, c *engine.Conn, file, catalog, options string) error {
@@ -121,23 +105,23 @@ func Checkpoint(ctx context.Context, c *engine.Conn, catalog string) error {
 }
 
 // CreateTables fills a new file.
-func CreateTables(ctx context.Context, c *engine.Conn, catalog, cluster string, id shard.ID) error {
+func CreateTables(ctx context.Context, c *engine.Conn, catalog, cluster string, id shard.ID, format Format) error {
 	return c.Transact(ctx, func() error {
-		if err := create(ctx, c, catalog, all); err != nil {
+		if err := create(ctx, c, catalog, 0, format); err != nil {
 			return err
 		}
 		if err := c.Query(ctx, "INSERT INTO "+catalog+".meta VALUES ($1, $2, $3)",
-			[]any{int64(FormatPlain), cluster, int64(id)}, nil); err != nil {
+			[]any{int64(format), cluster, int64(id)}, nil); err != nil {
 			return err
 		}
 		return writeState(ctx, c, catalog, State{})
 	})
 }
 
-// create creates the tables that want selects.
-func create(ctx context.Context, c *engine.Conn, catalog string, want func(table string) bool) error {
+// create creates the tables that one format has and an earlier one, 0 for none, has not.
+func create(ctx context.Context, c *engine.Conn, catalog string, from, to Format) error {
 	for _, t := range tables {
-		if !want(t.name) {
+		if hasTable(from, t.name) || !hasTable(to, t.name) {
 			continue
 		}
 		if err := c.Exec(ctx, "CREATE TABLE "+catalog+"."+t.name+" ("+t.columns+")"); err != nil {
@@ -156,9 +140,9 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, catalog, cluster string,
 	switch {
 	case err != nil:
 		return 0, err
-	case format < formatWithoutPages || format > FormatNumbers:
-		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d to %d; use the version that wrote it",
-			id, format, formatWithoutPages, FormatNumbers)
+	case format != formatWithoutPages && format != FormatPlain && format != FormatPacks:
+		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d, %d and %d; use the version that wrote it",
+			id, format, formatWithoutPages, FormatPlain, FormatPacks)
 	case of != cluster || number != int64(id):
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
 			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster", id, number, of)
@@ -187,7 +171,7 @@ func ChangeCluster(ctx context.Context, c *engine.Conn, catalog string, id shard
 	if err != nil {
 		return err
 	}
-	if err := Upgrade(ctx, c, catalog, format); err != nil {
+	if err := Upgrade(ctx, c, catalog, format, FormatPlain); err != nil {
 		return err
 	}
 	state, err := ReadState(ctx, c, catalog)
@@ -211,41 +195,30 @@ func ChangeCluster(ctx context.Context, c *engine.Conn, catalog string, id shard
 	return Checkpoint(context.WithoutCancel(ctx), c, catalog)
 }
 
-// Upgrade brings a file of a format before FormatPlain to that, in one transaction and a checkpoint.
-func Upgrade(ctx context.Context, c *engine.Conn, catalog string, format Format) error {
-	if format >= FormatPlain {
+// Upgrade brings a file from its format to a later one, in one transaction and a checkpoint. It only adds tables: samples stay as
+// they are until they are merged.
+func Upgrade(ctx context.Context, c *engine.Conn, catalog string, from, to Format) error {
+	if from >= to {
 		return nil
 	}
 	err := c.Transact(ctx, func() error {
-		if err := create(ctx, c, catalog, func(table string) bool { return !hasTable(format, table) }); err != nil {
+		if err := create(ctx, c, catalog, from, to); err != nil {
 			return err
 		}
-		return setFormat(ctx, c, catalog, FormatPlain)
+		return c.Query(ctx, "UPDATE "+catalog+".meta SET format = $1", []any{int64(to)}, nil)
 	})
 	if err != nil {
-		return fmt.Errorf("bring to format %d: %w", FormatPlain, err)
+		return fmt.Errorf("bring to format %d: %w", to, err)
 	}
 	return Checkpoint(context.WithoutCancel(ctx), c, catalog)
 }
 
-// AddNumbers brings a file from FormatPlain to FormatNumbers. Its samples stay as they are until they are merged. The caller
-// provides the transaction.
-func AddNumbers(ctx context.Context, c *engine.Conn, catalog string) error {
-	for _, column := range numberColumns {
-		if err := c.Exec(ctx, "ALTER TABLE "+catalog+".points ADD COLUMN "+column); err != nil {
-			return err
-		}
-	}
-	return setFormat(ctx, c, catalog, FormatNumbers)
-}
-
-func setFormat(ctx context.Context, c *engine.Conn, catalog string, format Format) error {
-	return c.Query(ctx, "UPDATE "+catalog+".meta SET format = $1", []any{int64(format)}, nil)
-}
+// addedIn has the formats that have added tables.
+var addedIn = map[string]Format{"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatPacks}
 
 // hasTable reports whether files of a format have a table.
 func hasTable(format Format, table string) bool {
-	return format > formatWithoutPages || !slices.Contains(pageTables, table)
+	return format >= max(formatWithoutPages, addedIn[table])
 }
 
 // writeState replaces the state record.

@@ -2,17 +2,15 @@ package shardfile
 
 import (
 	"testing"
-
-	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 )
 
 // TestRegularSeriesShareAUnit checks that series which are scraped at a millisecond of their own take turns in one unit,
 // although none of their own units divides the other.
 func TestRegularSeriesShareAUnit(t *testing.T) {
-	scraped := func(phase int64) []memtable.Point {
-		return []memtable.Point{{At: phase}, {At: phase + 15_000_000}, {At: phase + 45_000_000}}
+	scraped := func(phase int64) []int64 {
+		return []int64{phase, phase + 15_000_000, phase + 45_000_000}
 	}
-	w := &runWriter{}
+	w := &pointWriter{}
 	first, second := scraped(5_000_000), scraped(4_563_000) // units of 5 s and 3 ms
 	w.unitFor(first, 0)
 	want := w.unitFor(second, 0)

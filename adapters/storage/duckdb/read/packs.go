@@ -1,0 +1,123 @@
+package read
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+)
+
+// isRecent reports whether the packs of a span are in memory.
+func (p *selection) isRecent(s shardfile.Span) bool {
+	return p.recent.Has(cache.Version{Generation: p.durable, Changes: p.since.Changes}, s.From)
+}
+
+// areRecent reports whether all packs of selections are in memory.
+func areRecent(selections []selection) bool {
+	for i := range selections {
+		if p := &selections[i]; len(p.spans) > 0 && !p.isRecent(p.spans[0]) {
+			return false
+		}
+	}
+	return true
+}
+
+// found is a pack of a selected series, narrowed to one of the selection's spans.
+type found struct {
+	shardfile.Pack
+	selection, index int  // index is that of the series in the selection's ids
+	lasts            bool // the data stays valid
+}
+
+// eachPack calls use with the packs of selections, in any order: from memory, and the others with one statement for each form.
+func (s *Reader) eachPack(ctx context.Context, selections []selection, use func(*found) error) error {
+	var statements [len(shardfile.Forms)]packsStatement
+	f := &found{lasts: true}
+	for i := range selections {
+		p := &selections[i]
+		for _, span := range p.spans {
+			if p.isRecent(span) {
+				f.selection = i
+				if err := p.eachRecent(ctx, span, f, use); err != nil {
+					return err
+				}
+				s.recentHits.Add(1)
+				continue
+			}
+			for _, form := range shardfile.Forms {
+				if oldest, newest := p.extent.Generations(form, span); oldest <= newest {
+					st, part := &statements[form], *p
+					part.spans, part.durable = []shardfile.Span{span}, min(p.durable, uint64(newest))
+					st.parts, st.of, st.oldest = append(st.parts, part), append(st.of, i), append(st.oldest, oldest)
+				}
+			}
+		}
+	}
+	for _, form := range shardfile.Forms {
+		if len(statements[form].parts) == 0 {
+			continue
+		}
+		if err := statements[form].run(ctx, s.files, form, use); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachRecent sets f to each pack in memory that has samples in span, and calls use.
+func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *found, use func(*found) error) error {
+	for k, id := range p.ids {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		f.index = k
+		if err := p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pass narrows the pack to a span, and calls use if something is left.
+func (f *found) pass(span shardfile.Span, use func(*found) error) error {
+	var some bool
+	if f.Span, some = f.Intersect(span); !some {
+		return nil
+	}
+	return use(f)
+}
+
+// packsStatement reads the runs of one form.
+type packsStatement struct {
+	parts  []selection // with one span each
+	of     []int       // the selections that these are of
+	oldest []int64     // the first generation that each needs
+}
+
+func (st packsStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*found) error) error {
+	series := newFinder(st.parts)
+	var f found
+	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) { return st.sql(form) }, form.Scanner(func(p *shardfile.Pack) error {
+		if !series.find(p.Of) {
+			return nil
+		}
+		f = found{Pack: *p, selection: st.of[series.selection], index: series.index}
+		return f.pass(st.parts[series.selection].spans[0], use)
+	}))
+}
+
+func (st packsStatement) sql(form shardfile.Form) (text string, args []any) {
+	var a parameters
+	filter := chooseSeriesFilter(st.parts)
+	members := make([]string, len(st.parts))
+	for i := range st.parts {
+		p := &st.parts[i]
+		from, to := a.bind(p.spans[0].From), a.bind(p.spans[0].To)
+		members[i] = "SELECT series_id + " + a.bind(seriesNumber(i, 0)) + ", " + form.Columns() + " FROM " + form.Table(p.shard.Catalog()) +
+			" WHERE " + a.where(p, filter) + " AND gen >= " + a.bind(st.oldest[i]) + " AND until >= " + from + " AND since <= " + to
+		if form == shardfile.AsPoints {
+			members[i] += " AND " + shardfile.TimeSQL + " BETWEEN " + from + " AND " + to
+		}
+	}
+	return union(members), a
+}

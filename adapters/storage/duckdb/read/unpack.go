@@ -1,0 +1,75 @@
+package read
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+)
+
+// errTooMany ends a read that has found more samples than it may.
+var errTooMany = errors.New("too many samples")
+
+// loadPacks returns the packs of selections, by selection and series, or nil if they have more than most samples.
+func (s *Reader) loadPacks(ctx context.Context, selections []selection, most int64) ([][][]shardfile.Pack, error) {
+	packs := perSeries[[]shardfile.Pack](selections)
+	err := s.eachPack(ctx, selections, func(f *found) error {
+		if most -= int64(f.Count); most < 0 {
+			return errTooMany
+		}
+		if !f.lasts {
+			f.Data = slices.Clone(f.Data)
+		}
+		packs[f.selection][f.index] = append(packs[f.selection][f.index], f.Pack)
+		return nil
+	})
+	if errors.Is(err, errTooMany) {
+		return nil, nil
+	}
+	return packs, err
+}
+
+// loadSamples returns the samples in the spans of selections, by selection and window, or nil if there are more than most.
+func (s *Reader) loadSamples(ctx context.Context, selections []selection, most int64) ([][]*cache.Block[rawdata.Column], error) {
+	packs, err := s.loadPacks(ctx, selections, most)
+	if packs == nil || err != nil {
+		return nil, err
+	}
+	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
+	for i := 0; i < len(selections) && err == nil; i++ {
+		blocks[i], err = selections[i].unpack(func(k int) []shardfile.Pack { return packs[i][k] })
+	}
+	return blocks, err
+}
+
+// unpacker has the memory for unpacking.
+type unpacker struct {
+	sorter  shardfile.Sorter
+	samples pack.Samples
+}
+
+var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
+
+// unpack returns a block for each of the selection's windows. packs returns those of the k-th series.
+func (p *selection) unpack(packs func(k int) []shardfile.Pack) ([]*cache.Block[rawdata.Column], error) {
+	u, _ := unpackers.Get().(*unpacker)
+	defer unpackers.Put(u)
+	windows := p.windows()
+	items := byWindow[rawdata.Column](p, windows)
+	for k := range p.ids {
+		u.samples.Reset()
+		if err := u.sorter.Each(packs(k), func(some pack.Samples) error { u.samples.Append(some); return nil }); err != nil {
+			return nil, err
+		}
+		for w, window := range windows {
+			in := u.samples.Between(window.Span().From, window.Span().To)
+			items[w][k] = rawdata.NewColumn(in.Times, slices.Clone(in.Values))
+		}
+	}
+	return blocksOf(p, windows, items), nil
+}

@@ -1,0 +1,118 @@
+package shardfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
+
+// Single samples are removed by writing all others of their series and run anew, with their rollups. So these keep their order.
+
+// remainder is the samples of one series and run, some of which are removed.
+type remainder struct {
+	run    *Run
+	packs  []Pack
+	doomed []Span // ascending and disjoint
+}
+
+// removeFrom removes samples of a source. doom gets the packs of a series, and returns the times to remove, ascending and
+// disjoint.
+func (e *eraser) removeFrom(from Source, doom func([]Pack) ([]Span, error)) error {
+	parts, _, err := from.Parts(e.ctx)
+	for i := 0; i < len(parts) && err == nil; i++ {
+		var left []remainder
+		if left, err = e.remainders(parts[i], doom); err == nil {
+			err = e.deleteSeries(left)
+		}
+		if err == nil {
+			err = e.rewrite(left)
+		}
+	}
+	return err
+}
+
+// remainders returns those series and runs of a part that may lose samples.
+func (e *eraser) remainders(part Source, doom func([]Pack) ([]Span, error)) (left []remainder, err error) {
+	series, err := part.Series(e.ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, all := range series {
+		doomed, err := doom(all)
+		if err != nil {
+			return nil, err
+		}
+		slices.SortFunc(all, func(a, b Pack) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
+		for _, packs := range neighbours(all, (*Pack).run) {
+			if slices.ContainsFunc(packs, func(p Pack) bool { return overlaps(doomed, p.Span) }) {
+				left = append(left, remainder{run: e.runs[packs[0].run()], packs: packs, doomed: doomed})
+			}
+		}
+	}
+	slices.SortStableFunc(left, func(a, b remainder) int { return compareRuns(*a.run, *b.run) })
+	return left, nil
+}
+
+// overlaps reports whether one of spans, ascending and disjoint, has a time of s.
+func overlaps(spans []Span, s Span) bool {
+	i, _ := slices.BinarySearchFunc(spans, s.From, func(s Span, at int64) int { return cmp.Compare(s.To, at) })
+	return i < len(spans) && spans[i].From <= s.To
+}
+
+// deleteSeries deletes all samples and rollups of the series and runs of left.
+func (e *eraser) deleteSeries(left []remainder) error {
+	type target struct{ table, time, window string }
+	type keys struct{ metrics, series, gens, since, until []int64 }
+	of := map[target]*keys{}
+	for _, l := range left {
+		window, at := l.run.span(), l.packs[0].Of
+		targets := []target{{l.run.Form.Table(e.catalog), "since", "since"}}
+		for _, r := range rollups {
+			begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)
+			targets = append(targets, target{e.catalog + "." + r.table, "bucket", begin})
+		}
+		for _, t := range targets {
+			k := cmp.Or(of[t], &keys{})
+			k.metrics, k.series, k.gens = append(k.metrics, metricAt(at)), append(k.series, int64(SeriesAt(at))), append(k.gens, l.run.Gen)
+			k.since, k.until, of[t] = append(k.since, window.From), append(k.until, window.To), k
+		}
+	}
+	for t, k := range of {
+		err := e.exec("DELETE FROM "+t.table+" WHERE metric_id BETWEEN $1 AND $2 AND "+t.time+" BETWEEN $3 AND $4 AND (series_id, gen, "+t.window+
+			") IN (SELECT unnest($5::BIGINT[]), unnest($6::BIGINT[]), unnest($7::BIGINT[]))",
+			slices.Min(k.metrics), slices.Max(k.metrics), slices.Min(k.since), slices.Max(k.until), k.series, k.gens, k.since)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewrite writes the samples of left that are not doomed.
+func (e *eraser) rewrite(left []remainder) (err error) {
+	w := newRunWriter(e.ctx, e.conn, e.catalog)
+	defer func() { _, err = w.close(err) }()
+	var sorter Sorter
+	var kept pack.Samples
+	for _, l := range left {
+		if err := w.begin(*l.run); err != nil {
+			return err
+		}
+		err := sorter.Each(l.packs, func(s pack.Samples) error {
+			kept.Reset()
+			for i, at := range s.Times {
+				if !overlaps(l.doomed, Span{From: at, To: at}) {
+					kept.Add(at, s.Values[i])
+				}
+			}
+			return errors.Join(e.countRemoved(l.run.key(), int64(s.Len()-kept.Len())), w.add(l.packs[0].Of, kept))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package shardfile
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
+
+// Form is how a run has its samples. Readers get Packs of both forms.
+type Form uint8
+
+const (
+	// AsPoints is a row for each sample, as all runs before FormatPacks have it, see pointWriter.
+	AsPoints Form = iota
+	// AsPacks is a row for each pack.
+	AsPacks
+)
+
+// Forms are all forms.
+var Forms = [...]Form{AsPoints, AsPacks}
+
+// Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since and
+// until. The last two are the first and the last instant of the run's window.
+func (f Form) Table(catalog string) string {
+	return catalog + [...]string{AsPoints: ".points", AsPacks: ".packs"}[f]
+}
+
+// Columns returns the columns that a Scanner needs behind the first one, which is Pack.Of.
+func (f Form) Columns() string {
+	return "gen, since, rowid, " + [...]string{AsPoints: TimeSQL + ", value", AsPacks: "data"}[f]
+}
+
+// TimeSQL is the time of a row of AsPoints.
+const TimeSQL = "since + unit * (t + shift)"
+
+// countSQL is the number of samples in a group of rows.
+func (f Form) countSQL() string {
+	return [...]string{AsPoints: "count(*)", AsPacks: "sum(count)::BIGINT"}[f]
+}
+
+// Pack is samples of one series and run, ascending by time, ties in log order.
+type Pack struct {
+	Of       int64 // identifies the series, as the statement likes
+	Gen, Row int64 // the order of the log
+	Since    int64 // begin of the run's window
+	Span           // the times of the samples; a reader may narrow it to those that it wants
+	Count    int   // of all samples
+	Data     []byte
+}
+
+// SetData sets the data and what follows from it.
+func (p *Pack) SetData(data []byte) error {
+	h, err := pack.HeadOf(data)
+	if err != nil {
+		return fmt.Errorf("row %d: %w", p.Row, err)
+	}
+	p.Span, p.Count, p.Data = Span{From: h.First, To: h.Last}, h.Count, data
+	return nil
+}
+
+// Samples returns the samples in the pack's span, in the memory of scratch.
+func (p *Pack) Samples(scratch *pack.Samples) (pack.Samples, error) {
+	if err := scratch.Unpack(p.Data); err != nil {
+		return pack.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
+	}
+	return scratch.Between(p.From, p.To), nil
+}
+
+func (p *Pack) run() runKey { return runKey{p.Gen, p.Since} }
+
+// compareLog orders packs as the log has their samples of one time.
+func compareLog(a, b *Pack) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }
+
+// Scanner returns a receiver for rows with Columns, in any order. It calls use with packs that are valid until it returns.
+func (f Form) Scanner(use func(*Pack) error) func(engine.Chunk) error {
+	s := &scanner{use: use}
+	if f == AsPoints {
+		return s.points
+	}
+	return s.packs
+}
+
+type scanner struct {
+	use     func(*Pack) error
+	current Pack
+	encoder pack.Encoder
+}
+
+func (s *scanner) pass(p Pack, data []byte) error {
+	s.current = p
+	if err := s.current.SetData(data); err != nil {
+		return err
+	}
+	return s.use(&s.current)
+}
+
+func (s *scanner) packs(chunk engine.Chunk) error {
+	gens, since, rows, data := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Blobs(4)
+	for i, of := range chunk.Int64s(0) {
+		if err := s.pass(Pack{Of: of, Gen: gens[i], Since: since[i], Row: rows[i]}, data[i].Bytes()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// points packs rows that are neighbours in their run.
+func (s *scanner) points(chunk engine.Chunk) error {
+	of, gens, since, rows, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4), chunk.Float64s(5)
+	for from, to := 0, 0; from < len(of); from = to {
+		p := Pack{Of: of[from], Gen: gens[from], Since: since[from], Row: rows[from]}
+		for to++; to < len(of) && of[to] == p.Of && gens[to] == p.Gen && since[to] == p.Since && rows[to] == rows[to-1]+1 && times[to] >= times[to-1]; {
+			to++
+		}
+		for h, data := range s.encoder.Packs(times[from:to], values[from:to]) {
+			if err := s.pass(p, data); err != nil {
+				return err
+			}
+			p.Row += int64(h.Count)
+		}
+	}
+	return nil
+}

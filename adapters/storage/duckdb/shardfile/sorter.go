@@ -1,0 +1,63 @@
+package shardfile
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
+
+// Sorter puts the samples of a series' packs in order. It keeps memory from call to call.
+type Sorter struct {
+	unpacked pack.Samples
+	waiting  pack.Samples // in order; the next pack may have earlier ones
+	origins  []*Pack      // of waiting
+}
+
+// Each calls use with the samples of packs, piece by piece: by time, ties in log order. A piece is not empty, and valid until
+// use returns. It sorts packs.
+func (s *Sorter) Each(packs []Pack, use func(pack.Samples) error) error {
+	slices.SortFunc(packs, func(a, b Pack) int { return cmp.Or(cmp.Compare(a.From, b.From), compareLog(&a, &b)) })
+	s.waiting.Reset()
+	s.origins = s.origins[:0]
+	for i := range packs {
+		p, last := &packs[i], i == len(packs)-1
+		ready, err := p.Samples(&s.unpacked)
+		if err != nil {
+			return err
+		}
+		if len(s.origins) > 0 || !last && packs[i+1].From <= p.To { // Packs overlap only if samples came late.
+			s.insert(ready, p)
+			n := s.waiting.Len()
+			if !last {
+				n, _ = slices.BinarySearch(s.waiting.Times, packs[i+1].From)
+			}
+			ready, s.waiting, s.origins = s.waiting.Slice(0, n), s.waiting.Slice(n, s.waiting.Len()), s.origins[n:]
+		}
+		if ready.Len() == 0 {
+			continue
+		}
+		if err := use(ready); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// insert merges the samples of a pack into those that wait, from the end.
+func (s *Sorter) insert(more pack.Samples, of *Pack) {
+	old := s.waiting.Len() - 1
+	s.waiting.Append(more)
+	times, values := s.waiting.Times, s.waiting.Values
+	s.origins = slices.Grow(s.origins, more.Len())[:len(times)]
+	for next := more.Len() - 1; next >= 0; {
+		to, at := old+next+1, more.Times[next]
+		if old >= 0 && (times[old] > at || times[old] == at && compareLog(s.origins[old], of) > 0) {
+			times[to], values[to], s.origins[to] = times[old], values[old], s.origins[old]
+			old--
+		} else {
+			times[to], values[to], s.origins[to] = at, more.Values[next], of
+			next--
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package shardfile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
+
+// Place is where a series stands in the order of a file: the number of its metric in the upper half, its own in the lower.
+type Place = int64
+
+// placeSQL is the Place of a row.
+const placeSQL = "(metric_id << 32) + series_id"
+
+// PlaceOf returns the place of a series.
+func PlaceOf(metric catalogue.MetricID, series catalogue.SeriesID) Place {
+	return int64(metric)<<32 | int64(series)
+}
+
+// SeriesAt returns the series of a place.
+func SeriesAt(p Place) catalogue.SeriesID { return catalogue.SeriesID(uint32(p)) }
+
+func metricAt(p Place) int64 { return p >> 32 }
+
+// Source reads samples of some runs of one file. Pack.Of is their series' Place.
+type Source struct {
+	Catalog string
+	Runs    []Run
+	// Where selects series, and Args are its parameters. It may be empty.
+	Where string
+	Args  []any
+	// Stream runs a statement, as engine.Conn.Stream does.
+	Stream func(ctx context.Context, text string, args []any, use func(engine.Chunk) error) error
+}
+
+// RunsIn returns those of runs that may have samples in s, up to a generation.
+func RunsIn(runs []Run, s Span, generation int64) []Run {
+	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return r.From > s.To || r.To < s.From || r.Gen > generation })
+}
+
+// and returns the source with a further condition.
+func (s Source) and(condition string) Source {
+	s.Where = cmp.Or(s.Where, "true") + " AND " + condition
+	return s
+}
+
+// from returns the table and condition for the runs of a form, if there are any. It selects the runs between them, too.
+func (s Source) from(f Form) (text string, some bool) {
+	runs := slices.DeleteFunc(slices.Clone(s.Runs), func(r Run) bool { return r.Form != f })
+	if len(runs) == 0 {
+		return "", false
+	}
+	oldest, newest, all := runs[0].Gen, runs[0].Gen, runs[0].span()
+	for _, r := range runs {
+		oldest, newest, all = min(oldest, r.Gen), max(newest, r.Gen), all.With(r.span())
+	}
+	within := fmt.Sprintf("gen >= %d AND gen <= %d AND since >= %d AND until <= %d", oldest, newest, all.From, all.To)
+	return " FROM " + f.Table(s.Catalog) + " WHERE " + s.and(within).Where, true
+}
+
+// Each calls use with every pack, in any order. A pack is valid until use returns, which must run no statement.
+func (s Source) Each(ctx context.Context, use func(*Pack) error) error {
+	wanted := make(map[runKey]bool, len(s.Runs))
+	for _, r := range s.Runs {
+		wanted[r.key()] = true
+	}
+	for _, f := range Forms {
+		from, some := s.from(f)
+		if !some {
+			continue
+		}
+		err := s.Stream(ctx, "SELECT "+placeSQL+", "+f.Columns()+from, s.Args, f.Scanner(func(p *Pack) error {
+			if !wanted[p.run()] {
+				return nil
+			}
+			return use(p)
+		}))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const (
+	// partSamplesMax bounds the samples of a part, unless one series has more in one window. A series counts as seriesSamples more.
+	partSamplesMax = 1 << 21
+	seriesSamples  = 64
+)
+
+// Parts divides the source into parts that fit into memory, ascending by series, then by time. The packs of a series and
+// window are in one part. It also returns the number of series. A part may span metrics: a statement costs more than the
+// samples of a small one.
+func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err error) {
+	var members []string
+	for _, f := range Forms {
+		if from, some := s.from(f); some {
+			members = append(members, "SELECT "+placeSQL+" AS place, "+f.countSQL()+" AS samples"+from+" GROUP BY place")
+		}
+	}
+	if len(members) == 0 {
+		return nil, 0, nil
+	}
+	var first, last Place
+	samples := int64(0)
+	text := "SELECT * FROM (" + strings.Join(members, " UNION ALL ") + ") ORDER BY place"
+	err = s.Stream(ctx, text, s.Args, func(chunk engine.Chunk) error {
+		counts := chunk.Int64s(1)
+		for row, place := range chunk.Int64s(0) {
+			if series == 0 || place != last {
+				series++
+				if samples == 0 || samples+counts[row]+seriesSamples > partSamplesMax {
+					parts = append(parts, s.between(first, last, samples)...)
+					first, samples = place, 0
+				}
+			}
+			last, samples = place, samples+counts[row]+seriesSamples
+		}
+		return nil
+	})
+	return append(parts, s.between(first, last, samples)...), series, err
+}
+
+// between returns the parts for a range of series with so many samples.
+func (s Source) between(first, last Place, samples int64) (parts []Source) {
+	switch {
+	case samples == 0:
+		return nil
+	case metricAt(first) == metricAt(last): // DuckDB skips blocks by plain comparisons only.
+		s = s.and(fmt.Sprintf("metric_id = %d AND series_id BETWEEN %d AND %d", metricAt(first), SeriesAt(first), SeriesAt(last)))
+	default:
+		s = s.and(fmt.Sprintf("metric_id BETWEEN %d AND %d AND %s BETWEEN %d AND %d", metricAt(first), metricAt(last), placeSQL, first, last))
+	}
+	if samples <= partSamplesMax || first != last {
+		return []Source{s}
+	}
+	for _, w := range NewExtent(s.Runs).windows {
+		part := s
+		part.Runs = RunsIn(s.Runs, w.Span(), math.MaxInt64)
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// Series reads all packs, and returns those of each series, ascending by place.
+func (s Source) Series(ctx context.Context) (series [][]Pack, err error) {
+	var all []Pack
+	err = s.Each(ctx, func(p *Pack) error {
+		p.Data = slices.Clone(p.Data)
+		all = append(all, *p)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(all, func(a, b Pack) int { return cmp.Compare(a.Of, b.Of) })
+	return neighbours(all, func(p *Pack) int64 { return p.Of }), nil
+}
+
+// InOrder reads all packs, and then calls use with their samples by series, as Sorter.Each does.
+func (s Source) InOrder(ctx context.Context, use func(Place, pack.Samples) error) error {
+	series, err := s.Series(ctx)
+	var sorter Sorter
+	for i := 0; i < len(series) && err == nil; i++ {
+		err = sorter.Each(series[i], func(some pack.Samples) error { return use(series[i][0].Of, some) })
+	}
+	return err
+}
+
+// neighbours divides packs where their key changes.
+func neighbours[K comparable](packs []Pack, key func(*Pack) K) (groups [][]Pack) {
+	for len(packs) > 0 {
+		n := 1
+		for n < len(packs) && key(&packs[n]) == key(&packs[0]) {
+			n++
+		}
+		groups, packs = append(groups, packs[:n]), packs[n:]
+	}
+	return groups
+}
+
+// Newest is the newest sample of a series, and the last of its time in the log.
+type Newest struct {
+	memtable.Point
+	gen, row int64
+}
+
+// Newest returns the newest sample in spans of each series that has one.
+func (s Source) Newest(ctx context.Context, spans []Span) (map[catalogue.SeriesID]Newest, error) {
+	found := map[catalogue.SeriesID]Newest{}
+	var scratch pack.Samples
+	return found, s.Each(ctx, func(p *Pack) error {
+		all, err := p.Samples(&scratch)
+		for _, span := range spans {
+			in := all.Between(span.From, span.To)
+			if in.Len() == 0 {
+				continue
+			}
+			n := Newest{memtable.Point{At: in.Times[in.Len()-1], Value: in.Values[in.Len()-1]}, p.Gen, p.Row}
+			if old, has := found[SeriesAt(p.Of)]; !has || cmp.Or(cmp.Compare(n.At, old.At), compareLog(p, &Pack{Gen: old.gen, Row: old.row})) > 0 {
+				found[SeriesAt(p.Of)] = n
+			}
+		}
+		return err
+	})
+}
