@@ -52,7 +52,7 @@ func (n *Node) awaitDiskSpace(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-n.clock.After(diskCheckInterval):
+		case <-n.clock.Beat().After(diskCheckInterval):
 		}
 	}
 }

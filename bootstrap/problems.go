@@ -82,7 +82,7 @@ func (n *Node) ofMember(find func(*member) string) func() string {
 
 // watchProblems keeps the problems in /health up to date, and logs when one begins or ends, until ctx ends.
 func (n *Node) watchProblems(ctx context.Context) error {
-	n.health.Watch(ctx, n.clock, n.checks(), func(p inbound.Problem, over bool) {
+	n.health.Watch(ctx, n.clock.Beat(), n.checks(), func(p inbound.Problem, over bool) {
 		if over {
 			n.logger.Info().Str("problem", p.Code).Stringer("lasted", n.clock.Now().Sub(p.Since).Round(time.Second)).Msg("a problem is over")
 			return

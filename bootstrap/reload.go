@@ -38,7 +38,7 @@ func (n *Node) watchReloads(ctx context.Context) error {
 			return nil
 		case <-n.reloads.signals:
 			n.reload()
-		case <-n.clock.After(lookInterval):
+		case <-n.clock.Beat().After(lookInterval):
 			n.lookAtFiles()
 		}
 	}

@@ -29,7 +29,7 @@ func (n *Node) Run(ctx context.Context) error {
 		startTask(ctx, "membership", n.runMember, fail),
 		startTask(ctx, "problems", n.watchProblems, fail),
 		startTask(ctx, "reload", n.watchReloads, fail),
-		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock).Run, fail),
+		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
 	}
 	failure := n.untilStopped(ctx, fail)
 	n.health.Stopping()

@@ -74,7 +74,7 @@ func (m *member) buildReplication() (err error) {
 	})
 	m.replicas, err = replicas.New(replicas.Config{
 		Raft: multiraft.Config{
-			Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{},
+			Clock: n.clock, Timer: n.clock.Beat(), Entropy: system.Entropy{},
 			Transport: raftTransport{m.transport}, Observer: n.metrics.Replication(), Logger: n.logger,
 		},
 		Log: m.storage.log, Storage: m.storage.shards, Machine: m.machine, Meta: n.identity,
@@ -96,7 +96,7 @@ func (m *member) buildReplication() (err error) {
 	m.maintainer = maintain.New(maintain.Options{
 		Machine: m.machine, Flusher: m.flushFailures.Flusher(n.metrics.Flusher(m.storage.shards)),
 		Merger:  m.mergeFailures.Merger(n.metrics.Merger(m.storage.shards)),
-		Durable: m.replication.Durable, Short: m.storage.memoryShort(), Clock: n.clock, Timer: n.clock,
+		Durable: m.replication.Durable, Short: m.storage.memoryShort(), Clock: n.clock, Timer: n.clock.Beat(),
 		AgeMax: n.config.FlushEvery,
 		Failed: func(id shard.ID, err error) {
 			n.logger.Error().Err(err).Stringer("shard", id).Msg("flush failed")
@@ -148,9 +148,9 @@ func (m *member) buildRequests(placement shard.Map) {
 			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the fence around statements in SQL; DuckDB's own limits hold")
 		},
 	}))
-	m.balancer = lead.NewBalancer(m.view, m.replication, n.clock, n.clock, n.config.RepairAfter, m.problem)
+	m.balancer = lead.NewBalancer(m.view, m.replication, n.clock, n.clock.Beat(), n.config.RepairAfter, m.problem)
 	m.locator = reach.New(reach.Config{
-		Self: n.self().ID(), View: m.view, Prober: m.peers, Peers: m.members, Leader: m.balancer, Clock: n.clock, Timer: n.clock, LogError: m.problem,
+		Self: n.self().ID(), View: m.view, Prober: m.peers, Peers: m.members, Leader: m.balancer, Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,
 		Relocated: m.relocated,
 	})
 	m.timekeeper = retain.NewTimekeeper(retain.TimekeeperConfig{
@@ -166,7 +166,7 @@ func (m *member) buildCluster() {
 	n := m.node
 	self := n.self()
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, m.problem)
-	m.leadership = clustermember.NewLeadership(m.view, m.replication, n.clock, m.problem)
+	m.leadership = clustermember.NewLeadership(m.view, m.replication, n.clock.Beat(), m.problem)
 	m.heartbeat = clustermember.NewHeartbeat(clustermember.HeartbeatConfig{
 		Self: clustermember.Identity{
 			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(), Address: self.Address(),
@@ -176,13 +176,13 @@ func (m *member) buildCluster() {
 		Relocations: m.locator.Relocations, Listed: m.listed, Unreached: m.unreached, Removed: n.removed, Version: release(),
 		Contact: m.locator.Contact, Suspect: m.locator.Suspect, Severed: m.locator.Severed,
 		Retention: n.retained, Witness: func() outbound.Witness { return m.witness.Seen() },
-		Clock: n.clock, Timer: n.clock, RepairAfter: n.config.RepairAfter, LogError: m.problem,
+		Clock: n.clock, Timer: n.clock.Beat(), RepairAfter: n.config.RepairAfter, LogError: m.problem,
 	})
 	m.balancer.Consult(m.heartbeat.Retained)
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
 		Self: self.ID(), Hosts: n.config.hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage, Balancer: m.balancer,
 		Found: m.locator.Learn, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
-		Clock: n.clock, Timer: n.clock, LogError: m.problem,
+		Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,
 	})
 }
 

@@ -18,5 +18,5 @@ static void release(void) {
 */
 import "C"
 
-// releaseForeignBytes gives the system the memory that is free in the allocators of DuckDB and C.
-func releaseForeignBytes() { C.release() }
+// ReleaseForeignBytes gives the system the memory that is free in the allocators of DuckDB and C.
+func ReleaseForeignBytes() { C.release() }

@@ -47,7 +47,7 @@ func (r *Releaser) Run(ctx context.Context) error {
 		}
 		if r.isDue(r.clock.Monotonic(), processorTime(), unusedBytes()) {
 			debug.FreeOSMemory()
-			releaseForeignBytes()
+			ReleaseForeignBytes()
 		}
 	}
 }

@@ -33,6 +33,23 @@ func (c *Clock) Monotonic() time.Duration { return time.Since(c.start) }
 // After implements outbound.Timer.
 func (c *Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
+// beat is the time between two moments at which the loops of a node wake up.
+const beat = 500 * time.Millisecond
+
+// Beat returns a timer for loops that look after something now and then. Waits of whole beats end at the nearest beat, up to a
+// quarter of a second early or late, and so together: waking the process costs more than such a loop does.
+func (*Clock) Beat() outbound.Timer { return beatTimer{} }
+
+type beatTimer struct{}
+
+// After implements outbound.Timer.
+func (beatTimer) After(d time.Duration) <-chan time.Time {
+	if now := time.Now(); d > 0 && d%beat == 0 {
+		d += now.Round(beat).Sub(now)
+	}
+	return time.After(d)
+}
+
 // Entropy reads the operating system's secure random numbers.
 type Entropy struct{}
 

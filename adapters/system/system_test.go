@@ -3,6 +3,7 @@ package system
 import (
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 )
 
@@ -70,4 +71,16 @@ func TestClockAndEntropy(t *testing.T) {
 	if len(seen) != 1000 {
 		t.Errorf("1000 draws gave %d values", len(seen))
 	}
+}
+
+func TestLoopsWakeUpTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock := NewClock()
+		for _, step := range [][2]int64{{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}} {
+			<-clock.Beat().After(time.Duration(step[0]) * time.Millisecond)
+			if got := clock.Monotonic(); got.Milliseconds() != step[1] {
+				t.Fatalf("a wait of %d ms ended at %v, want %d ms", step[0], got, step[1])
+			}
+		}
+	})
 }
