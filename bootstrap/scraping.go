@@ -41,6 +41,7 @@ func (m *member) buildScraper() error {
 			status, here := m.replication.Shard(shards.OfKey(hash))
 			return here && status.Leader
 		},
+		Alone:  func() bool { return len(m.view.State().Nodes()) == 1 },
 		Now:    func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
 		Recent: recentScrapes(promql.New(m.queries, true), m.clock.Now),
 		Room: func(cut func()) (scraping.Share, bool) {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	promconfig "github.com/prometheus/common/config"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/config"
@@ -20,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/relabel"
 
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/finder"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 )
 
@@ -29,15 +29,11 @@ const pathLabel = "__alerts_path__"
 // Run sends to the Alertmanagers that the configuration names, until ctx ends.
 func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Logger) error {
 	defer s.Stop() //nolint:contextcheck // feeds end by Stop
-	registry := prometheus.NewRegistry()
-	metrics, err := discovery.CreateAndRegisterSDMetrics(registry)
+	servers, err := finder.New(logger)
 	if err != nil {
 		return fmt.Errorf("find Alertmanagers: %w", err)
 	}
-	finder := discovery.NewManager(ctx, logger, registry, metrics, discovery.Name("alertmanagers"))
-	done := make(chan struct{})
-	go func() { defer close(done); _ = finder.Run() }() // it returns why ctx ended
-	defer func() { <-done }()
+	defer servers.Close()
 	var sets map[string]*set
 	for {
 		changed := source.Changed()
@@ -46,7 +42,7 @@ func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Log
 		for key, one := range sets {
 			where[key] = one.config.ServiceDiscoveryConfigs
 		}
-		if err := finder.ApplyConfig(where); err != nil {
+		if err := servers.Use(ctx, where); err != nil {
 			logger.Error("cannot find Alertmanagers", "err", err)
 		}
 		if len(sets) == 0 {
@@ -58,8 +54,8 @@ func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Log
 				return nil
 			case <-changed:
 				same = false
-			case groups := <-finder.SyncCh():
-				s.Use(found(sets, groups, logger)) //nolint:contextcheck // likewise
+			case <-servers.News():
+				s.Use(found(sets, servers.Groups(), logger)) //nolint:contextcheck // likewise
 			}
 		}
 	}

@@ -22,8 +22,6 @@ const (
 	commitsMax = 8
 	// partingMax is how long samples of a target that another node scrapes from now on may still be on their way.
 	partingMax = time.Second
-	// storeInterval is how often scrapes are stored: those that come at the same time share entries of the log and writes to the disk.
-	storeInterval = 250 * time.Millisecond
 )
 
 // errStill is why a scrape is not stored after the process has stood still.
@@ -103,6 +101,8 @@ func (l *loop) scrape(ctx context.Context, slot, now time.Time) {
 		return
 	}
 	began := time.Now()
+	together := l.s.rounds.join(slot)
+	defer together.leave()
 	l.body = l.s.takeBody()
 	contentType, share, err := l.ask(ctx)
 	defer func() { // a target keeps no memory between its scrapes
@@ -125,14 +125,17 @@ func (l *loop) scrape(ctx context.Context, slot, now time.Time) {
 	}
 	l.note(now, took, c, err)
 	soon, cancel := context.WithTimeout(l.store, beginMax)
-	first, last := l.s.c.Storage.AppenderV2(soon), l.s.c.Storage.AppenderV2(l.store) //nolint:contextcheck // samples are stored for a little longer than ctx
-	if refused := l.report.append(first, to, last, l.values(took, c, size, err == nil), at.UnixMilli()); refused != nil {
+	parts := []storage.AppenderV2{to}
+	if !l.s.c.Alone() {
+		parts = []storage.AppenderV2{l.s.c.Storage.AppenderV2(soon), to, l.s.c.Storage.AppenderV2(l.store)} //nolint:contextcheck // samples are stored for a little longer than ctx
+	}
+	if refused := l.report.append(parts[0], to, parts[len(parts)-1], l.values(took, c, size, err == nil), at.UnixMilli()); refused != nil {
 		l.s.c.Logger.Warn("reports of a scrape are refused", "target", l.url, "err", refused)
 	}
 	l.stored.Go(func() {
 		defer cancel()
-		l.gather()
-		l.commit(first, to, last)
+		together.wait(ctx, l.interval/2)
+		l.commit(parts...)
 		<-l.waiting
 	})
 }
@@ -185,17 +188,6 @@ func (l *loop) read(at int64, contentType string, failed error) (to storage.Appe
 		_, _ = to.Append(k.ref, k.labels, 0, at, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true}) // another target may have it now
 	}
 	return to, a.counts, size, err
-}
-
-// gather waits until scrapes are stored next, which is before the target's next scrape.
-func (l *loop) gather() {
-	step := min(storeInterval, max(l.interval/2, 1))
-	timer := time.NewTimer(step - time.Since(l.s.pulse.began)%step)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-l.store.Done():
-	}
 }
 
 // commit stores the parts of a scrape one after the other. Another node that takes over sees from the first that there may be samples of

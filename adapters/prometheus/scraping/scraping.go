@@ -14,11 +14,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/discovery"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/finder"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -45,6 +45,8 @@ type Config struct {
 	Setup *setup.Source
 	// Owns reports, at once, whether this node scrapes the targets with a hash.
 	Owns func(hash uint64) bool
+	// Alone reports, at once, whether there is no other node that could take a target over. nil: there may be one.
+	Alone func() bool
 	// Now returns the cluster's time, or false while it is unknown.
 	Now func() (time.Time, bool)
 	// Recent returns when all targets were scraped last, if that was in the last minutes, by the labels of their health.
@@ -66,6 +68,7 @@ type Scraper struct {
 	pulse *pulse
 	stops int64 // of the pulse, at the last look
 
+	rounds rounds
 	bodies sync.Pool // of *bytes.Buffer
 
 	mu struct {
@@ -83,6 +86,9 @@ type owned struct {
 
 // New returns a scraper.
 func New(c Config) *Scraper {
+	if c.Alone == nil {
+		c.Alone = func() bool { return false }
+	}
 	return &Scraper{c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{}, pulse: newPulse()}
 }
 
@@ -106,27 +112,30 @@ func (s *Scraper) now() time.Time {
 	return now
 }
 
+// untilLook returns the time until the next look, which is when the process wakes up for scrapes, too.
+func (s *Scraper) untilLook() time.Duration {
+	every := lookInterval
+	if s.c.Alone() {
+		every *= 2
+	}
+	now := time.Now()
+	return now.Truncate(every).Add(every).Sub(now)
+}
+
 // Run scrapes until ctx ends.
 func (s *Scraper) Run(ctx context.Context) error {
-	registry := prometheus.NewRegistry() // nobody reads it
-	metrics, err := discovery.CreateAndRegisterSDMetrics(registry)
+	targets, err := finder.New(s.c.Logger)
 	if err != nil {
 		return err
 	}
-	finder := discovery.NewManager(ctx, s.c.Logger, registry, metrics, discovery.Name("scrape"), discovery.Updatert(lookInterval))
-	if finder == nil {
-		return errors.New("discovery cannot start")
-	}
+	defer targets.Close()
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { _ = finder.Run() }) // until ctx ends, as all that runs
-	running.Go(func() { s.pulse.run(ctx) })
-	look := time.NewTicker(lookInterval)
-	defer look.Stop()
+	running.Go(func() { s.pulse.run(ctx, s.untilLook) })
 	var groups map[string][]*targetgroup.Group
 	for {
 		changed := s.c.Setup.Changed()
-		if err := s.configure(finder); err != nil {
+		if err := s.configure(ctx, targets); err != nil {
 			s.c.Logger.Error("some targets cannot be found", "err", err)
 		}
 		s.find(groups)
@@ -137,16 +146,17 @@ func (s *Scraper) Run(ctx context.Context) error {
 				return nil
 			case <-changed:
 				again = false
-			case groups = <-finder.SyncCh():
+			case <-targets.News():
+				groups = targets.Groups()
 				s.find(groups)
-			case <-look.C:
+			case <-time.After(s.untilLook()):
 			}
 		}
 	}
 }
 
 // configure uses the jobs of the current setup.
-func (s *Scraper) configure(finder *discovery.Manager) error {
+func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) error {
 	before := s.jobs
 	s.jobs = map[string]*job{}
 	where := map[string]discovery.Configs{}
@@ -168,7 +178,7 @@ func (s *Scraper) configure(finder *discovery.Manager) error {
 			j.close()
 		}
 	}
-	return errors.Join(append(errs, finder.ApplyConfig(where))...)
+	return errors.Join(append(errs, targets.Use(ctx, where))...)
 }
 
 // find notes the targets that there are now.

@@ -1,0 +1,171 @@
+// Package finder runs Prometheus' kinds of service discovery, and collects the targets that they find.
+//
+// It stands in for Prometheus' discovery.Manager, which wakes the process ten times a second to look for news: two of those
+// took nearly half the processor time of an idle node.
+package finder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/targetgroup"
+)
+
+// settle is how long news wait for others before they are announced.
+const settle = 250 * time.Millisecond
+
+// Finder finds the targets of named sets, such as jobs. Its methods are for one goroutine, which calls Close at the end.
+type Finder struct {
+	logger  *slog.Logger
+	metrics *discovery.SDMetrics
+	sources []*source
+	running sync.WaitGroup
+	news    *time.Timer
+
+	mu struct {
+		sync.Mutex      // also guards the groups of sources
+		announced  bool // news is set, or has fired, since Groups was called
+	}
+}
+
+// source is a running discovery. Sets with equal configurations share one.
+type source struct {
+	config discovery.Config
+	sets   map[string]bool
+	stop   context.CancelFunc
+	groups map[string]*targetgroup.Group // by their Source
+}
+
+// New returns a finder without sets.
+func New(logger *slog.Logger) (*Finder, error) {
+	metrics, err := discovery.CreateAndRegisterSDMetrics(prometheus.NewRegistry()) // nobody reads them
+	f := &Finder{logger: logger, metrics: metrics, news: time.NewTimer(settle)}
+	f.news.Stop()
+	return f, err
+}
+
+// Use replaces the sets. Discoveries that stay the same go on with what they have found; new ones run until ctx ends. The error
+// names those that cannot start.
+func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) (failed error) {
+	for _, s := range f.sources {
+		clear(s.sets)
+	}
+	for _, name := range slices.Sorted(maps.Keys(sets)) {
+		for _, config := range sets[name] {
+			if err := f.subscribe(ctx, name, config); err != nil {
+				failed = errors.Join(failed, fmt.Errorf("start the discovery %s of %s: %w", config.Name(), name, err))
+			}
+		}
+	}
+	f.sources = slices.DeleteFunc(f.sources, func(s *source) bool {
+		if len(s.sets) == 0 {
+			s.stop()
+		}
+		return len(s.sets) == 0
+	})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.announced = true
+	f.news.Reset(settle) // News that wait would lack what new sources are about to find.
+	return failed
+}
+
+func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Config) error {
+	if i := slices.IndexFunc(f.sources, func(s *source) bool { return reflect.DeepEqual(s.config, config) }); i >= 0 {
+		f.sources[i].sets[set] = true
+		return nil
+	}
+	kind := config.Name()
+	discoverer, err := config.NewDiscoverer(discovery.DiscovererOptions{
+		Logger: f.logger.With("discovery", kind, "config", set), Metrics: f.metrics.MechanismMetrics[kind], SetName: set,
+	})
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	s := &source{config: config, sets: map[string]bool{set: true}, stop: stop, groups: map[string]*targetgroup.Group{}}
+	f.sources = append(f.sources, s)
+	updates, ended := make(chan []*targetgroup.Group), make(chan struct{})
+	f.running.Go(func() {
+		discoverer.Run(ctx, updates)
+		<-ctx.Done()
+		close(ended)
+	})
+	f.running.Go(func() { f.follow(s, updates, ended) })
+	return nil
+}
+
+// follow notes the updates of a source until it has ended.
+func (f *Finder) follow(s *source, updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
+	for {
+		select {
+		case <-ended:
+			return
+		case groups, open := <-updates:
+			if !open {
+				return
+			}
+			f.note(s, groups)
+		}
+	}
+}
+
+func (f *Finder) note(s *source, groups []*targetgroup.Group) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, g := range groups {
+		switch {
+		case g == nil:
+		case len(g.Targets) == 0:
+			delete(s.groups, g.Source)
+		default:
+			s.groups[g.Source] = g
+		}
+	}
+	if !f.mu.announced {
+		f.mu.announced = true
+		f.news.Reset(settle)
+	}
+}
+
+// News has a value when Groups may return something else than the last time. Call it then.
+func (f *Finder) News() <-chan time.Time { return f.news.C }
+
+// Groups returns what is found, by set.
+func (f *Finder) Groups() map[string][]*targetgroup.Group {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.announced = false
+	found := map[string][]*targetgroup.Group{}
+	for _, s := range f.sources {
+		for set := range s.sets {
+			found[set] = slices.AppendSeq(found[set], maps.Values(s.groups))
+		}
+	}
+	return found
+}
+
+// closeMax bounds the wait for discoveries: a question to a name server cannot be canceled.
+const closeMax = time.Second
+
+// Close ends all discoveries.
+func (f *Finder) Close() {
+	for _, s := range f.sources {
+		s.stop()
+	}
+	ended := make(chan struct{})
+	go func() { f.running.Wait(); close(ended) }()
+	select {
+	case <-ended:
+	case <-time.After(closeMax):
+	}
+}

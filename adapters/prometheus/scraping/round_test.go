@@ -1,0 +1,55 @@
+package scraping
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestScrapesAreStoredTogether has scrapes of one slot take so many milliseconds, and says when each is stored.
+func TestScrapesAreStoredTogether(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var all rounds
+		f := func(ctx context.Context, took, want []int64) {
+			t.Helper()
+			slot, stored := time.Now(), make([]int64, len(took))
+			var scrapes sync.WaitGroup
+			for i, ms := range took {
+				r := all.join(slot)
+				scrapes.Go(func() {
+					time.Sleep(time.Duration(ms) * time.Millisecond)
+					r.leave()
+					r.wait(ctx, time.Minute)
+					stored[i] = time.Since(slot).Milliseconds()
+				})
+			}
+			if scrapes.Wait(); !slices.Equal(stored, want) {
+				t.Errorf("scrapes of %v ms were stored after %v, want %v", took, stored, want)
+			}
+		}
+		f(t.Context(), []int64{3}, []int64{3})
+		f(t.Context(), []int64{3, 40, 7}, []int64{40, 40, 40})
+		f(t.Context(), []int64{3, 40, 260, 400, 10_000}, []int64{250, 250, 500, 500, 10_000})
+		ended, end := context.WithCancel(t.Context())
+		end()
+		f(ended, []int64{3, 40}, []int64{3, 40})
+	})
+}
+
+func TestTargetsShareTimesAndAreSpread(t *testing.T) {
+	t.Parallel()
+	for interval, want := range map[time.Duration]int{time.Minute: 60, 15 * time.Second: 15, 5 * time.Second: 10, time.Second: 17, time.Millisecond: 1} {
+		slots := map[int64]bool{}
+		for i := range 2000 {
+			slots[slotAt(hashOf("job", strconv.Itoa(i), ""), interval, time.Unix(1e9, 0)).UnixMilli()] = true
+		}
+		if len(slots) != want {
+			t.Errorf("targets with an interval of %v have %d times, want %d", interval, len(slots), want)
+		}
+	}
+}
