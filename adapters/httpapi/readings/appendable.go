@@ -23,6 +23,9 @@ import (
 const (
 	// refsMax bounds the series that Appendable remembers by number. Beyond it all are forgotten and numbered anew.
 	refsMax = 1 << 22
+	// So they are from refsKeptMin series on if most have had no sample for endedAfter, as where pods come and go.
+	refsKeptMin = 1 << 14
+	endedAfter  = 15 * time.Minute
 	// commitMax bounds how long appended samples may wait for a shard without a leader.
 	commitMax = 30 * time.Second
 )
@@ -41,7 +44,7 @@ type Appendable struct {
 // stored all the same, as when there are too many series; the others of the same Commit are stored.
 func NewAppendable(recorder inbound.Recorder, refused func(samples int, why error)) (*Appendable, error) {
 	known, err := NewKnown()
-	a := &Appendable{recorder: recorder, refused: refused, refs: refs{byLabels: map[string]storage.SeriesRef{}}}
+	a := &Appendable{recorder: recorder, refused: refused, refs: refs{byKey: map[string]storage.SeriesRef{}}}
 	a.batches.New = func() any { return NewBatch(known) }
 	return a, err
 }
@@ -50,7 +53,7 @@ func NewAppendable(recorder inbound.Recorder, refused func(samples int, why erro
 type refs struct {
 	sync.RWMutex
 	numbered
-	byLabels map[string]storage.SeriesRef
+	byKey map[string]storage.SeriesRef
 }
 
 // entry is a numbered series, with the time of its newest sample from here.
@@ -78,31 +81,38 @@ func (r *refs) now() numbered {
 	return r.numbered
 }
 
-func (r *refs) find(text []byte) (storage.SeriesRef, *entry) {
-	r.RLock()
-	defer r.RUnlock()
-	if ref, ok := r.byLabels[string(text)]; ok {
-		return ref, r.entries[uint32(ref)-1]
-	}
-	return 0, nil
-}
-
-func (r *refs) add(text []byte, series metric.Series) (storage.SeriesRef, *entry) {
+// add returns the number of a series that has a sample at a time.
+func (r *refs) add(series metric.Series, at int64) (storage.SeriesRef, *entry) {
 	r.Lock()
 	defer r.Unlock()
-	if ref, ok := r.byLabels[string(text)]; ok {
+	if ref, ok := r.byKey[series.Key()]; ok {
 		return ref, r.entries[uint32(ref)-1]
 	}
-	if len(r.entries) == refsMax {
+	if r.mostlyEnded(at) {
 		r.generation++
-		r.entries, r.byLabels = nil, map[string]storage.SeriesRef{}
+		r.entries, r.byKey = nil, map[string]storage.SeriesRef{}
 	}
 	e := &entry{series: series}
 	e.newest.Store(math.MinInt64)
 	r.entries = append(r.entries, e)
 	ref := storage.SeriesRef(r.generation)<<32 | storage.SeriesRef(len(r.entries))
-	r.byLabels[string(text)] = ref
+	r.byKey[series.Key()] = ref
 	return ref, e
+}
+
+// mostlyEnded reports whether most series have had no sample for long. It looks whenever there are twice as many.
+func (r *refs) mostlyEnded(now int64) bool {
+	count := len(r.entries)
+	if count < refsKeptMin || count&(count-1) != 0 {
+		return false
+	}
+	ended := 0
+	for _, e := range r.entries {
+		if e.newest.Load() < now-endedAfter.Milliseconds() {
+			ended++
+		}
+	}
+	return 2*ended > count || count == refsMax
 }
 
 // AppenderV2 implements storage.AppendableV2. Commit stores everything, with one write to each shard for every
@@ -142,7 +152,7 @@ func (a *appender) next() {
 	a.batch = b
 }
 
-func (a *appender) find(ref storage.SeriesRef, ls labels.Labels) (storage.SeriesRef, *entry, error) {
+func (a *appender) find(ref storage.SeriesRef, ls labels.Labels, at int64) (storage.SeriesRef, *entry, error) {
 	if ref != 0 {
 		if e := a.known.get(ref); e != nil {
 			return ref, e, nil
@@ -150,21 +160,18 @@ func (a *appender) find(ref storage.SeriesRef, ls labels.Labels) (storage.Series
 	}
 	a.text = a.text[:0]
 	ls.Range(func(l labels.Label) { a.text = AppendLabel(a.text, l.Name, l.Value) })
-	if ref, e := a.to.refs.find(a.text); e != nil {
-		return ref, e, nil
-	}
-	series, err := a.batch.Series(a.text)
+	series, err := a.batch.NewSeries(a.text)
 	if err != nil {
 		return 0, nil, err
 	}
-	ref, e := a.to.refs.add(a.text, series)
+	ref, e := a.to.refs.add(series, at)
 	return ref, e, nil
 }
 
 // Append implements storage.AppenderV2. Samples may be out of order, but a stale marker with RejectOutOfOrder is refused if this
 // node has appended a sample of the series at its time or later: it would hide that one for a while.
 func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
-	ref, e, err := a.find(ref, ls)
+	ref, e, err := a.find(ref, ls, t)
 	if err != nil {
 		return 0, err
 	}

@@ -15,10 +15,14 @@ import (
 
 // Known remembers series and metadata between requests. It is safe for concurrent use.
 type Known struct {
-	series   *seriescache.Cache         // by their labels
-	spelled  *seriescache.Of[*spelling] // by the bytes that clients send for their labels, see Batch.Spell
-	metadata *seriescache.Of[int64]     // by its text: the hour for which it was stored last
+	series   *seriescache.Cache           // by their labels
+	spelled  *seriescache.Of[*spelling]   // by the bytes that clients send for their labels, see Batch.Spell
+	tags     *seriescache.Of[metric.Tags] // by labels without the name: many series have the same
+	metadata *seriescache.Of[int64]       // by its text: the hour for which it was stored last
 }
+
+// tagsKnownMax bounds the sets of tags that new series may share.
+const tagsKnownMax = 1 << 15
 
 // NewKnown returns an empty memory.
 func NewKnown() (*Known, error) {
@@ -31,8 +35,12 @@ func NewKnown() (*Known, error) {
 		return nil, err
 	}
 	spelled.OnEvicted(func(s *spelling) { s.next.Store(nil) })
+	tags, err := seriescache.NewOf(seriescache.Config{EntriesMax: tagsKnownMax}, func(metric.Tags) int { return 0 })
+	if err != nil {
+		return nil, err
+	}
 	metadata, err := seriescache.NewOf(seriescache.Config{EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax}, func(int64) int { return 0 })
-	return &Known{series: series, spelled: spelled, metadata: metadata}, err
+	return &Known{series: series, spelled: spelled, tags: tags, metadata: metadata}, err
 }
 
 // AppendLabel appends a label to labels, for Batch.Series.
@@ -42,10 +50,10 @@ func AppendLabel[T string | []byte](labels []byte, name, value T) []byte {
 }
 
 // takeText takes a text off labels.
-func takeText(labels []byte) (text string, rest []byte) {
-	length, n := binary.Uvarint(labels)
+func takeText[T string | []byte](labels T) (text, rest T) {
+	length, n := binary.Uvarint([]byte(labels[:min(len(labels), binary.MaxVarintLen64)]))
 	end := n + int(length)
-	return string(labels[n:end]), labels[end:]
+	return labels[n:end], labels[end:]
 }
 
 // errNameless refuses series without a metric.
@@ -56,20 +64,29 @@ func (b *Batch) Series(labels []byte) (metric.Series, error) {
 	if series, ok := b.known.series.Get(labels); ok {
 		return series, nil
 	}
+	series, err := b.NewSeries(labels)
+	if err == nil {
+		b.known.series.Put(labels, series)
+	}
+	return series, err
+}
+
+// NewSeries is Series for callers that remember it themselves.
+func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
 	var name string
-	var tags []metric.Tag
+	tags := make([]byte, 0, len(labels))
 	for rest := labels; len(rest) > 0; {
-		var tag metric.Tag
-		tag.Key, rest = takeText(rest)
-		tag.Value, rest = takeText(rest)
+		var key, value []byte
+		key, rest = takeText(rest)
+		value, rest = takeText(rest)
 		switch {
-		case tag.Value == "":
-		case tag.Key != model.MetricNameLabel:
-			tags = append(tags, tag)
+		case len(value) == 0:
+		case string(key) != model.MetricNameLabel:
+			tags = AppendLabel(tags, key, value)
 		case name != "":
 			return metric.Series{}, fault.Field(model.MetricNameLabel, "is given twice", "each label once")
 		default:
-			name = tag.Value
+			name = string(value)
 		}
 	}
 	if name == "" {
@@ -79,7 +96,7 @@ func (b *Batch) Series(labels []byte) (metric.Series, error) {
 	if err != nil {
 		return metric.Series{}, err
 	}
-	set, err := metric.NewTags(tags)
+	set, err := b.known.tagsOf(tags)
 	if err != nil {
 		return metric.Series{}, err
 	}
@@ -87,9 +104,27 @@ func (b *Batch) Series(labels []byte) (metric.Series, error) {
 	if err != nil {
 		return metric.Series{}, err
 	}
-	series = series.Attach(&inbound.SeriesMemo{})
-	b.known.series.Put(labels, series)
-	return series, nil
+	return series.Attach(&inbound.SeriesMemo{}), nil
+}
+
+// tagsOf returns labels as tags.
+func (k *Known) tagsOf(labels []byte) (metric.Tags, error) {
+	if set, ok := k.tags.Get(labels); ok {
+		return set, nil
+	}
+	text := string(labels) // All keys and values are parts of it.
+	var tags []metric.Tag
+	for rest := text; rest != ""; {
+		var tag metric.Tag
+		tag.Key, rest = takeText(rest)
+		tag.Value, rest = takeText(rest)
+		tags = append(tags, tag)
+	}
+	set, err := metric.NewTags(tags)
+	if err == nil {
+		k.tags.PutText(text, set)
+	}
+	return set, err
 }
 
 // spelling is a series with the bytes with which a client names it. Clients send their series in the same order again and

@@ -46,7 +46,11 @@ func (d *Decoder) series1(text []byte) error {
 	if m.failed {
 		return errMalformed
 	}
-	series, err := d.batch.Series(d.labels)
+	find := d.batch.NewSeries
+	if len(labels) == 0 { // Spell cannot remember it.
+		find = d.batch.Series
+	}
+	series, err := find(d.labels)
 	if err != nil {
 		return d.refuseSeries(text, [3]int{2, 4, 3}, err)
 	}
@@ -57,13 +61,24 @@ func (d *Decoder) series1(text []byte) error {
 // splitLabels splits the message TimeSeries behind its labels, with which all known senders begin. Where labels may stand
 // among the values, too, it returns none.
 func splitLabels(text []byte) (labels, values []byte) {
-	const labelTag = 1<<3 | 2 // field 1, with a length
+	const labelTag, sampleTag = 1<<3 | 2, 2<<3 | 2 // fields 1 and 2, with a length
 	n := 0
-	for n+1 < len(text) && text[n] == labelTag && text[n+1] < 1<<7 {
-		n += 2 + int(text[n+1])
+	for n+1 < len(text) && text[n] == labelTag {
+		length := int(text[n+1])
+		if n += 2; length >= 1<<7 { // as the ids of containers have
+			if n == len(text) || text[n] >= 1<<7 {
+				return nil, text
+			}
+			length += int(text[n])<<7 - 1<<7
+			n++
+		}
+		n += length
 	}
 	if n > len(text) {
 		return nil, text
+	}
+	if values = text[n:]; len(values) > 1 && values[1] < 1<<7 && values[0] == sampleTag && int(values[1]) == len(values)-2 {
+		return text[:n], values // one sample, as mostly
 	}
 	for m := (message{rest: text[n:]}); m.next(); {
 		if m.number == 1 {
