@@ -142,7 +142,7 @@ func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q prom
 	}
 	defer result.Close()
 	x.SamplesRead = result.SamplesRead
-	return x.SendMade(ctx, r, response.ShortBytes, func(t *response.Text) { writeResult(t, result, limit) })
+	return x.SendMade(ctx, r, bytesOf(result), func(t *response.Text) { writeResult(t, result, limit) })
 }
 
 // names reads which labels or series are asked for.

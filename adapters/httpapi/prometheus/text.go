@@ -71,6 +71,13 @@ func writeLabelSets(t *response.Text, keys []string) {
 	t.Text = append(t.Text, ']')
 }
 
+// bytesOf estimates the size of a result's text.
+func bytesOf(result *promql.Result) int {
+	const pointBytes = 32
+	matrix, _ := result.Value.(engine.Matrix)
+	return response.ShortBytes + pointBytes*matrix.TotalSamples()
+}
+
 // writeResult appends the value of a question in PromQL, with at most limit series if that is not 0.
 func writeResult(t *response.Text, result *promql.Result, limit int) {
 	t.Text = append(append(append(t.Text, success+`{"resultType":"`...), string(result.Value.Type())...), `","result":`...)
@@ -109,6 +116,7 @@ func writeResult(t *response.Text, result *promql.Result, limit int) {
 }
 
 func writeMatrix(t *response.Text, matrix engine.Matrix) {
+	var times timeTexts
 	t.Text = append(t.Text, '[')
 	for i, series := range matrix {
 		if i > 0 {
@@ -119,10 +127,12 @@ func writeMatrix(t *response.Text, matrix engine.Matrix) {
 		if len(series.Floats) > 0 {
 			t.Text = append(t.Text, `,"values":[`...)
 			for k, p := range series.Floats {
+				b := t.Text
 				if k > 0 {
-					t.Text = append(t.Text, ',')
+					b = append(b, ',')
 				}
-				if t.Text = appendPoint(t.Text, p.T, p.F); !t.GoOn() {
+				b = append(times.append(append(b, '['), p.T), `,"`...)
+				if t.Text = append(appendNumber(b, p.F), `"]`...); !t.GoOn() {
 					return
 				}
 			}
@@ -183,11 +193,34 @@ func appendTime(b []byte, ms int64) []byte {
 	if ms < 0 {
 		b, ms = append(b, '-'), -ms
 	}
-	b = strconv.AppendInt(b, ms/1000, 10)
-	if rest := ms % 1000; rest != 0 {
+	return appendMillis(strconv.AppendInt(b, ms/1000, 10), ms%1000)
+}
+
+// appendMillis appends a fraction of a second, unless it is 0.
+func appendMillis(b []byte, rest int64) []byte {
+	if rest != 0 {
 		b = append(b, '.', byte('0'+rest/100), byte('0'+rest/10%10), byte('0'+rest%10))
 	}
 	return b
+}
+
+// timeTexts is appendTime for many times near each other. It keeps the text of all but the last four digits of the seconds.
+type timeTexts struct {
+	upper int64
+	text  []byte
+}
+
+func (t *timeTexts) append(b []byte, ms int64) []byte {
+	const lowerMillis = 10_000_000
+	upper, lower := ms/lowerMillis, uint32(ms%lowerMillis)
+	if upper <= 0 {
+		return appendTime(b, ms)
+	}
+	if upper != t.upper {
+		t.upper, t.text = upper, strconv.AppendInt(t.text[:0], upper, 10)
+	}
+	s := lower / 1000
+	return appendMillis(append(append(b, t.text...), byte('0'+s/1000), byte('0'+s/100%10), byte('0'+s/10%10), byte('0'+s%10)), int64(lower%1000))
 }
 
 // appendPoint appends [time,"value"].
@@ -198,11 +231,10 @@ func appendPoint(b []byte, ms int64, value float64) []byte {
 
 // appendNumber appends a value as Prometheus does: also +Inf, -Inf and NaN.
 func appendNumber(b []byte, value float64) []byte {
-	format := byte('f')
 	if size := math.Abs(value); size != 0 && (size < 1e-6 || size >= 1e21) {
-		format = 'e'
+		return strconv.AppendFloat(b, value, 'e', -1, 64)
 	}
-	return strconv.AppendFloat(b, value, format, -1, 64)
+	return response.AppendPlain(b, value)
 }
 
 // appendHistogram appends [time,{"count":…,"sum":…,"buckets":[[boundaries,"lower","upper","count"],…]}].

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -156,21 +155,6 @@ func AppendText(b []byte, text string) []byte {
 	}
 	b = append(b, text[plain:]...)
 	return append(b, '"')
-}
-
-// AppendNumber appends a finite number with the fewest digits that read back as the same float64, in
-// exponent form below 1e-6 and from 1e21 on as JavaScript does.
-func AppendNumber(b []byte, v float64) []byte {
-	const plainMin, plainMax = 1e-6, 1e21
-	if abs := math.Abs(v); abs != 0 && (abs < plainMin || abs >= plainMax) {
-		b = strconv.AppendFloat(b, v, 'e', -1, 64)
-		if n := len(b); b[n-4] == 'e' && b[n-2] == '0' { // e-07 is e-7 there
-			b[n-2] = b[n-1]
-			b = b[:n-1]
-		}
-		return b
-	}
-	return strconv.AppendFloat(b, v, 'f', -1, 64)
 }
 
 // SendText sends a plain word.

@@ -21,6 +21,11 @@ var longTexts = struct {
 
 type longText [longTextBytes + slackBytes]byte
 
+// pieces are reused, too: a text that grows leaves five times its size as garbage.
+var pieces = sync.Pool{New: func() any { return new(pieceText) }}
+
+type pieceText [PieceBytes + slackBytes]byte
+
 // textMemory returns the memory for the text of an answer of about so many bytes, and the size of the pieces in which to send
 // it. The caller must call release when the text is sent.
 func textMemory(bytes int) (text []byte, piece int, release func()) {
@@ -38,5 +43,6 @@ func textMemory(bytes int) (text []byte, piece int, release func()) {
 		default:
 		}
 	}
-	return make([]byte, 0, min(bytes, PieceBytes+slackBytes)), PieceBytes, func() {}
+	short, _ := pieces.Get().(*pieceText)
+	return short[:0], PieceBytes, func() { pieces.Put(short) }
 }

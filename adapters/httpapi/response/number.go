@@ -1,0 +1,43 @@
+package response
+
+import (
+	"math"
+	"strconv"
+)
+
+// AppendNumber appends a finite number with the fewest digits that read back as the same float64, in
+// exponent form below 1e-6 and from 1e21 on as JavaScript does.
+func AppendNumber(b []byte, v float64) []byte {
+	const plainMin, plainMax = 1e-6, 1e21
+	if abs := math.Abs(v); abs != 0 && (abs < plainMin || abs >= plainMax) {
+		b = strconv.AppendFloat(b, v, 'e', -1, 64)
+		if n := len(b); b[n-4] == 'e' && b[n-2] == '0' { // e-07 is e-7 there
+			b[n-2] = b[n-1]
+			b = b[:n-1]
+		}
+		return b
+	}
+	return AppendPlain(b, v)
+}
+
+// AppendPlain appends a number with the fewest digits that read back as the same float64, without an exponent. Most have few
+// digits behind the point, and need no search for them: no two decimals of up to 15 digits are the same float64.
+func AppendPlain(b []byte, v float64) []byte {
+	const scale, scaledMax = 1000, 1e15
+	scaled := math.RoundToEven(v * scale)
+	if math.Abs(scaled) >= scaledMax || scaled/scale != v {
+		return strconv.AppendFloat(b, v, 'f', -1, 64)
+	}
+	if math.Signbit(v) {
+		b = append(b, '-')
+	}
+	n := uint64(math.Abs(scaled))
+	b = strconv.AppendUint(b, n/scale, 10)
+	if rest := n % scale; rest != 0 {
+		b = append(b, '.', byte('0'+rest/100), byte('0'+rest/10%10), byte('0'+rest%10))
+		for b[len(b)-1] == '0' {
+			b = b[:len(b)-1]
+		}
+	}
+	return b
+}
