@@ -18,6 +18,7 @@ type peer struct {
 	t    *Transport
 	node cluster.NodeID
 	wake chan struct{} // holds one value when something may be in the queue
+	late *time.Timer   // rouses the sender for messages that can wait
 	mu   struct {
 		sync.Mutex
 		queue []queued
@@ -34,7 +35,19 @@ type queued struct {
 }
 
 func newPeer(t *Transport, node cluster.NodeID) *peer {
-	return &peer{t: t, node: node, wake: make(chan struct{}, 1)}
+	p := &peer{t: t, node: node, wake: make(chan struct{}, 1)}
+	p.late = time.AfterFunc(noticeWait, p.rouse)
+	p.late.Stop()
+	return p
+}
+
+// noticeWait is how long a notice of a commit waits for another message to go with.
+const noticeWait = 25 * time.Millisecond
+
+// isNotice reports whether m only reports to a follower that its entries are committed. Nobody waits for that: a read asks the leader,
+// whose answer follows the notice.
+func isNotice(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0 && m.GetCommit() == m.GetIndex()
 }
 
 // offer queues a message and reports whether there was room.
@@ -47,8 +60,13 @@ func (p *peer) offer(q queued) bool {
 		p.mu.queue = append(p.mu.queue, q)
 		p.mu.bytes += q.size
 	}
+	switch {
+	case !fits || !isNotice(q.message):
+		defer p.rouse() // also when the peer is down: this starts the next attempt to connect
+	case len(p.mu.queue) == 1:
+		p.late.Reset(noticeWait)
+	}
 	p.mu.Unlock()
-	p.rouse() // also when the peer is down: this starts the next attempt to connect
 	return fits
 }
 
@@ -74,6 +92,7 @@ func (p *peer) take(batch []queued) ([]queued, int) {
 	clear(p.mu.queue[left:])
 	p.mu.queue = p.mu.queue[:left]
 	p.mu.bytes -= bytes
+	p.late.Stop() // The sender goes on until the queue is empty.
 	return batch, left
 }
 

@@ -30,7 +30,7 @@ type Limits struct {
 	InflightBytesMax int
 	// ApplyBytesMax bounds the committed bytes that were passed to the state machine and are not applied yet.
 	ApplyBytesMax int
-	// CacheBytesMax bounds the recent entries in memory that are applied. Eight times as much is allowed for entries
+	// CacheBytesMax bounds the recent entries in memory that are applied. 32 times as much is allowed for entries
 	// that are not; raft itself has most of these in memory anyway.
 	CacheBytesMax int
 	// TrailingEntriesMax bounds the entries that stay in the log for slow followers, once storage has them on disk.
@@ -53,7 +53,7 @@ func DefaultLimits() Limits {
 		MessageBytesMax:          1 << 20,
 		InflightBytesMax:         16 << 20,
 		ApplyBytesMax:            8 << 20,
-		CacheBytesMax:            2 << 20,
+		CacheBytesMax:            512 << 10,
 		TrailingEntriesMax:       4096,
 		LeaderWaitMax:            2500 * time.Millisecond,
 	}

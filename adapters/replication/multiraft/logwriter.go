@@ -15,8 +15,7 @@ type logWriter struct {
 	writing sync.Mutex // held during a write
 	mu      struct {
 		sync.Mutex
-		items  []logItem
-		waited int // steps since the first of them was added
+		items []logItem
 	}
 }
 
@@ -39,20 +38,13 @@ func (l *logWriter) add(g *group, appends []*Append) {
 	}
 }
 
-// stepsWaitedMax bounds the steps of other Raft groups that a write waits for.
-const stepsWaitedMax = 16
-
-// stepped has the queue written after a step, unless more Raft groups are being stepped or will be: their writes go along.
-func (l *logWriter) stepped(more bool) {
+// release has the queue written.
+func (l *logWriter) release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.mu.items) == 0 {
 		return
 	}
-	if l.mu.waited++; more && l.mu.waited < stepsWaitedMax {
-		return
-	}
-	l.mu.waited = 0
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -79,9 +71,11 @@ func (l *logWriter) run(ctx context.Context) {
 				l.node.fail(err)
 				return
 			}
-			for _, i := range rest[:n] {
-				i.group.post(Appended{Append: i.append})
-			}
+			l.node.together(func() {
+				for _, i := range rest[:n] {
+					i.group.post(Appended{Append: i.append})
+				}
+			})
 			rest = rest[n:]
 		}
 		clear(items)

@@ -19,9 +19,9 @@ type Node struct {
 	changing sync.Mutex // held while a replica is added or removed
 	groups   atomic.Pointer[groupSet]
 
-	ready   chan *group  // Raft groups with events, each at most once
-	steps   atomic.Int64 // Raft groups that are in ready, or are being stepped
-	toApply chan *group  // Raft groups with entries to apply, each at most once
+	ready   chan *group // Raft groups with events, each at most once
+	out     outgoing
+	toApply chan *group // Raft groups with entries to apply, each at most once
 	log     logWriter
 	makes   chan *group   // Raft groups that need a new snapshot, each at most once
 	fetches chan fetchJob // snapshots to fetch, at most one of each Raft group

@@ -100,7 +100,7 @@ func (g *group) wakeLocked() {
 	g.mu.queued = g.mu.queued || queue
 	g.mu.Unlock()
 	if queue {
-		g.node.steps.Add(1)
+		g.node.out.steps.Add(1)
 		g.node.ready <- g
 	}
 }
@@ -118,7 +118,7 @@ func (n *Node) stepGroups(ctx context.Context) {
 				n.fail(err)
 				return
 			}
-			n.log.stepped(n.steps.Add(-1) > 0)
+			n.stepped()
 		}
 	}
 }
@@ -194,10 +194,8 @@ func (g *group) dispatch(out *Effects) {
 	if len(out.Appends) > 0 {
 		n.log.add(g, out.Appends)
 	}
-	if n.cfg.Transport != nil {
-		for _, m := range out.Send {
-			n.cfg.Transport.Send(g.id, m)
-		}
+	if n.cfg.Transport != nil && len(out.Send) > 0 {
+		n.out.add(g.id, out.Send)
 	}
 	if len(out.Applies) > 0 || out.Install != nil {
 		g.addApplies(out)

@@ -68,8 +68,15 @@ func TestProposeEachAnswersForEveryShard(t *testing.T) {
 // TestWritesWaitForOtherSteps looks at when the log writer is woken.
 func TestWritesWaitForOtherSteps(t *testing.T) {
 	t.Parallel()
-	var l logWriter
-	l.init(nil)
+	var n Node
+	l := &n.log
+	l.init(&n)
+	stepped := func(more bool) {
+		if n.out.steps.Store(1); more {
+			n.out.steps.Add(1)
+		}
+		n.stepped()
+	}
 	woken := func() bool {
 		select {
 		case <-l.wake:
@@ -78,22 +85,22 @@ func TestWritesWaitForOtherSteps(t *testing.T) {
 			return false
 		}
 	}
-	if l.stepped(false); woken() {
+	if stepped(false); woken() {
 		t.Error("woken without a write")
 	}
 	l.add(nil, []*Append{{}})
-	if l.stepped(true); woken() {
+	if stepped(true); woken() {
 		t.Error("woken while others are stepped")
 	}
-	if l.stepped(false); !woken() {
+	if stepped(false); !woken() {
 		t.Error("not woken after the last step")
 	}
 	for range stepsWaitedMax - 1 {
-		if l.stepped(true); woken() {
+		if stepped(true); woken() {
 			t.Fatal("woken too soon")
 		}
 	}
-	if l.stepped(true); !woken() {
+	if stepped(true); !woken() {
 		t.Errorf("not woken after %d steps", stepsWaitedMax)
 	}
 }

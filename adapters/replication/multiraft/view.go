@@ -137,7 +137,7 @@ func (v *view) append(entries []*raftpb.Entry) {
 const aloneBytesMax = 64 << 10
 
 // unappliedFactor times bytesMax bounds the entries in memory that are not applied.
-const unappliedFactor = 8
+const unappliedFactor = 32
 
 // trim evicts the oldest entries from memory when they exceed their bound.
 func (v *view) trim() {

@@ -27,19 +27,20 @@ import (
 // Sizes of the store. A log is written once, seldom read and truncated from its start. So memory goes to write buffers
 // rather than to caches, and nothing is compressed.
 const (
-	memtableBytesDefault  = 16 << 20
-	memtableCountMax      = 4
-	blockCacheBytes       = 8 << 20
-	blockBytes            = 8 << 10
-	tableBytes            = 16 << 20
-	levelBaseBytes        = 256 << 20
-	tablesOverlapMax      = 64 // of level 0, before writes wait for a compaction
-	filesOpenMax          = 256
-	truncationFlushDelay  = 5 * time.Second
-	diskSlowThreshold     = 5 * time.Second
-	flushSplitBytes       = 4 << 20
-	compactionsBesidesMax = 2
-	failuresLoggedEvery   = time.Minute
+	memtableBytesDefault   = 4 << 20
+	memtableCountMax       = 16
+	blockCacheBytes        = 8 << 20
+	blockBytes             = 8 << 10
+	tableBytes             = 16 << 20
+	levelBaseBytes         = 256 << 20
+	tablesOverlapCompacted = 8   // of level 0; Pebble compacts from half as many on
+	tablesOverlapMax       = 256 // of level 0, before writes wait for a compaction
+	filesOpenMax           = 256
+	truncationFlushDelay   = 5 * time.Second
+	diskSlowThreshold      = 5 * time.Second
+	flushSplitBytes        = 4 << 20
+	compactionsBesidesMax  = 2
+	failuresLoggedEvery    = time.Minute
 )
 
 // Options configure a store.
@@ -163,6 +164,7 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 		MaxOpenFiles:                filesOpenMax,
 		MemTableSize:                memtableBytesDefault,
 		MemTableStopWritesThreshold: memtableCountMax,
+		L0CompactionThreshold:       tablesOverlapCompacted,
 		L0StopWritesThreshold:       tablesOverlapMax,
 		LBaseMaxBytes:               levelBaseBytes,
 		FlushSplitBytes:             flushSplitBytes,
