@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -79,6 +80,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		Threads:          c.threads(),
 		Disk:             c.disk,
 		OnlyCopy:         c.role() == cluster.Embedded,
+		Shrunk:           system.ReleaseForeignBytes,
 		OnCorrupt:        corrupt,
 		Packs:            func() bool { return view.State().FormatLevel() >= meta.LevelPacks },
 	})

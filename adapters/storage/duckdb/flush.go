@@ -60,6 +60,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	r.settle(cut)
 	s.release(r)
 	_ = s.folder(r.id).ReleaseZeros(r.generation) // Otherwise the file is larger than it needs to be, no more.
+	s.shrink(running)
 	return cut.Index, nil
 }
 

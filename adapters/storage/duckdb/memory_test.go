@@ -1,6 +1,7 @@
 package duckdb_test
 
 import (
+	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -50,5 +51,25 @@ func TestFailedAttemptsKeepNoMemory(t *testing.T) {
 	}
 	if fail.Load() || taken[0] == 0 || taken[1] > taken[0]+taken[0]/10 {
 		t.Errorf("a query took %d bytes, and %d with a failed attempt", taken[0], taken[1])
+	}
+}
+
+// TestWrittenBlocksLeaveMemory flushes 6 MB that do not compress.
+func TestWrittenBlocksLeaveMemory(t *testing.T) {
+	s := start(t, newNode(t, duckdb.Options{MemoryBytesMax: 64 << 20}))
+	open(t, s, 0)
+	c := columns(1, 800_000, 1)
+	for i := range c.Values {
+		c.Values[i] = math.Sin(float64(i))
+	}
+	if err := s.Append(t.Context(), 0, c); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, s, 0, 1, 1, 2)
+	if got := numberOf(t, s, "SELECT sum(memory_usage_bytes + temporary_storage_bytes)::BIGINT FROM duckdb_memory()"); got > 3<<20 {
+		t.Errorf("DuckDB holds %d bytes after a flush, want at most 3 MiB", got)
+	}
+	if numberOf(t, s, "SELECT (current_setting('memory_limit') = '64.0 MiB')::BIGINT") != 1 {
+		t.Error("DuckDB's limit of memory has changed")
 	}
 }

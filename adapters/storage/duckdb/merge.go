@@ -60,6 +60,7 @@ func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, er
 		return false, fmt.Errorf("merge shard %d: %w", id, err)
 	}
 	_ = s.folder(r.id).ReleaseZeros(r.generation)
+	s.shrink(running)
 	return !s.planMerge(r, all).isEmpty(), nil
 }
 

@@ -108,6 +108,19 @@ func (s *Store) with(
 	return err
 }
 
+// shrink has DuckDB forget the blocks of files, unless a statement runs. It keeps all that it writes, up to its limit, although
+// the system and the cache have the same.
+func (s *Store) shrink(ctx context.Context) {
+	if !s.engine.TryLock() {
+		return
+	}
+	if e := s.engine.session; e != nil {
+		e.instance.Shrink(ctx)
+	}
+	s.engine.Unlock()
+	s.options.Shrunk()
+}
+
 // current returns the session, or the reason why there is none.
 func (s *Store) current() (*session, error) {
 	s.engine.RLock()

@@ -86,6 +86,8 @@ type Options struct {
 	// Packs reports whether every member of the cluster reads shardfile.FormatPacks. Then flushes and merges bring files to it.
 	// nil: no.
 	Packs func() bool
+	// Shrunk is called when DuckDB has freed much memory, which its allocator keeps. nil means no call.
+	Shrunk func()
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard refuses everything but
 	// Append and Cut, as Corrupt, until it is quarantined and opened again. OnCorrupt is called with locks held: it
 	// must return at once and not call the store. nil means no call.
@@ -113,6 +115,9 @@ func (o Options) withDefaults() Options {
 	o.CacheBytesMax = max(0, o.CacheBytesMax)
 	if o.Packs == nil {
 		o.Packs = func() bool { return false }
+	}
+	if o.Shrunk == nil {
+		o.Shrunk = func() {}
 	}
 	if o.OnCorrupt == nil {
 		o.OnCorrupt = func(shard.ID, error) {}

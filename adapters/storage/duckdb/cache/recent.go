@@ -26,7 +26,7 @@ type segment struct {
 	times  shardfile.Span
 	series []shardfile.Place // ascending
 	begins []uint32          // in packs, for each of series and behind the last
-	packs  []byte            // those of a series in log order, each behind its generation as a uvarint
+	packs  []byte            // those of a series in log order, each behind its first and last time (see roughly) and its generation as a uvarint
 }
 
 const (
@@ -35,7 +35,7 @@ const (
 	// recentBytesMax bounds a Recent.
 	recentBytesMax = math.MaxInt32
 	// packBytes is about the most that a pack takes besides its data.
-	packBytes = 16
+	packBytes = 24
 )
 
 // ErrFull means that a Recent has no room for more.
@@ -73,17 +73,21 @@ func newSegment(all []shardfile.Pack, size int) *segment {
 	slices.SortFunc(all, func(a, b shardfile.Pack) int {
 		return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row))
 	})
-	s := &segment{times: all[0].Span, packs: make([]byte, 0, size+5*len(all))}
+	s := &segment{times: all[0].Span, packs: make([]byte, 0, size+12*len(all))}
 	for i := range all {
 		p := &all[i]
 		if i == 0 || p.Of != all[i-1].Of {
 			s.series, s.begins = append(s.series, p.Of), append(s.begins, uint32(len(s.packs)))
 		}
+		s.packs = binary.LittleEndian.AppendUint64(s.packs, uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
 		s.times, s.packs = s.times.With(p.Span), pack.AppendTo(binary.AppendUvarint(s.packs, uint64(p.Gen)), p.Data)
 	}
 	s.begins = append(s.begins, uint32(len(s.packs)))
 	return s
 }
+
+// roughly returns a time in steps of some two minutes. With it most packs are skipped unread.
+func roughly(at int64) int32 { return int32(min(max(at>>27, math.MinInt32), math.MaxInt32)) }
 
 // Has reports whether r, which may be nil, has all samples of a version from a time on.
 func (r *Recent) Has(v Version, from int64) bool {
@@ -93,6 +97,7 @@ func (r *Recent) Has(v Version, from int64) bool {
 // Each sets p to the packs of a series that may have samples in a span, up to a generation, and calls use for each. Their data
 // stays valid.
 func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Pack, use func() error) error {
+	from, to := roughly(in.From), roughly(in.To)
 	for _, s := range r.segments {
 		if _, both := s.times.Intersect(in); !both {
 			continue
@@ -102,13 +107,14 @@ func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint
 			continue
 		}
 		for rest := s.packs[s.begins[i]:s.begins[i+1]]; len(rest) > 0; {
-			gen, n := binary.Uvarint(rest)
-			if gen > generation {
-				break
+			var data []byte
+			times := binary.LittleEndian.Uint64(rest)
+			gen, n := binary.Uvarint(rest[8:])
+			if data, rest = pack.Cut(rest[8+n:]); gen > generation || int32(times>>32) > to || int32(times) < from {
+				continue
 			}
 			*p = shardfile.Pack{Of: series, Gen: int64(gen), Row: -int64(len(rest))}
-			p.Data, rest = pack.Cut(rest[n:])
-			if err := p.SetData(p.Data); err != nil {
+			if err := p.SetData(data); err != nil {
 				return err
 			}
 			if err := use(); err != nil {

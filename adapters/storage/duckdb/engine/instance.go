@@ -42,7 +42,7 @@ func (o Options) settings() []string {
 		"SET checkpoint_threshold = '1KB'",
 		"SET threads = " + strconv.Itoa(o.Threads),
 		"SET write_buffer_row_group_count = 1",
-		"SET memory_limit = " + QuoteText(strconv.FormatInt(o.MemoryBytesMax, 10)+"B"),
+		setMemory(o.MemoryBytesMax),
 		"SET temp_directory = " + QuoteText(o.TempDirectory),
 		"SET max_temp_directory_size = " + QuoteText(strconv.FormatInt(o.TempBytesMax, 10)+"B"),
 		"SET autoinstall_known_extensions = false",
@@ -51,15 +51,21 @@ func (o Options) settings() []string {
 		"SET allow_persistent_secrets = false",
 		"SET allowed_directories = [" + QuoteText(o.Directory) + "]",
 		"SET enable_external_access = false",
+		"SET allowed_configs = ['memory_limit']", // see Shrink
 		"SET lock_configuration = true",
 	}
 }
 
+func setMemory(bytes int64) string {
+	return "SET memory_limit = " + QuoteText(strconv.FormatInt(bytes, 10)+"B")
+}
+
 // Instance is one DuckDB with an in-memory main database, to which files are attached.
 type Instance struct {
-	db    mapping.Database
-	fatal atomic.Pointer[Error]
-	fault func(statement string) string
+	memoryBytesMax int64
+	db             mapping.Database
+	fatal          atomic.Pointer[Error]
+	fault          func(statement string) string
 }
 
 // Open starts an instance.
@@ -70,7 +76,7 @@ func Open(o Options) (*Instance, error) {
 		return nil, newError(mapping.ErrorTypeSettings, "no configuration object")
 	}
 	defer mapping.DestroyConfig(&config)
-	i := &Instance{fault: o.Fault}
+	i := &Instance{fault: o.Fault, memoryBytesMax: o.MemoryBytesMax}
 	var message string
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
 		mapping.Close(&i.db)
@@ -95,6 +101,24 @@ func (i *Instance) configure(o Options) error {
 		}
 	}
 	return nil
+}
+
+// shrunkBytes is what Shrink leaves of the buffer pool.
+const shrunkBytes = 2 << 20
+
+// Shrink evicts blocks from the buffer pool, by lowering its limit for a moment. No statement may run meanwhile. If the limit
+// cannot be raised again, that is fatal.
+func (i *Instance) Shrink(ctx context.Context) {
+	c, err := i.Connect()
+	if err != nil {
+		return // The next statement reports it.
+	}
+	defer c.Close()
+	ctx = context.WithoutCancel(ctx)
+	_ = c.Exec(ctx, setMemory(shrunkBytes)) // It fails if more is in use, and evicts the rest all the same.
+	if err := c.Exec(ctx, setMemory(i.memoryBytesMax)); err != nil {
+		_ = i.note(newError(mapping.ErrorTypeFatal, "restore the limit of memory: "+err.Error()))
+	}
 }
 
 // Close stops the instance. Its connections must be closed before.

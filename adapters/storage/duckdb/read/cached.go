@@ -209,6 +209,9 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 	return w.blocks, nil
 }
 
+// unpackedMax is about how many samples a question unpacks anew each time, in a tenth of a millisecond.
+const unpackedMax = 1 << 15
+
 // fewRecent returns the samples in the spans of selections if they are in memory, and so few that unpacking them for each
 // question costs little. Otherwise it returns nil.
 func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
@@ -220,7 +223,7 @@ func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*ca
 
 // areFewRecent reports whether fewRecent is likely to return samples.
 func areFewRecent(selections []selection) bool {
-	return areRecent(selections) && samplesAbout(selections) <= fewSamples
+	return areRecent(selections) && samplesAbout(selections) <= unpackedMax
 }
 
 // fillWindows reports whether selections need most samples of their windows, which the cache keeps whole.

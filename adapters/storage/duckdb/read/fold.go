@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"errors"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -15,12 +16,38 @@ func (r *collector) fold(ctx context.Context, t table, selections []selection) e
 	workers := r.workers(rowsMax(t, selections), len(selections), selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
 		part := share(selections, w, workers)
-		f := &folding{finder: newFinder(part), table: t, query: r.query, builder: b}
 		if t == samplesTable {
-			return r.reader.eachPack(ctx, part, f.addPack)
+			return r.foldSamples(ctx, part, b)
 		}
+		f := &folding{finder: newFinder(part), table: t, query: r.query, builder: b}
 		return r.reader.files.Stream(ctx, shardsOf(part), f.sql, f.add)
 	})
+}
+
+// foldFewRecent adds the samples of selections if they are in memory and few, which costs less than one statement. Otherwise it adds
+// nothing, and done is false.
+func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (done bool, err error) {
+	if !areFewRecent(selections) {
+		return false, nil
+	}
+	samples := 0 // These series may have far more than others.
+	err = r.reader.eachPack(ctx, selections, func(f *found) error {
+		if samples += f.Count; samples > fewSamples {
+			return errTooMany
+		}
+		return nil
+	})
+	if errors.Is(err, errTooMany) {
+		return false, nil
+	}
+	return true, r.foldSamples(ctx, selections, r.builder)
+}
+
+func (r *collector) foldSamples(ctx context.Context, selections []selection, b *aggregate.Builder) error {
+	u, _ := unpackers.Get().(*unpacker)
+	defer unpackers.Put(u)
+	f := &folding{finder: newFinder(selections), query: r.query, builder: b, scratch: &u.samples}
+	return r.reader.eachPack(ctx, selections, f.addPack)
 }
 
 // folding folds samples, or rollups, which it reads as a statement.
@@ -32,7 +59,7 @@ type folding struct {
 	fold    *aggregate.Fold
 	of      int64 // the series of fold
 	parts   catalogue.Parts
-	scratch pack.Samples
+	scratch *pack.Samples
 }
 
 func (f *folding) sql() (text string, args []any) {
@@ -51,7 +78,7 @@ func (f *folding) add(chunk engine.Chunk) error {
 }
 
 func (f *folding) addPack(p *found) error {
-	some, err := p.Samples(&f.scratch)
+	some, err := p.Samples(f.scratch)
 	if err != nil || some.Len() == 0 {
 		return err
 	}

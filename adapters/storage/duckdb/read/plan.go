@@ -54,6 +54,9 @@ func (r *collector) collect(ctx context.Context, sources []source) error {
 
 // addSums adds stored samples whose order does not matter: rollups for whole buckets, samples for the rest.
 func (r *collector) addSums(ctx context.Context, selections []selection) error {
+	if done, err := r.foldFewRecent(ctx, selections); done || err != nil {
+		return err
+	}
 	if r.query.Detail() != 0 || !r.query.Where().IsZero() {
 		return r.addSamples(ctx, selections, false)
 	}
@@ -61,14 +64,10 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 	if width == 0 {
 		return r.addSamples(ctx, selections, false)
 	}
-	inMemory := r.reader.fewRecent // Adding so few costs less than one statement.
 	if t == minutesTable {
-		inMemory = r.reader.samples // Cached samples are several times cheaper than SQL over minute rollups.
-	}
-	if blocks, err := inMemory(ctx, selections); err != nil {
-		return err
-	} else if blocks != nil {
-		return r.scan(ctx, decoded{selections: selections, samples: blocks}, false)
+		if done, err := r.addCached(ctx, selections); done || err != nil {
+			return err
+		}
 	}
 	whole := make([]selection, 0, len(selections))
 	var rest []selection
@@ -86,6 +85,16 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 		return err
 	}
 	return r.addSamples(ctx, rest, false)
+}
+
+// addCached adds the samples of selections from the cache, which is several times cheaper than SQL over minute rollups.
+// If the cache does not keep them it adds nothing, and done is false.
+func (r *collector) addCached(ctx context.Context, selections []selection) (done bool, err error) {
+	blocks, err := r.reader.samples(ctx, selections)
+	if blocks == nil || err != nil {
+		return false, err
+	}
+	return true, r.scan(ctx, decoded{selections: selections, samples: blocks}, false)
 }
 
 // chooseRollup returns the rollup table whose buckets fit the query's windows, and their width; 0 if there is none.
@@ -147,7 +156,7 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	switch {
 	case blocks != nil:
 		var hours [][]*cache.Block[cache.Hours]
-		if !overlay && bucketsHelp(r.query) && haveHours(selections) && !areFewRecent(selections) {
+		if !overlay && bucketsHelp(r.query) && haveHours(selections) {
 			if hours, err = r.reader.hours(ctx, selections); err != nil {
 				return err
 			}

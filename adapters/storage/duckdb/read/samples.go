@@ -45,6 +45,9 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 	if err != nil {
 		return p, err
 	}
+	if !selector.Newest {
+		p.others = make([]selection, 0, len(all))
+	}
 	for i := range all {
 		var rest []catalogue.SeriesID
 		if selector.Newest {
@@ -125,7 +128,11 @@ func (p *samplesPart) inFiles() []selection {
 
 // withSpans returns the selections that need something of their files.
 func withSpans(all []selection) []selection {
-	return slices.DeleteFunc(slices.Clone(all), func(p selection) bool { return len(p.spans) == 0 })
+	none := func(p selection) bool { return len(p.spans) == 0 }
+	if !slices.ContainsFunc(all, none) {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), none)
 }
 
 // collect adds the series of a selection, which may have no spans.
