@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
+	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/node"
 )
 
@@ -73,6 +75,31 @@ func (t *trial) ask(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// watch has people look at their dashboards while the load is sent, if that is wanted, until ctx ends. A refusal is an error.
+func (t *trial) watch(ctx context.Context) error {
+	if !t.watched {
+		return nil
+	}
+	began := time.Now()
+	now := func() time.Time {
+		return t.load.Begin.Add(min(t.shape.Span(), time.Duration(float64(time.Since(began))*t.shape.Speed)))
+	}
+	return onAll(t.systems, func(_ int, s *system) error {
+		var latencies []time.Duration
+		for fleet.Pause(ctx, compressed(time.Minute, t.shape.Speed)) == nil {
+			taken, err := t.view(context.WithoutCancel(ctx), s, now)
+			if err != nil || taken.refused != "" {
+				return cmp.Or(err, errors.New("a panel was refused"))
+			}
+			latencies = append(latencies, taken.latencies...)
+		}
+		if len(latencies) > 0 {
+			progress("%s answered %d panels meanwhile: median %v, at most %v", s.name, len(latencies), middle(latencies), slices.Max(latencies))
+		}
+		return nil
+	})
 }
 
 // goOn sends a load to all systems until ctx ends.

@@ -22,6 +22,7 @@ import (
 )
 
 type options struct {
+	watched bool
 	binary  string
 	before  string
 	peer    string
@@ -71,6 +72,7 @@ func main() {
 	flag.DurationVar(&o.span, "span", 0, "time that the samples of a shape cover; 0: as each is made")
 	flag.IntVar(&o.connections, "connections", 1, "connections that send the shapes to each system; Prometheus opens more where one is too slow")
 	flag.DurationVar(&o.idle, "idle", 0, "how long the systems rest before the shapes are sent, to say what that takes")
+	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
 	flag.Parse()
 	// A reader of the output that goes away must not leave servers behind: writing fails then, and ends the run
 	// in order.

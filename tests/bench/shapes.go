@@ -123,8 +123,12 @@ func (t *trial) run(ctx context.Context, out io.Writer) error {
 	t.load = t.shape.New(t.seed, time.Now())
 	var took []loaded
 	if err := t.profiled(ctx, t.shape.Name, t.systems, func() (err error) {
+		watching, stop := context.WithCancel(ctx)
+		watched := make(chan error, 1)
+		go func() { watched <- t.watch(watching) }()
 		took, err = sendShape(ctx, t.load, t.systems, t.connections)
-		return err
+		stop()
+		return errors.Join(err, <-watched)
 	}); err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func main() {
 	flag.IntVar(&o.targets, "targets", 50, "targets of each system")
 	flag.IntVar(&o.series, "series", 1000, "series of a target")
 	flag.DurationVar(&o.interval, "interval", 15*time.Second, "time between two scrapes of a target")
-	flag.DurationVar(&o.length, "length", 5*time.Minute, "how long is measured")
+	flag.DurationVar(&o.length, "length", time.Hour, "how long is measured: a node writes its files once an hour, and at the end")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o)
