@@ -209,3 +209,25 @@ func BenchmarkDashboards(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkCold asks for all of four days of one small metric, and of one of its series, when DuckDB has nothing in memory either.
+func BenchmarkCold(b *testing.B) {
+	d := scraped{metrics: 200, pods: 10, scrapes: 4 * 5760, flushes: 8}
+	n := d.restarted(b)
+	for name, pods := range map[string][]string{"metric": nil, "series": {"pod-3"}} {
+		b.Run(name, func(b *testing.B) {
+			var spent time.Duration
+			for i := 0; b.Loop(); i++ {
+				if err := n.store.Close(); err != nil {
+					b.Fatal(err)
+				}
+				openAll(b, n)
+				before := cpu(b)
+				d.samplesOf(b, n.store, 37*i, 1, 96*time.Hour, pods...)
+				spent += cpu(b) - before
+			}
+			b.ReportMetric(float64(spent.Microseconds())/1000/float64(b.N), "cpu-ms/op")
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}

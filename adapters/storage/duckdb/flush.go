@@ -39,9 +39,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 			if err == nil {
 				err = r.write(ctx, c, *cut, frozen)
 			}
-			if err != nil {
-				r.recent.Store(nil) // The file may have the new runs, and merge them with older ones.
-			} else if len(frozen) > 0 {
+			if err == nil && len(frozen) > 0 {
 				s.keepRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentRoom(r, 1))
 			}
 			return s.recovered(ctx, c, r, err)

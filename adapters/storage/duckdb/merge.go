@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -77,7 +78,10 @@ func (c mergePlan) isEmpty() bool { return len(c.merges) == 0 && len(c.expired) 
 // planMerge returns the next step. Expired days are dropped first, since they need no merging. The file is rewritten
 // last, since merges free most of its space, or while merging, see mergesWhileCopying.
 func (s *Store) planMerge(r *replica, all bool) mergePlan {
-	runs := r.runList()
+	runs, durable := r.runList(), int64(r.table.Durable())
+	if slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable }) {
+		return mergePlan{} // A flush has failed after its commit. Readers ignore its runs, and would all that is merged with them.
+	}
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
 		return mergePlan{expired: expired, cutoffs: cutoffs}
 	}

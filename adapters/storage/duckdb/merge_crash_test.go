@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -112,5 +113,33 @@ func TestKilledMerging(t *testing.T) {
 	}
 	if !rewritten {
 		t.Error("the file was never rewritten")
+	}
+}
+
+// TestNoMergeWithAFailedFlush has a flush fail after its commit. Readers take its samples from memory and ignore its run.
+func TestNoMergeWithAFailedFlush(t *testing.T) {
+	fail := false
+	s := start(t, newNode(t, duckdb.Options{CacheBytesMax: -1}.WithFault(func(statement string) string {
+		if fail && strings.Contains(statement, "pragma_database_size") {
+			fail = false
+			return "Out of Memory Error: injected"
+		}
+		return ""
+	})))
+	open(t, s, 0)
+	fill(t, s, 0, 3, 100, 1)
+	if err := s.Append(t.Context(), 0, columns(3, 100, 2)); err != nil {
+		t.Fatal(err)
+	}
+	s.Cut(0, outbound.AppliedState{Index: 2, Term: 1})
+	for _, fails := range []bool{true, false} {
+		fail = fails
+		if _, err := s.Flush(t.Context(), 0); (err != nil) != fails {
+			t.Fatalf("flush: %v, want an error: %t", err, fails)
+		}
+		mergeFully(t, s, true)
+		if count, _, err := totals(t, s, 0); count != 200 || err != nil {
+			t.Errorf("count=%d, %v, want 200", count, err)
+		}
 	}
 }

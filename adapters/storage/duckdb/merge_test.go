@@ -58,11 +58,12 @@ func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 1))
-	if flushes := 0; o.Packs == nil { // The cluster is upgraded after some flushes.
-		o.Packs = func() bool { flushes++; return flushes > 4 }
+	round := 0
+	if o.Packs == nil { // The cluster is upgraded after some flushes.
+		o.Packs = func() bool { return round > 15 }
 	}
 	p := newPairOf(t, o)
-	for range 60 {
+	for round = range 60 {
 		c := randomColumns(r, 1+r.IntN(300))
 		spread := []int64{1, 60_000_000, hour, 30 * hour}[r.IntN(4)]
 		for i := range c.Timestamps {

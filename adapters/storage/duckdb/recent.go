@@ -69,8 +69,8 @@ func (s *Store) keepRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, r.beginOfLast(min(recentBytesMin, room/2)))
 		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: from})
 	}
-	if kept == nil && room > 0 {
-		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.beginOfLast(room / 2)})
+	for share := int64(2); kept == nil && room > 0 && share <= 8; share *= 4 { // Short packs take more than the estimate says.
+		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.beginOfLast(room / share)})
 	}
 	r.recent.Store(kept)
 }

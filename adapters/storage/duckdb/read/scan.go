@@ -178,7 +178,7 @@ func (s *scanner) addHours(ctx context.Context, fold *aggregate.Fold, piece shar
 		end := h.Start + shardfile.HourMicros
 		next := min(hi, c.From(lo, end))
 		// Partials do not count what is not finite, so equal numbers alone do not mean that these are the hour's samples.
-		all := (lo == 0 || c.At(lo-1) < h.Start) && (next == c.Len() || c.At(next) >= end)
+		all := piece.From <= h.Start && end-1 <= piece.To
 		if all && uint64(next-lo) == h.Partial.Count() {
 			enough, err := fold.AddBucket(metric.Timestamp(h.Start), h.Partial)
 			if err != nil {

@@ -89,7 +89,7 @@ type table struct {
 }
 
 var (
-	samplesTable = table{name: "samples"}
+	samplesTable = table{} // see shardfile.Form
 	hoursTable   = table{name: "hours", perDay: 24}
 	minutesTable = table{name: "minutes", perDay: 24 * 60}
 )

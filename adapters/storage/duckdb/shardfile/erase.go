@@ -1,6 +1,7 @@
 package shardfile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -129,27 +130,60 @@ func ofMetrics(metrics []catalogue.MetricID) (where string, value any) {
 	return "metric_id IN (SELECT unnest($1::BIGINT[]))", ids
 }
 
-// applyTombstone deletes the rows that a deletion covers. All rows in the file are older than the deletion.
-func (e *eraser) applyTombstone(x memtable.Erasure) error {
-	selected, metrics := ofMetrics(x.Metrics)
-	if err := e.erase(Span{From: x.From, To: x.To}, selected, metrics); err != nil {
-		return err
+// applyTombstones deletes the rows that deletions cover, those of the same metrics together. All rows in the file are older than
+// the deletions.
+func (e *eraser) applyTombstones(all []memtable.Erasure) error {
+	slices.SortFunc(all, func(a, b memtable.Erasure) int {
+		return cmp.Or(slices.Compare(a.Metrics, b.Metrics), cmp.Compare(a.From, b.From))
+	})
+	var spans []Span
+	for i, x := range all {
+		if spans = append(spans, Span{From: x.From, To: x.To}); i+1 < len(all) && slices.Equal(all[i+1].Metrics, x.Metrics) {
+			continue
+		}
+		selected, metrics := ofMetrics(x.Metrics)
+		if err := e.erase(joined(spans, 0), selected, metrics); err != nil {
+			return err
+		}
+		spans = nil
 	}
-	return e.restoreNewest(x)
+	for _, x := range all {
+		if err := e.restoreNewest(x); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // dropBefore deletes the samples and rollups of metrics, nil for all, before a cut-off.
 func (e *eraser) dropBefore(metrics []int64, cutoff int64) error {
-	before := Span{From: math.MinInt64, To: cutoff - 1}
+	before := []Span{{From: math.MinInt64, To: cutoff - 1}}
 	if metrics == nil {
 		return e.erase(before, "true")
 	}
 	return e.erase(before, "metric_id IN (SELECT unnest($1::BIGINT[]))", metrics)
 }
 
-// erase removes the samples in a span of the series that where selects. Only the windows at its ends are read.
-func (e *eraser) erase(s Span, where string, args ...any) error {
-	erased, runs := e.erased, e.runsIn(s)
+// erase removes the samples in spans, ascending and disjoint, of the series that where selects. Only the windows at their ends are
+// read.
+func (e *eraser) erase(spans []Span, where string, args ...any) error {
+	for _, s := range spans {
+		if err := e.eraseWindows(s, where, args); err != nil {
+			return err
+		}
+	}
+	ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
+		return !overlaps(spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(spans, r.isWithin)
+	})
+	return e.removeFrom(e.source(ends, where, args...), func([]Pack) ([]Span, error) { return spans, nil })
+}
+
+// isWithin reports whether s has the whole window of the run.
+func (r Run) isWithin(s Span) bool { return s.With(r.span()) == s }
+
+// eraseWindows is erase for the windows that lie in a span.
+func (e *eraser) eraseWindows(s Span, where string, args []any) error {
+	erased, runs := e.erased, slices.DeleteFunc(e.runsIn(s), func(r Run) bool { return !r.isWithin(s) })
 	for _, f := range formsOf(runs) {
 		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To), args); err != nil {
 			return err
@@ -162,8 +196,7 @@ func (e *eraser) erase(s Span, where string, args ...any) error {
 			return err
 		}
 	}
-	ends := slices.DeleteFunc(runs, func(r Run) bool { return s.With(r.span()) == s })
-	return e.removeFrom(e.source(ends, where, args...), func([]Pack) ([]Span, error) { return []Span{s}, nil })
+	return nil
 }
 
 // deleteRows deletes the rows of a form that where selects, and counts their samples.

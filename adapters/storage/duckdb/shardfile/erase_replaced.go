@@ -38,8 +38,9 @@ type replacing struct {
 	ordinal int
 }
 
-// replacingMax bounds the samples that are looked up at once.
-const replacingMax = 1 << 16
+// Samples are looked up when a series ends and there are replacingMin, since each time the series is written anew, or else when
+// there are replacingMax.
+const replacingMin, replacingMax = 1 << 16, 1 << 20
 
 // series adds the replacing samples of the next series; its parameters are those of memtable.EachResolved.
 func (r *replacer) series(id catalogue.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
@@ -59,7 +60,10 @@ func (r *replacer) series(id catalogue.SeriesID, points []memtable.Point, effect
 			}
 		}
 	}
-	return nil
+	if len(r.batch) < replacingMin {
+		return nil
+	}
+	return r.flush()
 }
 
 // flush looks the batch up and removes the replaced samples.

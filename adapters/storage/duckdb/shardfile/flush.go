@@ -110,10 +110,8 @@ func writeGenerations(ctx context.Context, c *engine.Conn, catalog string, state
 // eraseFor removes the rows that generations delete or replace. It returns for each replacing sample, in the order of
 // memtable.EachResolved, whether the file has it already. replacing is that of their extent.
 func eraseFor(e *eraser, generations []*memtable.Generation, replacing bool) (unchanged []bool, err error) {
-	for _, x := range memtable.Erasures(generations) {
-		if err := e.applyTombstone(x); err != nil {
-			return nil, err
-		}
+	if err := e.applyTombstones(memtable.Erasures(generations)); err != nil {
+		return nil, err
 	}
 	r := replacer{eraser: e, list: generations[len(generations)-1].Series()}
 	if replacing {

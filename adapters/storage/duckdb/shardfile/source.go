@@ -193,11 +193,14 @@ type Newest struct {
 	gen, row int64
 }
 
-// Newest returns the newest sample in spans of each series that has one.
+// Newest returns the newest sample in spans, ascending and disjoint, of each series that has one.
 func (s Source) Newest(ctx context.Context, spans []Span) (map[catalogue.SeriesID]Newest, error) {
 	found := map[catalogue.SeriesID]Newest{}
 	var scratch pack.Samples
 	return found, s.Each(ctx, func(p *Pack) error {
+		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !overlaps(spans, p.Span) {
+			return nil
+		}
 		all, err := p.Samples(&scratch)
 		for _, span := range spans {
 			in := all.Between(span.From, span.To)

@@ -1,0 +1,47 @@
+package shardfile
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+)
+
+// TestSorterIsAStableSort has packs in any order, narrowed to a span, whose values are their places in the log.
+func TestSorterIsAStableSort(t *testing.T) {
+	var sorter Sorter
+	rapid.Check(t, func(t *rapid.T) {
+		in := Span{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
+		var packs []Pack
+		var want, got []memtable.Point
+		for n := range rapid.Int64Range(0, 8).Draw(t, "packs") {
+			var s pack.Samples
+			at := rapid.Int64Range(0, 40).Draw(t, "first")
+			for i, step := range rapid.SliceOfN(rapid.Int64Range(0, 5), 1, 8).Draw(t, "steps") {
+				at += step
+				if s.Add(at, float64(10*int(n)+i)); at >= in.From && at <= in.To {
+					want = append(want, memtable.Point{At: at, Value: s.Values[i]})
+				}
+			}
+			for h, data := range new(pack.Encoder).Packs(s.Times, s.Values) {
+				if span, some := in.Intersect(Span{From: h.First, To: h.Last}); some {
+					packs = append(packs, Pack{Gen: n / 3, Row: n % 3, Span: span, Data: data})
+				}
+			}
+		}
+		slices.SortStableFunc(want, func(a, b memtable.Point) int { return cmp.Compare(a.At, b.At) })
+		err := sorter.Each(rapid.Permutation(packs).Draw(t, "order"), func(s pack.Samples) error {
+			for i, at := range s.Times {
+				got = append(got, memtable.Point{At: at, Value: s.Values[i]})
+			}
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) {
+			t.Fatalf("samples=%v, %v, want %v", got, err, want)
+		}
+	})
+}
