@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,7 @@ import (
 const (
 	// refsMax bounds the series that Appendable remembers by number. Beyond it all are forgotten and numbered anew.
 	refsMax = 1 << 22
-	// So they are from refsKeptMin series on if most have had no sample for endedAfter, as where pods come and go.
+	// From refsKeptMin series on those without a sample for endedAfter are forgotten if they are most, as where pods come and go.
 	refsKeptMin = 1 << 14
 	endedAfter  = 15 * time.Minute
 	// commitMax bounds how long appended samples may wait for a shard without a leader.
@@ -49,7 +50,7 @@ func NewAppendable(recorder inbound.Recorder, refused func(samples int, why erro
 	return a, err
 }
 
-// refs numbers series. The upper half of a number is the generation, which grows when all are forgotten.
+// refs numbers series. The upper half of a number is the generation, which grows when they are numbered anew.
 type refs struct {
 	sync.RWMutex
 	numbered
@@ -88,31 +89,37 @@ func (r *refs) add(series metric.Series, at int64) (storage.SeriesRef, *entry) {
 	if ref, ok := r.byKey[series.Key()]; ok {
 		return ref, r.entries[uint32(ref)-1]
 	}
-	if r.mostlyEnded(at) {
-		r.generation++
-		r.entries, r.byKey = nil, map[string]storage.SeriesRef{}
-	}
+	r.forgetEnded(at)
 	e := &entry{series: series}
 	e.newest.Store(math.MinInt64)
-	r.entries = append(r.entries, e)
-	ref := storage.SeriesRef(r.generation)<<32 | storage.SeriesRef(len(r.entries))
-	r.byKey[series.Key()] = ref
-	return ref, e
+	return r.number(e), e
 }
 
-// mostlyEnded reports whether most series have had no sample for long. It looks whenever there are twice as many.
-func (r *refs) mostlyEnded(now int64) bool {
+func (r *refs) number(e *entry) storage.SeriesRef {
+	r.entries = append(r.entries, e)
+	ref := storage.SeriesRef(r.generation)<<32 | storage.SeriesRef(len(r.entries))
+	r.byKey[e.series.Key()] = ref
+	return ref
+}
+
+// forgetEnded looks for ended series whenever there are twice as many series.
+func (r *refs) forgetEnded(now int64) {
 	count := len(r.entries)
 	if count < refsKeptMin || count&(count-1) != 0 {
-		return false
+		return
 	}
-	ended := 0
-	for _, e := range r.entries {
-		if e.newest.Load() < now-endedAfter.Milliseconds() {
-			ended++
+	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.newest.Load() < now-endedAfter.Milliseconds() })
+	if 2*len(live) >= count {
+		if count < refsMax {
+			return
 		}
+		live = nil
 	}
-	return 2*ended > count || count == refsMax
+	r.generation++
+	r.entries, r.byKey = nil, make(map[string]storage.SeriesRef, len(live))
+	for _, e := range live {
+		r.number(e)
+	}
 }
 
 // AppenderV2 implements storage.AppendableV2. Commit stores everything, with one write to each shard for every

@@ -110,3 +110,19 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// TestEndedSeriesAreForgotten has a series go on while others come, first to stay and then to go: only then it gets another number.
+func TestEndedSeriesAreForgotten(t *testing.T) {
+	for step, forgotten := range map[int64]bool{0: false, 1000: true} {
+		a, _, _ := openAppendable(t)
+		to := a.AppenderV2(t.Context())
+		first := add(t, to, 0, "stays", 0, 1)
+		const others = 20_000
+		for i := range int64(others) {
+			add(t, to, 0, fmt.Sprint("other", i), i*step, 1)
+		}
+		if next := add(t, a.AppenderV2(t.Context()), first, "stays", others*step, 1); (next != first) != forgotten {
+			t.Errorf("a new series every %d ms: the number was %d and is %d", step, first, next)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package remotewrite_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/prometheus/prompb"
@@ -20,6 +21,8 @@ func TestLabelsStandAnywhere(t *testing.T) {
 	name := field(1, &prompb.Label{Name: "__name__", Value: "up"})
 	job := field(1, &prompb.Label{Name: "job", Value: "api"})
 	value := field(2, &prompb.Sample{Value: 7, Timestamp: 3})
+	id := strings.Repeat("x", 300)
+	long := field(1, &prompb.Label{Name: "id", Value: id})
 	for _, c := range []struct {
 		want   string
 		fields [][]byte
@@ -29,6 +32,8 @@ func TestLabelsStandAnywhere(t *testing.T) {
 		{`up{job="api"}`, [][]byte{job, name, value}},
 		{`up{job="api"}`, [][]byte{name, value, job}},
 		{`up{job="api"}`, [][]byte{value, job, name}},
+		{`up{id="` + id + `"}`, [][]byte{name, long, value}},
+		{`up{id="` + id + `",job="api"}`, [][]byte{name, long, job, value}},
 	} {
 		series := slices.Concat(c.fields...)
 		body := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), series)

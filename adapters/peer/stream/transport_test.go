@@ -339,6 +339,25 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 	})
 }
 
+// TestNoticesOfCommitsWait sends one alone, and one before entries.
+func TestNoticesOfCommitsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		far := make(chan net.Conn, 4)
+		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
+		notice := appendTo(2, 1, nil)
+		notice.Message.Entries, notice.Message.Commit = nil, notice.Message.Index
+		began := time.Now()
+		send(a, notice)
+		s.serve(t, <-far)
+		<-s.got
+		send(a, notice, appendTo(2, 2, nil))
+		first, second := <-s.got, <-s.got
+		if took := time.Since(began); took != 25*time.Millisecond || first.Message.GetIndex() != 1 || second.Message.GetIndex() != 2 {
+			t.Errorf("%v and %v after %v, want both in order, and 25 ms for the first notice", first, second, took)
+		}
+	})
+}
+
 func TestReconnectsWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)

@@ -45,7 +45,7 @@ func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Log
 		if err := servers.Use(ctx, where); err != nil {
 			logger.Error("cannot find Alertmanagers", "err", err)
 		}
-		if len(sets) == 0 {
+		if servers.IsEmpty() {
 			s.Use(nil) //nolint:contextcheck // likewise
 		}
 		for same := true; same; {

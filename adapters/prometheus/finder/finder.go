@@ -56,6 +56,7 @@ func New(logger *slog.Logger) (*Finder, error) {
 // Use replaces the sets. Discoveries that stay the same go on with what they have found; new ones run until ctx ends. The error
 // names those that cannot start.
 func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) (failed error) {
+	first := f.IsEmpty()
 	for _, s := range f.sources {
 		clear(s.sets)
 	}
@@ -72,6 +73,9 @@ func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) (fa
 		}
 		return len(s.sets) == 0
 	})
+	if first { // That nothing is found yet is no news.
+		return failed
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.announced = true
@@ -136,6 +140,9 @@ func (f *Finder) note(s *source, groups []*targetgroup.Group) {
 		f.news.Reset(settle)
 	}
 }
+
+// IsEmpty reports whether no discovery runs.
+func (f *Finder) IsEmpty() bool { return len(f.sources) == 0 }
 
 // News has a value when Groups may return something else than the last time. Call it then.
 func (f *Finder) News() <-chan time.Time { return f.news.C }

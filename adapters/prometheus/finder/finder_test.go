@@ -73,6 +73,12 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 			}
 		}
 		shared := scripted{groups: make(chan []*targetgroup.Group)}
+		_ = f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
+		select {
+		case <-f.News():
+			t.Fatal("news before a discovery has answered")
+		case <-time.After(time.Hour):
+		}
 		err = f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {scripted{}, shared}})
 		if !strings.Contains(fmt.Sprint(err), "of b: no channel") {
 			t.Errorf("err=%v, want one that names the set", err)

@@ -184,10 +184,16 @@ func (l *loop) read(at int64, contentType string, failed error) (to storage.Appe
 	if a.refused > 0 && err == nil {
 		l.s.c.Logger.Warn("samples of a target cannot be stored", "target", l.url, "samples", a.refused, "err", a.refusal)
 	}
-	for _, k := range l.cache.ended(err == nil && size > 0) {
-		_, _ = to.Append(k.ref, k.labels, 0, at, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true}) // another target may have it now
-	}
+	markEnded(to, l.cache.ended(err == nil && size > 0), at)
 	return to, a.counts, size, err
+}
+
+// markEnded appends stale markers for series that a scrape at a time lacks. Another target may have them now, even with the same
+// time: so they stand a millisecond earlier, where they replace and hide none of its samples.
+func markEnded(to storage.AppenderV2, gone []*known, at int64) {
+	for _, k := range gone {
+		_, _ = to.Append(k.ref, k.labels, 0, at-1, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true})
+	}
 }
 
 // commit stores the parts of a scrape one after the other. Another node that takes over sees from the first that there may be samples of
@@ -224,9 +230,7 @@ func (l *loop) end(ctx context.Context) {
 			gone = append(gone, &l.report.series[i])
 		}
 	}
-	for _, k := range gone {
-		_, _ = to.Append(k.ref, k.labels, 0, at.UnixMilli(), staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true})
-	}
+	markEnded(to, gone, at.UnixMilli())
 	if err := to.Commit(); err != nil && ctx.Err() == nil {
 		l.s.c.Logger.Warn("the end of a target's series could not be stored", "target", l.url, "err", err)
 	}

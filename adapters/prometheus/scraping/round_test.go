@@ -2,12 +2,17 @@ package scraping
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
 )
 
 // TestScrapesAreStoredTogether has scrapes of one slot take so many milliseconds, and says when each is stored.
@@ -51,5 +56,26 @@ func TestTargetsShareTimesAndAreSpread(t *testing.T) {
 		if len(slots) != want {
 			t.Errorf("targets with an interval of %v have %d times, want %d", interval, len(slots), want)
 		}
+	}
+}
+
+// byTime keeps the last value of each time, as storage does.
+type byTime struct {
+	storage.AppenderV2
+	values map[int64]float64
+}
+
+func (b byTime) Append(_ storage.SeriesRef, _ labels.Labels, _, at int64, v float64, _ *histogram.Histogram, _ *histogram.FloatHistogram, _ storage.AOptions) (storage.SeriesRef, error) {
+	b.values[at] = v
+	return 1, nil
+}
+
+// TestMarkersSpareSamplesOfTheSameRound ends a series that another target of the round has taken over.
+func TestMarkersSpareSamplesOfTheSameRound(t *testing.T) {
+	t.Parallel()
+	stored := byTime{values: map[int64]float64{15_000: 7}}
+	markEnded(stored, []*known{{}}, 15_000)
+	if len(stored.values) != 2 || stored.values[slices.Max(slices.Collect(maps.Keys(stored.values)))] != 7 {
+		t.Errorf("stored %v, want a marker, and the sample after it", stored.values)
 	}
 }
