@@ -42,17 +42,18 @@ const (
 var ErrFull = errors.New("no room for more recent samples")
 
 // With returns r with the packs of a source, which are those of all later generations up to this one.
-func (r Recent) With(ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64) (*Recent, error) {
+func (r *Recent) With(ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64) (*Recent, error) {
 	if len(r.segments) == segmentsMax {
 		return nil, ErrFull
 	}
+	next := *r
 	var all []shardfile.Pack
 	size := 0
 	err := source.Each(ctx, func(p *shardfile.Pack) error {
 		if p.To < r.From {
 			return nil
 		}
-		if r.Bytes += int64(len(p.Data)) + packBytes; r.Bytes > min(bytesMax, recentBytesMax) {
+		if next.Bytes += int64(len(p.Data)) + packBytes; next.Bytes > min(bytesMax, recentBytesMax) {
 			return ErrFull
 		}
 		p.Data = slices.Clone(p.Data)
@@ -62,10 +63,10 @@ func (r Recent) With(ctx context.Context, source shardfile.Source, generation ui
 	if err != nil {
 		return nil, err
 	}
-	if r.Generation = generation; len(all) > 0 {
-		r.segments = append(slices.Clip(r.segments), newSegment(all, size))
+	if next.Generation = generation; len(all) > 0 {
+		next.segments = append(slices.Clip(r.segments), newSegment(all, size))
 	}
-	return &r, nil
+	return &next, nil
 }
 
 // newSegment returns a segment of packs whose data has size bytes.

@@ -209,21 +209,22 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 	return w.blocks, nil
 }
 
-// unpackedMax is about how many samples a question unpacks anew each time, in a tenth of a millisecond.
-const unpackedMax = 1 << 15
+// unpackedMax is about how many samples a question unpacks anew each time, in a tenth of a millisecond, and unpackedColumn how many
+// more for each column that it need not look up instead.
+const unpackedMax, unpackedColumn = 1 << 15, 256
 
-// fewRecent returns the samples in the spans of selections if they are in memory, and so few that unpacking them for each
-// question costs little. Otherwise it returns nil.
+// fewRecent returns the samples in the spans of selections in one block each, if they are in memory, and so few that unpacking
+// them for each question costs little. Otherwise it returns nil.
 func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
 	if !areFewRecent(selections) {
 		return nil, nil
 	}
-	return s.loadSamples(ctx, selections, fewSamples)
+	return s.loadSamples(ctx, selections, fewSamples, (*selection).hull)
 }
 
 // areFewRecent reports whether fewRecent is likely to return samples.
 func areFewRecent(selections []selection) bool {
-	return areRecent(selections) && samplesAbout(selections) <= unpackedMax
+	return areRecent(selections) && samplesAbout(selections) <= min(fewSamples, unpackedMax+unpackedColumn*columnsMax(selections))
 }
 
 // fillWindows reports whether selections need most samples of their windows, which the cache keeps whole.
@@ -302,7 +303,7 @@ func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *sele
 		part.spans = []shardfile.Span{{From: windows[0].Span().From, To: windows[step-1].Span().To}}
 		err := func() error {
 			defer release()
-			blocks, err := s.loadSamples(ctx, []selection{part}, math.MaxInt64)
+			blocks, err := s.loadSamples(ctx, []selection{part}, math.MaxInt64, (*selection).windows)
 			if err != nil {
 				return err
 			}

@@ -91,7 +91,7 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fe
 	for i := range packs {
 		for _, n := range files[i].of {
 			gap := &what.gaps[n]
-			blocks, err := gap.unpack(func(k int) []shardfile.Pack {
+			blocks, err := gap.unpack(gap.windows(), func(k int) []shardfile.Pack {
 				at, _ := slices.BinarySearch(files[i].ids, gap.ids[k])
 				return packs[i][at]
 			})

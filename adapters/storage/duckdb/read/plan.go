@@ -156,7 +156,7 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	switch {
 	case blocks != nil:
 		var hours [][]*cache.Block[cache.Hours]
-		if !overlay && bucketsHelp(r.query) && haveHours(selections) {
+		if !overlay && bucketsHelp(r.query) && haveHours(selections) && !areFewRecent(selections) {
 			if hours, err = r.reader.hours(ctx, selections); err != nil {
 				return err
 			}

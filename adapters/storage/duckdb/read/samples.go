@@ -191,7 +191,7 @@ func (c *sampleCollector) load(ctx context.Context, p selection) error {
 		return err
 	}
 	defer release()
-	blocks, err := c.reader.loadSamples(ctx, []selection{p}, math.MaxInt64)
+	blocks, err := c.reader.loadSamples(ctx, []selection{p}, math.MaxInt64, (*selection).hull)
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (r *collector) uncachedStep(ctx context.Context, selections []selection, ov
 		return err
 	}
 	defer release()
-	blocks, err := r.reader.loadSamples(ctx, selections, math.MaxInt64)
+	blocks, err := r.reader.loadSamples(ctx, selections, math.MaxInt64, (*selection).hull)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (r *collector) uncachedSeries(ctx context.Context, p selection, overlay boo
 	s := newScanner(r.query, r.builder, overlay)
 	return s.seriesOf(ctx, &p, p.ids[0], len(windows), func(w int) (*rawdata.Column, *cache.Hours, error) {
 		part := p.inWindow(windows[w])
-		blocks, err := r.reader.loadSamples(ctx, []selection{part}, math.MaxInt64)
+		blocks, err := r.reader.loadSamples(ctx, []selection{part}, math.MaxInt64, (*selection).hull)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -35,16 +35,27 @@ func (s *Reader) loadPacks(ctx context.Context, selections []selection, most int
 }
 
 // loadSamples returns the samples in the spans of selections, by selection and window, or nil if there are more than most.
-func (s *Reader) loadSamples(ctx context.Context, selections []selection, most int64) ([][]*cache.Block[rawdata.Column], error) {
+// windows returns those of a selection.
+func (s *Reader) loadSamples(ctx context.Context, selections []selection, most int64, windows func(*selection) []shardfile.Window) ([][]*cache.Block[rawdata.Column], error) {
 	packs, err := s.loadPacks(ctx, selections, most)
 	if packs == nil || err != nil {
 		return nil, err
 	}
 	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
 	for i := 0; i < len(selections) && err == nil; i++ {
-		blocks[i], err = selections[i].unpack(func(k int) []shardfile.Pack { return packs[i][k] })
+		blocks[i], err = selections[i].unpack(windows(&selections[i]), func(k int) []shardfile.Pack { return packs[i][k] })
 	}
 	return blocks, err
+}
+
+// hull returns one window over all of the selection's, for samples that are not cached.
+func (p *selection) hull() []shardfile.Window {
+	all := p.windows()
+	if len(all) < 2 {
+		return all
+	}
+	last := all[len(all)-1]
+	return []shardfile.Window{{Day: all[0].Day, Days: last.Day + last.Days - all[0].Day}}
 }
 
 // unpacker has the memory for unpacking.
@@ -55,11 +66,10 @@ type unpacker struct {
 
 var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
 
-// unpack returns a block for each of the selection's windows. packs returns those of the k-th series.
-func (p *selection) unpack(packs func(k int) []shardfile.Pack) ([]*cache.Block[rawdata.Column], error) {
+// unpack returns a block for each of windows. packs returns those of the k-th series.
+func (p *selection) unpack(windows []shardfile.Window, packs func(k int) []shardfile.Pack) ([]*cache.Block[rawdata.Column], error) {
 	u, _ := unpackers.Get().(*unpacker)
 	defer unpackers.Put(u)
-	windows := p.windows()
 	items := byWindow[rawdata.Column](p, windows)
 	for k := range p.ids {
 		u.samples.Reset()

@@ -27,14 +27,14 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, catalog string, runs, know
 	for _, r := range missing {
 		of[r.key()] = r
 	}
-	text := "SELECT DISTINCT gen, since, metric_id FROM " + catalog + ".packs WHERE gen >= $1 AND gen <= $2 AND (gen, since) IN (" +
-		"SELECT gen, day * 86400000000 FROM " + catalog + ".runs WHERE minutes = $3) ORDER BY ALL"
-	args := []any{missing[len(missing)-1].Gen, missing[0].Gen, int64(formStep + rolledUpNot)}
-	err := c.Query(ctx, text, args, func(chunk engine.Chunk) error {
+	text := "SELECT gen, since, metric_id FROM " + catalog + ".packs WHERE gen >= $1 AND gen <= $2"
+	err := c.Stream(ctx, text, []any{missing[len(missing)-1].Gen, missing[0].Gen}, func(chunk engine.Chunk) error {
 		gens, since, metrics := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range gens {
 			if r := of[runKey{gen, since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {
-				r.Metrics = append(r.Metrics, metrics[row])
+				if i, has := slices.BinarySearch(r.Metrics, metrics[row]); !has {
+					r.Metrics = slices.Insert(r.Metrics, i, metrics[row])
+				}
 			}
 		}
 		return nil
