@@ -77,6 +77,12 @@ func (s server) pid(ctx context.Context) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(out)))
 }
 
+// stop ends the server in order. A container outlives a client that was interrupted, so it is removed.
+func (s server) stop() (code int, err error) {
+	defer s.kill(context.Background())
+	return s.Stop()
+}
+
 // kill ends the server at once.
 func (s server) kill(ctx context.Context) {
 	if s.container != "" {

@@ -141,7 +141,7 @@ func startNode(ctx context.Context, o options, folder string) (*system, error) {
 	s := &system{name: "one node", urls: []string{p.URL}, pids: []int{pid}, folder: folder, logs: []string{filepath.Join(folder, "raftlog")}, newestLog: func() string { return fleet.WithoutRequests(p.Log()) }}
 	s.settle = func(ctx context.Context) error { return errors.Join(s.flush(ctx), s.awaitIdle(ctx)) }
 	s.stop = func() error {
-		code, err := p.Stop()
+		code, err := p.stop()
 		if err == nil && code != 0 {
 			err = fmt.Errorf("the server ended with exit code %d:\n%s", code, p.Log())
 		}
@@ -244,7 +244,7 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 	}
 	s := &system{name: "VictoriaMetrics", peer: true, urls: []string{"http://" + address}, folder: folder}
 	s.stop = func() error {
-		_, err := p.Stop()
+		_, err := p.stop()
 		return err
 	}
 	s.settle = func(ctx context.Context) error { return s.settlePeer(ctx) }
