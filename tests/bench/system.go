@@ -140,7 +140,7 @@ func startNode(ctx context.Context, o options, folder string) (*system, error) {
 	}
 	s := &system{name: "one node", urls: []string{p.URL}, pids: []int{pid}, folder: folder, logs: []string{filepath.Join(folder, "raftlog")}, newestLog: func() string { return fleet.WithoutRequests(p.Log()) }}
 	s.settle = func(ctx context.Context) error { return errors.Join(s.flush(ctx), s.awaitIdle(ctx)) }
-	s.stop = func() error {
+	s.stop = func() error { //nolint:contextcheck // what was started ends in any case
 		code, err := p.stop()
 		if err == nil && code != 0 {
 			err = fmt.Errorf("the server ended with exit code %d:\n%s", code, p.Log())
@@ -243,7 +243,7 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 		return nil, err
 	}
 	s := &system{name: "VictoriaMetrics", peer: true, urls: []string{"http://" + address}, folder: folder}
-	s.stop = func() error {
+	s.stop = func() error { //nolint:contextcheck // what was started ends in any case
 		_, err := p.stop()
 		return err
 	}
