@@ -15,8 +15,6 @@ import (
 	reflect "reflect"
 	time "time"
 
-	gomock "go.uber.org/mock/gomock"
-
 	aggregate "github.com/raftmetrics/raftmetrics/domain/aggregate"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	consistency "github.com/raftmetrics/raftmetrics/domain/consistency"
@@ -28,6 +26,7 @@ import (
 	shard "github.com/raftmetrics/raftmetrics/domain/shard"
 	target "github.com/raftmetrics/raftmetrics/domain/target"
 	outbound "github.com/raftmetrics/raftmetrics/ports/outbound"
+	gomock "go.uber.org/mock/gomock"
 )
 
 // MockClock is a mock of Clock interface.
