@@ -1,7 +1,7 @@
 // Package finder runs Prometheus' kinds of service discovery, and collects the targets that they find.
 //
 // It stands in for Prometheus' discovery.Manager, which wakes the process ten times a second to look for news: two of those
-// took nearly half the processor time of an idle node.
+// took about a third of the processor time of an idle node.
 package finder
 
 import (
