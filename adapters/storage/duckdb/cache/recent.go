@@ -38,13 +38,13 @@ const (
 	packBytes = 24
 )
 
-// ErrFull means that a Recent has no room for more.
-var ErrFull = errors.New("no room for more recent samples")
+// errFull means that a Recent has no room for more.
+var errFull = errors.New("no room for more recent samples")
 
 // With returns r with the packs of a source, which are those of all later generations up to this one.
 func (r *Recent) With(ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64) (*Recent, error) {
 	if len(r.segments) == segmentsMax {
-		return nil, ErrFull
+		return nil, errFull
 	}
 	next := *r
 	var all []shardfile.Pack
@@ -54,7 +54,7 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 			return nil
 		}
 		if next.Bytes += int64(len(p.Data)) + packBytes; next.Bytes > min(bytesMax, recentBytesMax) {
-			return ErrFull
+			return errFull
 		}
 		p.Data = slices.Clone(p.Data)
 		all, size = append(all, *p), size+len(p.Data)

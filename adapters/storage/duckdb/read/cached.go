@@ -319,8 +319,10 @@ func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *sele
 
 // count returns the number of samples in the hours or packs that overlap selections, by selection and series.
 func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, error) {
-	if c := newCountStatement(selections); c != nil && !areRecent(selections) {
-		return c.counts, s.runStatement(ctx, selections, c)
+	if !areRecent(selections) {
+		if c := newCountStatement(selections); c != nil {
+			return c.counts, s.runStatement(ctx, selections, c)
+		}
 	}
 	counts := perSeries[int64](selections)
 	return counts, s.eachPack(ctx, selections, func(f *found) error {

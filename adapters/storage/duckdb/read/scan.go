@@ -37,7 +37,7 @@ func (r *collector) scan(ctx context.Context, in decoded, overlay bool) error {
 func samplesIn(in decoded) (n int64) {
 	for i, of := range in.samples {
 		for _, b := range of {
-			n += b.Bytes() / 8 * int64(min(len(in.selections[i].ids), b.Len())) / int64(max(1, b.Len()))
+			n += b.Samples() * int64(min(len(in.selections[i].ids), b.Len())) / int64(max(1, b.Len()))
 		}
 	}
 	return n

@@ -70,8 +70,8 @@ func (e *eraser) deleteSeries(left []remainder) error {
 	for _, l := range left {
 		window, at := l.run.span(), l.packs[0].Of
 		targets := []target{{l.run.Form.Table(e.catalog), "since", "since"}}
+		begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)
 		for _, r := range rollups {
-			begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)
 			targets = append(targets, target{e.catalog + "." + r.table, "bucket", begin})
 		}
 		for _, t := range targets {
