@@ -15,6 +15,9 @@ const (
 	// clockLooks is how often a node compares its clock with the cluster time. It also does when the clock has jumped, and until it
 	// knows the cluster time.
 	clockLooks = time.Second
+	// lateLooksMax is how many comparisons in a row must show the cluster time earlier than before, while the node's clock has not jumped,
+	// until that counts. Reports and replies that wait, as on a busy machine, make it seem so for a few seconds.
+	lateLooksMax = 10
 )
 
 var _ outbound.Clock = (*Clock)(nil)
@@ -34,6 +37,8 @@ type comparison struct {
 	looked time.Duration    // monotonic
 	offset metric.Timestamp // of the node's clock to its monotonic time
 	behind metric.Timestamp // what Now adds to the node's clock
+	known  bool             // behind stands on a cluster time, and the node's clock has not jumped since
+	late   int              // comparisons in a row at which the cluster time was plainly earlier
 }
 
 // Now returns the cluster time, or what this node's clock shows if that is unknown or not plainly different.
@@ -53,7 +58,7 @@ func (c *Clock) Now() time.Time {
 func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *comparison {
 	next := &comparison{looked: passed, offset: offsetOf(now, passed)}
 	if last != nil {
-		next.behind = last.behind
+		next.behind, next.known = last.behind, last.known && distance(next.offset, last.offset) <= clockTrusted
 	}
 	if at, known := c.ClusterTime(); !known {
 		next.looked -= clockLooks // so that the time is right as soon as it is known
@@ -61,9 +66,12 @@ func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *
 		switch behind := at - metric.Timestamp(now.UnixMicro()); {
 		case distance(behind, 0) <= clockTrusted/2:
 			next.behind = 0
+		case next.known && behind < next.behind-clockTrusted && last.late+1 < lateLooksMax:
+			next.late = last.late + 1
 		case distance(behind, next.behind) > clockTrusted:
 			next.behind = behind
 		}
+		next.known = true
 	}
 	c.last.Store(next)
 	return next

@@ -81,6 +81,28 @@ func TestClockIsRightOnceTheTimeIsKnown(t *testing.T) {
 	}
 }
 
+// TestLateMessagesSetNoClockBack has the cluster time seem earlier for a while, and then for good.
+func TestLateMessagesSetNoClockBack(t *testing.T) {
+	h := &hands{own: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
+	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
+	f := func(late time.Duration, seconds int, want time.Duration) {
+		t.Helper()
+		for range seconds {
+			h.pass(time.Second)
+			h.cluster = h.own.Add(-late)
+			if got := h.own.Sub(c.Now()); got != want {
+				t.Fatalf("with a cluster time %v earlier the node is %v back, want %v", late, got, want)
+			}
+		}
+	}
+	f(0, 1, 0)
+	f(3*time.Second, 9, 0)
+	f(0, 1, 0)
+	f(time.Hour, 9, 0)
+	f(time.Hour, 5, time.Hour)
+	f(time.Minute, 1, time.Minute) // no message comes early
+}
+
 func BenchmarkClock(b *testing.B) {
 	h := &hands{own: time.Now(), cluster: time.Now()}
 	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
