@@ -8,16 +8,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
+	prompromql "github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -36,12 +38,13 @@ func (m *member) buildScraper() error {
 	}
 	shards := m.view.State().Blueprint().Shards
 	m.scraper = scraping.New(scraping.Config{
-		Node: n.self().ID().String(), Setup: m.targets, Storage: storage, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
+		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
 		Owns: func(hash uint64) bool {
 			status, here := m.replication.Shard(shards.OfKey(hash))
 			return here && status.Leader
 		},
 		Alone:  func() bool { return len(m.view.State().Nodes()) == 1 },
+		Slots:  func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
 		Now:    func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
 		Recent: recentScrapes(promql.New(m.queries, true), m.clock.Now),
 		Room: func(cut func()) (scraping.Share, bool) {
@@ -82,29 +85,21 @@ func (n nodeMetrics) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// recentScrapes returns a function that asks the cluster when each target was scraped last.
-func recentScrapes(engine *promql.Engine, now func() time.Time) func(context.Context) (map[string]scraping.Last, error) {
-	return func(ctx context.Context) (map[string]scraping.Last, error) {
+// recentScrapes returns a function that asks when each target was scraped last. It waits for no leader: after a failure some shards
+// have none yet.
+func recentScrapes(engine *promql.Engine, now func() time.Time) func(context.Context) (map[string]time.Time, error) {
+	const ifUp = "timestamp(" + target.HealthMetric + ") * " + target.HealthMetric
+	return func(ctx context.Context) (map[string]time.Time, error) {
 		at := now()
-		found := map[string]scraping.Last{}
-		for _, q := range []struct {
-			text string
-			note func(*scraping.Last, float64)
-		}{
-			{"timestamp(" + scraping.HealthMetric + ")", func(l *scraping.Last, v float64) { l.At = time.UnixMilli(int64(v*1000 + 0.5)) }},
-			{"timestamp(" + scraping.BeginMetric + ")", func(l *scraping.Last, v float64) { l.Began = time.UnixMilli(int64(v*1000 + 0.5)) }},
-			{scraping.HealthMetric, func(l *scraping.Last, v float64) { l.Up = v == 1 }},
-		} {
-			vector, _, err := engine.Vector(ctx, q.text, at)
-			if err != nil {
-				return nil, err
-			}
-			for _, s := range vector {
-				key := labels.NewBuilder(s.Metric).Del(model.MetricNameLabel).Labels().String()
-				last := found[key]
-				q.note(&last, s.F)
-				found[key] = last
-			}
+		result, err := engine.Ask(ctx, promql.Question{Text: ifUp, Start: at, End: at, Requirement: consistency.Of(consistency.None)})
+		if err != nil {
+			return nil, err
+		}
+		defer result.Close()
+		vector, _ := result.Value.(prompromql.Vector)
+		found := make(map[string]time.Time, len(vector))
+		for _, s := range vector {
+			found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5))
 		}
 		return found, nil
 	}

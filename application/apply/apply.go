@@ -28,8 +28,8 @@ import (
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
-	// Reader pins the content at marks, and counts the samples of deletions while CountsDeleted reports that all members read
-	// such outcomes. If it is nil, marks are ignored and nothing is counted.
+	// Reader pins the content at marks, reads the slots of late scrapes, and counts the samples of deletions while CountsDeleted
+	// reports that all members read such outcomes. Without scrapes it may be nil: then marks are ignored and nothing is counted.
 	Reader        outbound.ShardReader
 	CountsDeleted func() bool // nil: never
 	Limits        Limits      // zero fields take defaults; equal on all replicas

@@ -202,6 +202,11 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 		return command.Outcome{Verdict: v}, nil
 	}
 	columns.DropExpired = h.DropsExpired()
+	if !columns.Slot.IsZero() {
+		if columns, err = m.settle(ctx, columns); err != nil {
+			return command.Outcome{}, err
+		}
+	}
 	outcome, err := m.append(ctx, columns)
 	if err == nil && outcome.Verdict == command.Applied {
 		m.ledger.applied(identity)

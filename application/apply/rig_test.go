@@ -88,6 +88,11 @@ func (r *rig) Retain(context.Context, shard.ID, metric.Cutoffs) error   { return
 func (r *rig) RemoveEmptySeries(context.Context, shard.ID) (int, error) { return 0, r.broken }
 func (r *rig) SeriesEra(shard.ID) uint32                                { return 1 }
 
+// NewestSince knows no samples, so no slot is taken.
+func (r *rig) NewestSince(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample {
+	return nil
+}
+
 // NumberSeries knows every series: none of them is ever removed.
 func (r *rig) NumberSeries(_ shard.ID, _ []string, numbers []uint32) uint32 {
 	for i := range numbers {

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -75,6 +76,8 @@ func vectors() (names []string, data [][]byte) {
 		Values: []float64{math.Inf(1), math.Inf(-1), metric.NaN, metric.StaleMarker},
 	})
 	add("write special", f.Seal(h))
+	f.EncodeWrite(command.Identity{}, slotted())
+	add("write slot", f.Seal(h))
 	for _, o := range outcomes() {
 		add(fmt.Sprint("outcome ", o.Verdict, o.Key.Finished), command.AppendOutcome(nil, o))
 	}
@@ -92,6 +95,34 @@ func grouped() outbound.Columns {
 		}
 	}
 	return c
+}
+
+// slotted is a scrape.
+func slotted() outbound.Columns {
+	const at = 1_700_000_001_200_000
+	return outbound.Columns{
+		Keys: []string{"up"}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1}, Replace: true,
+		Slot: target.Slot{From: at - 1_200_000, At: at, Until: at + 3_800_000, Succeeded: true},
+	}
+}
+
+func TestSlots(t *testing.T) {
+	f := func(change func(*outbound.Columns), want error) {
+		t.Helper()
+		c := slotted()
+		change(&c)
+		var frame command.Frame
+		frame.EncodeWrite(command.Identity{}, c)
+		h, body, _ := command.DecodeHeader(frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}))
+		if _, got, err := new(command.Decoder).Write(h, body); !errors.Is(err, want) || err == nil && !cmp.Equal(got, c) {
+			t.Errorf("%+v came back as %+v, %v; want %v", c, got, err, want)
+		}
+	}
+	f(func(*outbound.Columns) {}, nil)
+	f(func(c *outbound.Columns) { c.Slot.Succeeded, c.Limits.Shard = false, 7 }, nil)
+	f(func(c *outbound.Columns) { c.Replace = false }, command.ErrMalformed)
+	f(func(c *outbound.Columns) { c.Slot.At = c.Slot.From - 1 }, command.ErrMalformed)
+	f(func(c *outbound.Columns) { c.Slot.Until = c.Slot.At }, command.ErrMalformed)
 }
 
 func openings() []command.Opening {

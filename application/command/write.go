@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -16,6 +17,7 @@ import (
 //	home, number of the key         uvarint each, only with identity
 //	key, digest, received           16 bytes, 8 bytes, varint, only in an opening
 //	also                            16 bytes, only with flagAlso
+//	slot: from; at, until after it  varint, uvarint each, then a byte that is 1 after a success; only with flagSlot
 //	limits of the shard, a metric   uvarint each, only with limits; since version 4
 //	series                          uvarint
 //	each: 0 for the next key, or 1 + its number as a zigzag difference to the last number    uvarint
@@ -38,7 +40,7 @@ const (
 	flagOnlyKnown             // only with an Opening
 	flagLimits                // outbound.Columns.Limits follow
 	flagAlso                  // only with an Opening, which has Also; since format level 3
-	flagsKnown    = 1<<iota - 1
+	flagSlot                  // outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3
 )
 
 // The head of a run. Its low bits are the encoding of the values.
@@ -80,7 +82,7 @@ func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
 
 // flagsOf returns the flags for columns.
 func flagsOf(columns outbound.Columns) byte {
-	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns), flagLimits)
+	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns), flagLimits) | flag(!columns.Slot.IsZero(), flagSlot)
 }
 
 // hasLimits reports whether limits must be encoded. Known series need none.
@@ -89,6 +91,10 @@ func hasLimits(columns outbound.Columns) bool {
 }
 
 func (f *Frame) appendColumns(columns outbound.Columns) {
+	if s := columns.Slot; !s.IsZero() {
+		f.data = appendUvarint(appendUvarint(appendVarint(f.data, int64(s.From)), uint64(s.At-s.From)), uint64(s.Until-s.From))
+		f.data = append(f.data, flag(s.Succeeded, 1))
+	}
 	if hasLimits(columns) {
 		f.data = binary.AppendUvarint(f.data, uint64(columns.Limits.Shard))
 		f.data = binary.AppendUvarint(f.data, uint64(columns.Limits.Metric))
@@ -213,10 +219,10 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	return opening, !r.bad
 }
 
-// origin reads what stands before the series of a Write, and sets Replace and Limits of c.
+// origin reads what stands before the series of a Write, and sets Replace, Slot and Limits of c.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
 	flags := r.byte()
-	if flags&^flagsKnown != 0 || flags&flagIdentity != 0 && flags&flagOpening != 0 ||
+	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace || flags&flagIdentity != 0 && flags&flagOpening != 0 ||
 		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
 		r.bad = true
 	}
@@ -239,11 +245,26 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 	if flags&flagAlso != 0 {
 		copy(opening.Also[:], r.take(len(opening.Also)))
 	}
-	c.Replace, c.Limits = flags&flagReplace != 0, outbound.SeriesLimits{}
+	c.Replace, c.Slot, c.Limits = flags&flagReplace != 0, target.Slot{}, outbound.SeriesLimits{}
+	if flags&flagSlot != 0 {
+		c.Slot = r.slot()
+	}
 	if flags&flagLimits != 0 {
 		c.Limits = outbound.SeriesLimits{Shard: r.limit(), Metric: r.limit()}
 	}
 	return identity, opening
+}
+
+// slot reads the slot of a scrape.
+func (r *reader) slot() (s target.Slot) {
+	s.From = metric.Timestamp(r.varint())
+	s.At = s.From + metric.Timestamp(r.uvarint())
+	s.Until = s.From + metric.Timestamp(r.uvarint())
+	succeeded := r.byte()
+	if s.Succeeded = succeeded == 1; succeeded > 1 || !s.IsValid() {
+		r.bad = true
+	}
+	return s
 }
 
 // limit reads a limit of series.

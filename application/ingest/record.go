@@ -139,6 +139,9 @@ func check(req inbound.RecordRequest) error {
 	case n > metric.BatchSamplesMax:
 		return metric.ErrTooManySamples
 	}
+	if !req.Slot.IsZero() && (!req.Slot.IsValid() || !req.Replace || req.Idempotency != nil) {
+		return fault.Field("slot", "is not that of a scrape", "times in order, for samples that replace others")
+	}
 	if req.Idempotency == nil {
 		return nil
 	}

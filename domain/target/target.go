@@ -1,4 +1,4 @@
-// Package target has what people see of the targets that the cluster scrapes.
+// Package target has what people see of the targets that the cluster scrapes, and what remains of two scrapes in one interval.
 package target
 
 import "time"

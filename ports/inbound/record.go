@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // IdempotencyKeyBytesMax bounds a client's Idempotency-Key, in bytes.
@@ -26,6 +27,9 @@ type RecordRequest struct {
 	Observations []metric.Observation // 1 to metric.BatchSamplesMax
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
 	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
+	// Slot is that of the scrape which the samples are from, with Replace and without Idempotency. Samples that it leaves out count
+	// as stored. Callers set it only once the whole cluster can read it.
+	Slot target.Slot
 	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole cluster
 	// can read them.
 	Special bool

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // Storage stores the shards of one node.
@@ -56,6 +57,9 @@ type Columns struct {
 	// Replace makes each sample replace all earlier samples in the log with the same series and timestamp,
 	// including earlier ones in these columns. Influx and Prometheus promise this to their clients.
 	Replace bool
+	// Slot is that of the scrape which the samples are from, if any. It comes with Replace. The state machine leaves out what the
+	// slot has already; storage ignores it.
+	Slot target.Slot
 	// DropExpired leaves out the samples before their metric's cut-off and stores the rest, where Append would
 	// refuse the columns as a whole. It is for writes that were acknowledged on that condition.
 	DropExpired bool
@@ -68,6 +72,14 @@ func (c *Columns) Resize(samples int) {
 	c.Series = slices.Grow(c.Series[:0], samples)[:samples]
 	c.Timestamps = slices.Grow(c.Timestamps[:0], samples)[:samples]
 	c.Values = slices.Grow(c.Values[:0], samples)[:samples]
+}
+
+// SeriesSample is a stored sample of a series that some Columns have.
+type SeriesSample struct {
+	Key    uint32 // index in Columns.Keys
+	Series metric.Series
+	At     metric.Timestamp
+	Value  float64
 }
 
 // SeriesLimits bound the series of a shard. Beyond them new series are refused, but known ones are not.
@@ -141,6 +153,9 @@ type ShardWriter interface {
 	// applied that series here yet. Both slices must have the same length. It returns the era in which the
 	// numbers are valid.
 	NumberSeries(id shard.ID, keys []string, numbers []uint32) (era uint32)
+	// NewestSince returns, at once, the newest sample of each series of columns, where that is at or after a time. It is the same
+	// on every replica. Calls must be serial with Append.
+	NewestSince(id shard.ID, columns Columns, from metric.Timestamp) []SeriesSample
 	// CountSeries returns, at once, how many of its series a shard stores; zero if it is not open here.
 	CountSeries(id shard.ID) SeriesCount
 	// LargestMetric returns, at once, the metric with most series in a shard, and their number. It returns the zero value if

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/node"
 	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
@@ -68,13 +70,7 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 	if *pairFlag {
 		beside = startPair(ctx, t, config)
 	}
-	must(t, fleet.Await(ctx, healMax, func(ctx context.Context) error {
-		found, err := f.Nodes[0].Client.PromQL(ctx, "up", time.Now())
-		if err == nil && len(found) < targets {
-			err = fmt.Errorf("%d of %d targets were scraped", len(found), targets)
-		}
-		return err
-	}))
+	awaitTargets(ctx, t, f, targets)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -106,6 +102,52 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 	must(t, err)
 	if least, err := found[0].Number(); err != nil || int(least) != targets {
 		t.Errorf("at some time there were %v of %d targets in a query (%v)", least, targets, err)
+	}
+}
+
+// awaitTargets waits until so many targets were scraped.
+func awaitTargets(ctx context.Context, t *testing.T, f *fleet.Fleet, targets int) {
+	t.Helper()
+	must(t, fleet.Await(ctx, healMax, func(ctx context.Context) error {
+		found, err := f.Nodes[0].Client.PromQL(ctx, "up", time.Now())
+		if err == nil && len(found) < targets {
+			err = fmt.Errorf("%d of %d targets were scraped", len(found), targets)
+		}
+		return err
+	}))
+}
+
+// TestScrapesWhileNodesStutter has all nodes stand still again and again, as on machines with too much to do. Leaders change while
+// scrapes are late and their writes on the way. A scrape may be missing then, but none is there twice.
+func TestScrapesWhileNodesStutter(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	const targets, length = 100, time.Minute
+	ctx, cancel := context.WithTimeout(t.Context(), length+3*healMax)
+	defer cancel()
+	f := form(t, 2, "PROMETHEUS_CONFIG="+clocks(t, targets))
+	awaitTargets(ctx, t, f, targets)
+	seed := uint64(time.Now().UnixNano())
+	t.Logf("seed %d", seed)
+	began := time.Now()
+	var nodes errgroup.Group
+	for i, n := range f.Nodes {
+		random := rand.New(rand.NewPCG(seed, uint64(i)))
+		nodes.Go(func() (err error) {
+			for err == nil && time.Since(began) < length {
+				err = errors.Join(fail(ctx, f, n, "pause", time.Duration(random.Int64N(2200))*time.Millisecond),
+					fleet.Pause(ctx, time.Duration(random.Int64N(3000))*time.Millisecond))
+			}
+			return err
+		})
+	}
+	must(t, nodes.Wait())
+	ended := time.Now()
+	must(t, fleet.Pause(ctx, 2*scrapeEvery))
+	sum := count(ctx, t, f.Nodes[0].Client.WithTimeout(healMax), scraped(), targets, began, ended, 0)
+	t.Log(sum)
+	if sum.double > 0 || sum.missing > sum.due/2 {
+		t.Errorf("some series have two samples in an interval, or most have none: %s", strings.Join(sum.examples, "\n"))
 	}
 }
 

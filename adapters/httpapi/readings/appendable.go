@@ -3,6 +3,7 @@ package readings
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -17,7 +18,9 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -29,9 +32,9 @@ const (
 	endedAfter  = 15 * time.Minute
 	// commitMax bounds how long appended samples may wait for a shard without a leader.
 	commitMax = 30 * time.Second
+	// commitPause is the time between two attempts to store them.
+	commitPause = 100 * time.Millisecond
 )
-
-var _ storage.AppendableV2 = (*Appendable)(nil)
 
 // Appendable stores what packages of Prometheus append. It is safe for concurrent use.
 type Appendable struct {
@@ -122,18 +125,38 @@ func (r *refs) forgetEnded(now int64) {
 	}
 }
 
-// AppenderV2 implements storage.AppendableV2. Commit stores everything, with one write to each shard for every
-// metric.BatchSamplesMax samples, and returns an error if something may not be stored when ctx ends or after commitMax.
-func (a *Appendable) AppenderV2(ctx context.Context) storage.AppenderV2 {
+// Appender returns an appender for samples of a scrape in a slot, which may be none. Commit stores everything, with one write to each
+// shard for every metric.BatchSamplesMax samples, and returns an error if something may not be stored when ctx ends or after commitMax.
+func (a *Appendable) Appender(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 	p := &appender{to: a, known: a.refs.now()}
 	p.record = func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-		ctx, cancel := context.WithTimeout(ctx, commitMax)
-		defer cancel()
-		return a.recorder.Record(ctx, req)
+		req.Slot = slot
+		return a.record(ctx, req)
 	}
 	p.next()
 	return p
 }
+
+// record tries again while the cluster is unavailable: samples that replace others may be stored twice.
+func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+	ctx, cancel := context.WithTimeout(ctx, commitMax)
+	defer cancel()
+	for {
+		reply, err := a.recorder.Record(ctx, req)
+		if err == nil || fault.KindOf(err) != fault.Unavailable || errors.Is(err, errLevel) {
+			return reply, err
+		}
+		*req.Refusals = inbound.Refusals{}
+		select {
+		case <-ctx.Done():
+			return reply, err
+		case <-time.After(commitPause):
+		}
+	}
+}
+
+// errLevel is the recorder's refusal of values that older nodes do not read. It lasts until somebody upgrades the cluster.
+var errLevel = fault.New(fault.Unavailable, "format_level", "")
 
 // appender implements storage.AppenderV2.
 type appender struct {

@@ -5,14 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -20,10 +24,17 @@ import (
 type ledger struct {
 	inbound.Recorder
 	writes, samples int
+	failures        []error // of the next writes
 }
 
 func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	l.writes++
+	if len(l.failures) > 0 {
+		err := l.failures[0]
+		l.failures = l.failures[1:]
+		req.Refusals.Note(err, 0)
+		return inbound.RecordReply{}, err
+	}
 	for i, o := range req.Observations {
 		if o.Series().Name().String() == "full" {
 			req.Refusals.Note(errors.New("too many series"), i)
@@ -59,7 +70,7 @@ func TestNothingIsStoredBeforeCommit(t *testing.T) {
 	a, to, _ := openAppendable(t)
 	const many = metric.BatchSamplesMax + 10
 	for _, whole := range []bool{false, true} {
-		p := a.AppenderV2(t.Context())
+		p := a.Appender(t.Context(), target.Slot{})
 		var ref storage.SeriesRef
 		for i := range many {
 			ref = add(t, p, ref, "a", int64(i), 1)
@@ -80,10 +91,31 @@ func TestNothingIsStoredBeforeCommit(t *testing.T) {
 	}
 }
 
+// TestCommitsWaitForLeaders has so many writes fail.
+func TestCommitsWaitForLeaders(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := func(failure error, failures int, stored bool) {
+			t.Helper()
+			a, to, refused := openAppendable(t)
+			to.failures = slices.Repeat([]error{failure}, failures)
+			p := a.Appender(t.Context(), target.Slot{})
+			add(t, p, 0, "a", 1, 1)
+			if err := p.Commit(); (err == nil) != stored || (to.samples == 1) != stored || *refused > 0 {
+				t.Errorf("after %d times %v: %v, %d samples stored and %d refused", failures, failure, err, to.samples, *refused)
+			}
+		}
+		f(fault.New(fault.Unavailable, "no_leader", ""), 50, true)
+		f(fault.New(fault.Unavailable, "no_leader", ""), 1000, false)
+		f(fault.New(fault.Unavailable, "format_level", ""), 1, false)
+		f(fault.New(fault.DiskFull, "disk_full", ""), 1, false)
+	})
+}
+
 func TestRefusedSamplesAreReported(t *testing.T) {
 	t.Parallel()
 	a, to, refused := openAppendable(t)
-	p := a.AppenderV2(t.Context())
+	p := a.Appender(t.Context(), target.Slot{})
 	add(t, p, 0, "full", 1, 1)
 	add(t, p, 0, "a", 1, 1)
 	if _, err := p.Append(0, labels.FromStrings("__name__", "a", "far", "ahead"), 0, math.MaxInt64, 1, nil, nil, storage.AOptions{}); err == nil {
@@ -98,7 +130,7 @@ func TestRefusedSamplesAreReported(t *testing.T) {
 func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	t.Parallel()
 	a, _, _ := openAppendable(t)
-	p := a.AppenderV2(t.Context())
+	p := a.Appender(t.Context(), target.Slot{})
 	ref := add(t, p, 0, "a", 1000, 1)
 	for _, at := range []int64{999, 1000, 1001} {
 		_, err := p.Append(ref, labels.FromStrings("__name__", "a"), 0, at, math.Float64frombits(value.StaleNaN), nil, nil, storage.AOptions{RejectOutOfOrder: true})
@@ -115,13 +147,13 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 func TestEndedSeriesAreForgotten(t *testing.T) {
 	for step, forgotten := range map[int64]bool{0: false, 1000: true} {
 		a, _, _ := openAppendable(t)
-		to := a.AppenderV2(t.Context())
+		to := a.Appender(t.Context(), target.Slot{})
 		first := add(t, to, 0, "stays", 0, 1)
 		const others = 20_000
 		for i := range int64(others) {
 			add(t, to, 0, fmt.Sprint("other", i), i*step, 1)
 		}
-		if next := add(t, a.AppenderV2(t.Context()), first, "stays", others*step, 1); (next != first) != forgotten {
+		if next := add(t, a.Appender(t.Context(), target.Slot{}), first, "stays", others*step, 1); (next != first) != forgotten {
 			t.Errorf("a new series every %d ms: the number was %d and is %d", step, first, next)
 		}
 	}

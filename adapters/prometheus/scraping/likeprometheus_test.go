@@ -29,6 +29,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // shelf is a storage.AppendableV2 that keeps what was committed: by series its values, in order.
@@ -44,6 +45,10 @@ func newShelf() *shelf {
 }
 
 func (s *shelf) AppenderV2(context.Context) storage.AppenderV2 { return &sheet{to: s} }
+
+func (s *shelf) inSlot(ctx context.Context, _ target.Slot) storage.AppenderV2 {
+	return s.AppenderV2(ctx)
+}
 
 type sheet struct {
 	to    *shelf
@@ -261,9 +266,9 @@ func runPrometheus(ctx context.Context, t *testing.T, source *setup.Source, to *
 func runOurs(ctx context.Context, t *testing.T, source *setup.Source, to *shelf) {
 	t.Helper()
 	s := scraping.New(scraping.Config{
-		Node: "one", Setup: source, Storage: to, Logger: slog.New(slog.DiscardHandler),
+		Node: "one", Setup: source, Appender: to.inSlot, Logger: slog.New(slog.DiscardHandler),
 		Owns: func(uint64) bool { return true }, Now: func() (time.Time, bool) { return time.Now(), true },
-		Recent: func(context.Context) (map[string]scraping.Last, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
+		Recent: func(context.Context) (map[string]time.Time, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
 		Room:   func(func()) (scraping.Share, bool) { return room{}, true },
 	})
 	if err := s.Run(ctx); err != nil {

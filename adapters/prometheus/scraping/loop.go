@@ -2,7 +2,6 @@ package scraping
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -10,22 +9,16 @@ import (
 
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 const (
 	// lateAfter is how late a scrape may begin and still have the time at which it was due.
-	lateAfter = time.Second
-	// beginMax bounds how long the first sample of a scrape may wait for a shard without a leader. Later nobody would expect it any more.
-	beginMax = 10 * time.Second
+	lateAfter = 250 * time.Millisecond
 	// commitsMax bounds the scrapes of a target that wait to be stored.
 	commitsMax = 8
-	// partingMax is how long samples of a target that another node scrapes from now on may still be on their way.
-	partingMax = time.Second
 )
-
-// errStill is why a scrape is not stored after the process has stood still.
-var errStill = errors.New("the node stood still, so another one may have scraped the target")
 
 // loop scrapes one target at its times.
 type loop struct {
@@ -36,14 +29,9 @@ type loop struct {
 	report  *report
 	body    *bytes.Buffer // during a scrape
 
-	done  time.Time // the newest slot that needs no scrape any more
-	again *again    // how to scrape that slot once more; nil: not at all
-	pulse int64     // when the loop began, see pulse.count
-
-	store   context.Context //nolint:containedctx // of the samples: it lives a little longer than that of the scrapes
-	stored  sync.WaitGroup
+	done    time.Time     // the newest slot that needs no scrape any more
 	waiting chan struct{} // has an item for each scrape that is being stored
-	ended   chan struct{}
+	ended   chan struct{} // closed after the last scrape
 
 	mu struct {
 		sync.Mutex
@@ -51,57 +39,33 @@ type loop struct {
 	}
 }
 
-// again says that another node has scraped a slot, but not to the end, or in vain. The samples of this node replace those.
-type again struct {
-	slot   time.Time
-	at     time.Time // what the samples have
-	failed bool      // only a success replaces them
-}
-
-// run scrapes until ctx ends, or the process has stood still: then another node may scrape the target.
-func (l *loop) run(ctx context.Context) {
+// run scrapes until ctx ends. What it has scraped is stored until store ends, also if another node owns the target by then.
+func (l *loop) run(ctx, store context.Context) {
 	defer close(l.ended)
-	store, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	l.store = store
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for ctx.Err() == nil && l.s.pulse.count() == l.pulse {
+	for ctx.Err() == nil {
 		now := l.s.now()
-		slot := slotAt(l.hash, l.interval, now)
-		if l.again != nil && !slot.Equal(l.again.slot) {
-			l.again = nil // too late
-		}
-		if !slot.Equal(l.done) || l.again != nil {
-			l.scrape(ctx, slot, now)
-			l.done, l.again = slot, nil
+		if slot := slotAt(l.hash, l.interval, now); !slot.Equal(l.done) {
+			l.scrape(ctx, store)
 			continue
 		}
-		timer.Reset(max(slot.Add(l.interval).Sub(now), time.Millisecond))
+		timer.Reset(max(l.done.Add(l.interval).Sub(now), time.Millisecond))
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
 		}
 	}
-	parting := time.AfterFunc(partingMax, cancel)
-	defer parting.Stop()
-	l.stored.Wait()
 }
 
 // scrape scrapes the target once and has the result stored.
-func (l *loop) scrape(ctx context.Context, slot, now time.Time) {
-	at := slot
-	if now.Sub(slot) >= lateAfter {
-		at = now
-	}
-	if l.again != nil {
-		at = l.again.at
-	}
+func (l *loop) scrape(ctx, store context.Context) {
 	if !l.enter(ctx) {
 		return
 	}
-	began := time.Now()
-	together := l.s.rounds.join(slot)
+	began, now := time.Now(), l.s.now()
+	due := slotAt(l.hash, l.interval, now)
+	together := l.s.rounds.join(due)
 	defer together.leave()
 	l.body = l.s.takeBody()
 	contentType, share, err := l.ask(ctx)
@@ -112,32 +76,44 @@ func (l *loop) scrape(ctx context.Context, slot, now time.Time) {
 			share.Close()
 		}
 	}()
-	if ctx.Err() != nil { // another node scrapes it now
+	if ctx.Err() != nil { // another loop scrapes it now
 		<-l.waiting
 		return
 	}
-	to, c, size, err := l.read(at.UnixMilli(), contentType, err)
+	l.done = due
+	at, appender := l.stamp(store, due, now)
+	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
-	if err != nil && l.again != nil && l.again.failed {
-		_ = to.Rollback()
-		<-l.waiting
-		return
-	}
 	l.note(now, took, c, err)
-	soon, cancel := context.WithTimeout(l.store, beginMax)
-	parts := []storage.AppenderV2{to}
+	last := to
 	if !l.s.c.Alone() {
-		parts = []storage.AppenderV2{l.s.c.Storage.AppenderV2(soon), to, l.s.c.Storage.AppenderV2(l.store)} //nolint:contextcheck // samples are stored for a little longer than ctx
+		last = appender(err == nil)
 	}
-	if refused := l.report.append(parts[0], to, parts[len(parts)-1], l.values(took, c, size, err == nil), at.UnixMilli()); refused != nil {
+	if refused := l.report.append(to, last, l.values(took, c, size, err == nil), at); refused != nil {
 		l.s.c.Logger.Warn("reports of a scrape are refused", "target", l.url, "err", refused)
 	}
-	l.stored.Go(func() {
-		defer cancel()
-		together.wait(ctx, l.interval/2)
-		l.commit(parts...)
+	l.s.running.Go(func() {
+		together.wait(store, l.interval/2)
+		if err := commit(to, last); err != nil && store.Err() == nil {
+			l.s.c.Logger.Warn("a scrape could not be stored", "target", l.url, "err", err)
+		}
 		<-l.waiting
 	})
+}
+
+// stamp returns the time of a scrape that began now, in milliseconds, and what returns appenders for it. While the cluster cannot
+// store slots, a scrape always has the time at which it was due, so that another one replaces it.
+func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appender func(succeeded bool) storage.AppenderV2) {
+	if !l.s.c.Slots() {
+		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Appender(store, target.Slot{}) }
+	}
+	if now.Sub(due) < lateAfter {
+		now = due
+	}
+	exact := func(t time.Time) metric.Timestamp { return metric.Timestamp(t.Truncate(time.Millisecond).UnixMicro()) }
+	return now.UnixMilli(), func(succeeded bool) storage.AppenderV2 {
+		return l.s.c.Appender(store, target.Slot{From: exact(due), At: exact(now), Until: exact(due.Add(l.interval)), Succeeded: succeeded})
+	}
 }
 
 // ask returns what the target answers, in l.body.
@@ -161,9 +137,9 @@ func (l *loop) enter(ctx context.Context) bool {
 }
 
 // read appends the answer. If it failed, all series of the last one have ended instead.
-func (l *loop) read(at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
+func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
 	size = l.body.Len()
-	to = l.s.c.Storage.AppenderV2(l.store)
+	to = appender(true)
 	a := &answer{found: l.found, cache: l.cache, to: to, at: at}
 	l.cache.begin()
 	if err = failed; err == nil && size > 0 {
@@ -172,7 +148,7 @@ func (l *loop) read(at int64, contentType string, failed error) (to storage.Appe
 	if err != nil {
 		a.undo()
 		_ = to.Rollback()
-		to = l.s.c.Storage.AppenderV2(l.store)
+		to = appender(false)
 		l.cache.begin()
 	}
 	if failed != nil {
@@ -196,22 +172,17 @@ func markEnded(to storage.AppenderV2, gone []*known, at int64) {
 	}
 }
 
-// commit stores the parts of a scrape one after the other. Another node that takes over sees from the first that there may be samples of
-// this time, and from the last that there are all.
-func (l *loop) commit(parts ...storage.AppenderV2) {
-	var err error
-	for i, part := range parts {
-		switch {
-		case err != nil, i == 0 && l.s.pulse.count() != l.pulse:
-			_ = part.Rollback()
-			err = cmp.Or(err, errStill)
-		default:
-			err = part.Commit()
-		}
+// commit stores a scrape, and then the health of its target unless that is part of it. So the health tells a node that takes over that
+// all is there.
+func commit(scrape, health storage.AppenderV2) error {
+	err := scrape.Commit()
+	switch {
+	case health == scrape:
+		return err
+	case err != nil:
+		return errors.Join(err, health.Rollback())
 	}
-	if err != nil && l.store.Err() == nil {
-		l.s.c.Logger.Warn("a scrape could not be stored", "target", l.url, "err", err)
-	}
+	return health.Commit()
 }
 
 // end marks the series of a target that is not there any more as ended, unless another target has them since. It waits for that.
@@ -222,7 +193,7 @@ func (l *loop) end(ctx context.Context) {
 		return
 	case <-time.After(at.Add(l.interval + l.interval/10).Sub(l.s.now())):
 	}
-	to := l.s.c.Storage.AppenderV2(ctx)
+	to := l.s.c.Appender(ctx, target.Slot{})
 	l.cache.begin()
 	gone := l.cache.ended(false)
 	for i := range l.report.series {

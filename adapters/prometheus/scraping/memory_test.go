@@ -23,9 +23,10 @@ import (
 // nowhere is a storage that keeps nothing.
 type nowhere struct{}
 
-func (nowhere) AppenderV2(context.Context) storage.AppenderV2 { return nowhere{} }
-func (nowhere) Commit() error                                 { return nil }
-func (nowhere) Rollback() error                               { return nil }
+func toNowhere(context.Context, target.Slot) storage.AppenderV2 { return nowhere{} }
+
+func (nowhere) Commit() error   { return nil }
+func (nowhere) Rollback() error { return nil }
 func (nowhere) Append(storage.SeriesRef, labels.Labels, int64, int64, float64, *histogram.Histogram, *histogram.FloatHistogram, storage.AOptions) (storage.SeriesRef, error) {
 	return 1, nil
 }
@@ -50,15 +51,15 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	all := map[string]*found{}
 	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(server.Listener.Addr().String())}}}
 	findTargets(newJob(c.ScrapeConfigs[0], nil), []*targetgroup.Group{group}, all, &target.Report{DroppedCount: map[string]int{}}, logger)
-	s := New(Config{Storage: nowhere{}, Logger: logger})
+	s := New(Config{Appender: toNowhere, Logger: logger, Now: func() (time.Time, bool) { return time.Now(), true }})
 	for _, f := range all {
 		share := &counted{}
-		l := &loop{found: f, s: s, store: t.Context(), waiting: make(chan struct{}, 1), cache: newCache(), report: newReport(f)}
+		l := &loop{found: f, s: s, waiting: make(chan struct{}, 1), cache: newCache(), report: newReport(f)}
 		if l.fetcher, err = newFetcher(f, func(func()) (Share, bool) { return share, true }); err != nil {
 			t.Fatal(err)
 		}
-		l.scrape(t.Context(), time.Now(), time.Now())
-		l.stored.Wait()
+		l.scrape(t.Context(), t.Context())
+		s.running.Wait()
 		if l.status().Samples != 1 || !share.closed || l.body != nil {
 			t.Errorf("status %+v, memory released: %v, the body kept: %v", l.status(), share.closed, l.body != nil)
 		}

@@ -10,20 +10,14 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/metadata"
 	"github.com/prometheus/prometheus/storage"
-)
 
-const (
-	// HealthMetric is 1 after a scrape that succeeded. Its sample is stored when all others of the scrape are, so it says that nobody
-	// need scrape the target at that time again.
-	HealthMetric = "up"
-	// BeginMetric has the first sample of a scrape that is stored.
-	BeginMetric = "scrape_duration_seconds"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // reports are the metrics that each scrape has about itself, with those that Prometheus calls extra at the end.
 var reports = []struct{ name, help, unit string }{
-	{HealthMetric, "Health of the scrape target. 1 means the target is healthy, 0 if the scrape failed.", "targets"},
-	{BeginMetric, "Duration of the last scrape in seconds.", "seconds"},
+	{target.HealthMetric, "Health of the scrape target. 1 means the target is healthy, 0 if the scrape failed.", "targets"},
+	{"scrape_duration_seconds", "Duration of the last scrape in seconds.", "seconds"},
 	{"scrape_samples_scraped", "Number of samples last scraped.", "samples"},
 	{"scrape_samples_post_metric_relabeling", "Number of samples remaining after metric relabeling was applied.", "samples"},
 	{"scrape_series_added", "Number of series in the last scrape.", "series"},
@@ -64,14 +58,11 @@ func (l *loop) values(took time.Duration, c counts, bytes int, healthy bool) []f
 	}[:len(l.report.series)]
 }
 
-// append appends the reports to the parts of a scrape.
-func (r *report) append(first, middle, last storage.AppenderV2, values []float64, at int64) (err error) {
+// append appends the health of the target to last, and the other reports to first.
+func (r *report) append(first, last storage.AppenderV2, values []float64, at int64) (err error) {
 	for i, value := range values {
-		to := middle
-		switch reports[i].name {
-		case BeginMetric:
-			to = first
-		case HealthMetric:
+		to := first
+		if reports[i].name == target.HealthMetric {
 			to = last
 		}
 		k, options := &r.series[i], storage.AOptions{}

@@ -30,11 +30,17 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 		t.Fatal(err)
 	}
 	s := scraping.New(scraping.Config{
-		Node: "one", Setup: source, Storage: newShelf(), Logger: slog.New(slog.DiscardHandler),
+		Node: "one", Setup: source, Appender: newShelf().inSlot, Logger: slog.New(slog.DiscardHandler),
 		Owns: func(uint64) bool { return true }, Now: func() (time.Time, bool) { return time.Now(), true },
-		Recent: func(context.Context) (map[string]scraping.Last, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
+		Recent: func(context.Context) (map[string]time.Time, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
 		Room:   func(func()) (scraping.Share, bool) { return small{}, true },
 	})
+	return scrapeUntil(t, s, targets)
+}
+
+// scrapeUntil runs a scraper until so many targets have a result, and returns them by job.
+func scrapeUntil(t *testing.T, s *scraping.Scraper, targets int) map[string]target.Status {
+	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()
@@ -52,7 +58,7 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 				found[status.Job] = status
 			}
 		}
-		if len(found) == targets {
+		if len(found) >= targets {
 			return found
 		}
 		select {

@@ -27,17 +27,12 @@ const (
 	// lookInterval is how often a node looks which targets it owns.
 	lookInterval = 250 * time.Millisecond
 	// recentMax bounds how long the start of scrapes waits for what other nodes have scraped.
-	recentMax = 2 * time.Second
+	recentMax = 500 * time.Millisecond
+	// partingMax is how long scrapes may still be stored when the scraper stops.
+	partingMax = time.Second
 	// bodyKeptMax bounds the memory that is used for the next answer, perhaps of another target.
 	bodyKeptMax = 1 << 20
 )
-
-// Last is when a target was scraped last, by any node.
-type Last struct {
-	Began time.Time // the newest sample of BeginMetric
-	At    time.Time // the newest sample of HealthMetric
-	Up    bool      // its value
-}
 
 // Config is what a Scraper needs.
 type Config struct {
@@ -49,9 +44,13 @@ type Config struct {
 	Alone func() bool
 	// Now returns the cluster's time, or false while it is unknown.
 	Now func() (time.Time, bool)
-	// Recent returns when all targets were scraped last, if that was in the last minutes, by the labels of their health.
-	Recent  func(context.Context) (map[string]Last, error)
-	Storage storage.AppendableV2
+	// Recent returns the targets that any node has scraped in the last minutes, by the labels of their health: with the time of the last
+	// scrape, or 1970 if that failed. It may lack the newest scrapes.
+	Recent func(context.Context) (map[string]time.Time, error)
+	// Appender returns what stores the samples of a scrape in a slot, which may be none.
+	Appender func(context.Context, target.Slot) storage.AppenderV2
+	// Slots reports, at once, whether all nodes read writes with slots. nil: they do.
+	Slots func() bool
 	// Nodes answers for the targets of the job by which the cluster scrapes itself.
 	Nodes http.RoundTripper
 	// Room returns the memory for one body, or false if there is none. cut ends the reading of that body.
@@ -65,11 +64,10 @@ type Scraper struct {
 	jobs  map[string]*job
 	found map[string]*found // by key
 	loops map[string]*owned // likewise
-	pulse *pulse
-	stops int64 // of the pulse, at the last look
 
-	rounds rounds
-	bodies sync.Pool // of *bytes.Buffer
+	running sync.WaitGroup // loops, and scrapes that are being stored
+	rounds  rounds
+	bodies  sync.Pool // of *bytes.Buffer
 
 	mu struct {
 		sync.Mutex
@@ -89,7 +87,10 @@ func New(c Config) *Scraper {
 	if c.Alone == nil {
 		c.Alone = func() bool { return false }
 	}
-	return &Scraper{c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{}, pulse: newPulse()}
+	if c.Slots == nil {
+		c.Slots = func() bool { return true }
+	}
+	return &Scraper{c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{}}
 }
 
 func (s *Scraper) takeBody() *bytes.Buffer {
@@ -129,9 +130,12 @@ func (s *Scraper) Run(ctx context.Context) error {
 		return err
 	}
 	defer targets.Close()
-	var running sync.WaitGroup
-	defer running.Wait()
-	running.Go(func() { s.pulse.run(ctx, s.untilLook) })
+	store, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer func() {
+		defer time.AfterFunc(partingMax, cancel).Stop()
+		s.running.Wait()
+	}()
 	var groups map[string][]*targetgroup.Group
 	for {
 		changed := s.c.Setup.Changed()
@@ -140,7 +144,7 @@ func (s *Scraper) Run(ctx context.Context) error {
 		}
 		s.find(groups)
 		for again := true; again; {
-			s.share(ctx, &running)
+			s.share(ctx, store)
 			select {
 			case <-ctx.Done():
 				return nil

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -13,21 +11,15 @@ import (
 )
 
 // share begins to scrape what this node owns from now on, and ends what it owns no more.
-func (s *Scraper) share(ctx context.Context, running *sync.WaitGroup) {
-	now, known := s.c.Now()
-	if !known {
-		return
-	}
-	pulse := s.pulse.count()
-	if pulse != s.stops { // what this node owns shows once it has heard of the others again
-		s.stops = pulse
+func (s *Scraper) share(ctx, store context.Context) {
+	if _, known := s.c.Now(); !known {
 		return
 	}
 	changed := false
 	former := map[string]*loop{} // of targets that this node scrapes further, in another way
 	for key, o := range s.loops {
 		f := s.found[key]
-		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.c.Owns(f.hash) && o.loop.pulse == pulse {
+		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.c.Owns(f.hash) {
 			continue
 		}
 		o.stop()
@@ -35,7 +27,7 @@ func (s *Scraper) share(ctx context.Context, running *sync.WaitGroup) {
 		changed = true
 		switch {
 		case f == nil:
-			running.Go(func() { <-o.ended; o.end(ctx) })
+			s.running.Go(func() { <-o.ended; o.end(ctx) })
 		case s.c.Owns(f.hash):
 			former[key] = o.loop
 		}
@@ -50,40 +42,32 @@ func (s *Scraper) share(ctx context.Context, running *sync.WaitGroup) {
 		}
 	}
 	if len(fresh) > 0 {
-		changed = s.begin(ctx, now, fresh, former, running) || changed
+		changed = s.begin(ctx, store, fresh, former) || changed
 	}
 	if changed {
 		s.list()
 	}
 }
 
-// begin begins to scrape targets. Those that another node has scraped before are due at once if it has not scraped them in the
-// current slot.
-func (s *Scraper) begin(ctx context.Context, now time.Time, fresh []*found, former map[string]*loop, running *sync.WaitGroup) (begun bool) {
+// begin begins to scrape targets. Those that were scraped lately are due at once, unless they have all samples of the current slot; so
+// are all if that cannot be found out. A scrape too many does no harm.
+func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[string]*loop) (begun bool) {
 	asking, cancel := context.WithTimeout(ctx, recentMax)
 	recent, err := s.c.Recent(asking)
 	cancel()
+	now := s.now()
 	for _, f := range fresh {
-		slot := slotAt(f.hash, f.interval, now)
-		l := &loop{found: f, s: s, done: slot, pulse: s.stops, waiting: make(chan struct{}, commitsMax), ended: make(chan struct{}), cache: newCache(), report: newReport(f)}
-		before := former[f.key]
-		if before != nil {
+		l := &loop{found: f, s: s, waiting: make(chan struct{}, commitsMax), ended: make(chan struct{}), cache: newCache(), report: newReport(f)}
+		last, scraped := recent[f.health]
+		switch before := former[f.key]; {
+		case before != nil && before.job == f.job:
 			l.cache, l.report, l.done = before.cache, before.report, before.done
-			if before.job != f.job {
-				l.cache, l.report = before.cache.follow(), newReport(f)
-			}
-		}
-		if before != nil && before.pulse == l.pulse { // nobody else has scraped it
-		} else if err != nil {
-			if f.waited.IsZero() {
-				f.waited = slot
-			}
-			if f.waited.Equal(slot) {
-				continue // until the next look
-			}
-			l.done = f.waited
-		} else if last, ok := recent[f.health]; ok {
-			l.done, l.again = f.resume(slot, last)
+		case before != nil:
+			l.cache, l.done = before.cache.follow(), before.done
+		case err == nil && !scraped: // new targets wait for their time, so that they are spread
+			l.done = slotAt(f.hash, f.interval, now)
+		case scraped && !s.c.Alone(): // a node that is alone stores the health together with the rest
+			l.done = slotAt(f.hash, f.interval, last)
 		}
 		var failure error
 		if l.fetcher, failure = newFetcher(f, s.c.Room); failure != nil {
@@ -97,25 +81,9 @@ func (s *Scraper) begin(ctx context.Context, now time.Time, fresh []*found, form
 		}
 		run, stop := context.WithCancel(ctx)
 		s.loops[f.key], begun = &owned{l, stop}, true
-		running.Go(func() { l.run(run) })
+		s.running.Go(func() { l.run(run, store) })
 	}
 	return begun
-}
-
-// resume returns the newest slot that needs no scrape after what another node has scraped last, and how to scrape the current slot once
-// more if that is necessary.
-func (f *found) resume(slot time.Time, last Last) (done time.Time, retry *again) {
-	done = slotAt(f.hash, f.interval, last.At)
-	began := slotAt(f.hash, f.interval, last.Began)
-	switch {
-	case done.After(slot): // the clock was set back
-		return slot, nil
-	case done.Equal(slot) && !last.Up:
-		return done, &again{slot: slot, at: last.At, failed: true}
-	case !done.Equal(slot) && began.Equal(slot):
-		return done, &again{slot: slot, at: last.Began}
-	}
-	return done, nil
 }
 
 // list notes the loops for Targets.

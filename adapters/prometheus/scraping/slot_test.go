@@ -32,28 +32,3 @@ func TestSlotsDependOnTheTargetOnly(t *testing.T) {
 		}
 	}
 }
-
-// TestResume starts where another node has stopped.
-func TestResume(t *testing.T) {
-	t.Parallel()
-	f := &found{interval: 5 * time.Second}
-	slot := slotAt(0, f.interval, time.Unix(1000, 0))
-	at := func(seconds int) time.Time { return slot.Add(time.Duration(seconds) * time.Second) }
-	for name, c := range map[string]struct {
-		last Last
-		done time.Time
-		want *again
-	}{
-		"the slot is scraped":         {Last{Began: slot, At: slot, Up: true}, slot, nil},
-		"it was late":                 {Last{Began: at(2), At: at(2), Up: true}, slot, nil},
-		"it is not scraped":           {Last{Began: at(-5), At: at(-5), Up: true}, at(-5), nil},
-		"the target was down":         {Last{Began: slot, At: slot}, slot, &again{slot: slot, at: slot, failed: true}},
-		"the other node has ended it": {Last{Began: at(1), At: at(-5), Up: true}, at(-5), &again{slot: slot, at: at(1)}},
-		"the clock was set back":      {Last{Began: at(50), At: at(50), Up: true}, slot, nil},
-	} {
-		done, retry := f.resume(slot, c.last)
-		if !done.Equal(c.done) || (retry == nil) != (c.want == nil) || retry != nil && *retry != *c.want {
-			t.Errorf("%s: %v and %+v, want %v and %+v", name, done, retry, c.done, c.want)
-		}
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalogue has them: a series
@@ -41,4 +42,26 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 		found[i].Columns = columns[i : i+1 : i+1]
 	}
 	return found, rest, nil
+}
+
+// NewestSince implements outbound.ShardWriter for one shard.
+func (t *Table) NewestSince(columns outbound.Columns, from metric.Timestamp) (found []outbound.SeriesSample) {
+	c := t.mu.catalogue // without the lock, as in Append
+	for i := range columns.Keys {
+		var number [1]uint32
+		if columns.Numbers != nil {
+			number[0] = columns.Numbers[i]
+		}
+		if number[0] == 0 {
+			if c.Number(columns.Keys[i:i+1], number[:]); number[0] == 0 {
+				continue
+			}
+		}
+		id := catalogue.SeriesID(number[0] - 1)
+		if at, value, ok := c.Newest(id); ok && at >= int64(from) {
+			series, _ := c.Series().At(id)
+			found = append(found, outbound.SeriesSample{Key: uint32(i), Series: series, At: metric.Timestamp(at), Value: value})
+		}
+	}
+	return found
 }

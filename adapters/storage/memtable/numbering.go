@@ -40,6 +40,15 @@ func (open Numbering) RemoveEmptySeries(_ context.Context, id shard.ID) (int, er
 	return t.RemoveEmpty(), nil
 }
 
+// NewestSince implements outbound.ShardWriter.
+func (open Numbering) NewestSince(id shard.ID, columns outbound.Columns, from metric.Timestamp) []outbound.SeriesSample {
+	t, err := open(id)
+	if err != nil {
+		return nil // Append says why
+	}
+	return t.NewestSince(columns, from)
+}
+
 // CountSeries implements outbound.ShardWriter.
 func (open Numbering) CountSeries(id shard.ID) outbound.SeriesCount {
 	t, err := open(id)

@@ -36,6 +36,9 @@ const LevelEvenShards cluster.FormatLevel = 3
 // LevelClaims is the level from which on nodes claim idempotency keys in frames of their own.
 const LevelClaims cluster.FormatLevel = 3
 
+// LevelSlots is the level from which on writes may name the slot of their scrape.
+const LevelSlots cluster.FormatLevel = 3
+
 // LevelDocuments is the level from which on the cluster's state may have documents.
 const LevelDocuments cluster.FormatLevel = 3
 

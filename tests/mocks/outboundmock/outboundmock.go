@@ -3061,6 +3061,44 @@ func (c *MockShardWriterMetricsAfterCall) DoAndReturn(f func(shard.ID, metric.Ti
 	return c
 }
 
+// NewestSince mocks base method.
+func (m *MockShardWriter) NewestSince(id shard.ID, columns outbound.Columns, from metric.Timestamp) []outbound.SeriesSample {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "NewestSince", id, columns, from)
+	ret0, _ := ret[0].([]outbound.SeriesSample)
+	return ret0
+}
+
+// NewestSince indicates an expected call of NewestSince.
+func (mr *MockShardWriterMockRecorder) NewestSince(id, columns, from any) *MockShardWriterNewestSinceCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NewestSince", reflect.TypeOf((*MockShardWriter)(nil).NewestSince), id, columns, from)
+	return &MockShardWriterNewestSinceCall{Call: call}
+}
+
+// MockShardWriterNewestSinceCall wrap *gomock.Call
+type MockShardWriterNewestSinceCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterNewestSinceCall) Return(arg0 []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterNewestSinceCall) Do(f func(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterNewestSinceCall) DoAndReturn(f func(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // NumberSeries mocks base method.
 func (m *MockShardWriter) NumberSeries(id shard.ID, keys []string, numbers []uint32) uint32 {
 	m.ctrl.T.Helper()

@@ -1,0 +1,83 @@
+package scraping_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// TestTakeover begins to scrape a target in the middle of a slot, with what is known of its last scrape.
+func TestTakeover(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 24, 12, 0, 0, 500e6, time.UTC) // no target is due then
+	for name, c := range map[string]struct {
+		last                    time.Time // zero: the target is new
+		unknown, alone, noSlots bool
+		scrapes                 bool
+	}{
+		"a new target waits":        {},
+		"the slot is scraped":       {last: now},
+		"the slot is not scraped":   {last: now.Add(-time.Hour), scrapes: true},
+		"the scrape failed":         {last: time.Unix(0, 0), scrapes: true},
+		"nobody can tell":           {unknown: true, scrapes: true},
+		"it may be stored in part":  {last: now, alone: true, scrapes: true},
+		"old nodes are still there": {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewServer(exporter(t, plain, "a 1\n"))
+			defer server.Close()
+			source := setup.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
+			// The second target is always due, and shows when the first one would have been scraped.
+			text := "scrape_configs: [{job_name: a, scrape_interval: 1h, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}," +
+				" {job_name: due, scrape_interval: 1m, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}]"
+			if err := source.Use(fmt.Appendf(nil, text, server.Listener.Addr()), nil, nil); err != nil {
+				t.Fatal(err)
+			}
+			to, slots := newShelf(), make(chan target.Slot, 10)
+			s := scraping.New(scraping.Config{
+				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scraping.Share, bool) { return room{}, true },
+				Owns: func(uint64) bool { return true }, Now: func() (time.Time, bool) { return now, true },
+				Alone: func() bool { return c.alone }, Slots: func() bool { return !c.noSlots },
+				Appender: func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
+					slots <- slot
+					return to.AppenderV2(ctx)
+				},
+				Recent: func(context.Context) (map[string]time.Time, error) {
+					recent := map[string]time.Time{`{instance="b", job="due"}`: time.Unix(0, 0)}
+					if !c.last.IsZero() {
+						recent[`{instance="b", job="a"}`] = c.last
+					}
+					if c.unknown {
+						return nil, errors.New("no answer")
+					}
+					return recent, nil
+				},
+			})
+			want := 1
+			if c.scrapes {
+				want++
+			}
+			if found := scrapeUntil(t, s, want); len(found) != want || (found["a"].Health == target.Up) != c.scrapes {
+				t.Errorf("scraped %v", found)
+			}
+			close(slots)
+			for slot := range slots {
+				if slot.IsZero() != c.noSlots || !c.noSlots && (!slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro()) {
+					t.Errorf("a scrape at %d has the slot %+v", now.UnixMicro(), slot)
+				}
+			}
+		})
+	}
+}

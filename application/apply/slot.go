@@ -1,0 +1,101 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// settle returns the samples of a scrape without those whose series have one in the slot already, see target.Slot. It changes columns.
+func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outbound.Columns, error) {
+	slot := columns.Slot
+	taken, err := m.taken(ctx, columns)
+	if err != nil || len(taken) == 0 {
+		return columns, err
+	}
+	kept := 0
+	for i, key := range columns.Series {
+		at, value := columns.Timestamps[i], columns.Values[i]
+		if stored, ok := taken[key]; ok && slot.Stamps(metric.Timestamp(at)) {
+			if !slot.Replaces(stored.Series.Name(), stored.Value, value) {
+				continue
+			}
+			at = int64(stored.At)
+		}
+		columns.Series[kept], columns.Timestamps[kept], columns.Values[kept] = key, at, value
+		kept++
+	}
+	columns.Resize(kept)
+	return columns, nil
+}
+
+// taken returns the last sample in the slot of each series that has one, by its index in the keys. A stale marker is no sample.
+func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint32]outbound.SeriesSample, error) {
+	slot := columns.Slot
+	newest := m.writer.NewestSince(m.id, columns, slot.From)
+	if len(newest) == 0 { // as for nearly all scrapes
+		return nil, nil //nolint:nilnil // an empty map
+	}
+	taken := make(map[uint32]outbound.SeriesSample, len(newest))
+	var hidden []outbound.SeriesSample // the newest sample does not tell
+	for _, s := range newest {
+		if s.At < slot.Until && !metric.IsStale(s.Value) {
+			taken[s.Key] = s
+		} else {
+			hidden = append(hidden, s)
+		}
+	}
+	for some := range slices.Chunk(hidden, rawdata.SelectorsMax) {
+		// Whether there are too many samples to look at is the same on all replicas. Then those of the scrape are stored.
+		if err := m.readSlot(ctx, slot, some, taken); err != nil && !errors.Is(err, rawdata.ErrTooMany) {
+			return nil, fmt.Errorf("read the slot of a scrape: %w", err)
+		}
+	}
+	return taken, nil
+}
+
+// readSlot adds to taken what storage has of some series in the slot.
+func (m *machine) readSlot(ctx context.Context, slot target.Slot, series []outbound.SeriesSample, taken map[uint32]outbound.SeriesSample) error {
+	span, err := aggregate.NewTimeRange(&slot.From, new(slot.Until-1))
+	if err != nil {
+		return err
+	}
+	selectors := make([]rawdata.Selector, len(series))
+	for i, s := range series {
+		selectors[i] = rawdata.Selector{Metric: s.Series.Name(), Range: span}
+		if selectors[i].Matchers, err = metric.NewMatchers(s.Series.Tags().All()); err != nil {
+			return err
+		}
+	}
+	q, err := rawdata.NewQuery(selectors...)
+	if err != nil {
+		return err
+	}
+	answer, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
+	if err != nil {
+		return err
+	}
+	for i, s := range series {
+		k := slices.IndexFunc(answer[i], func(f rawdata.Series) bool { return f.Series.Key() == s.Series.Key() }) // others have more tags
+		if k < 0 {
+			continue
+		}
+		for _, c := range answer[i][k].Columns {
+			for n, value := range c.Values() {
+				if !metric.IsStale(value) {
+					s.At, s.Value = metric.Timestamp(c.At(n)), value
+					taken[s.Key] = s
+				}
+			}
+		}
+	}
+	return nil
+}

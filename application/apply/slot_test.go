@@ -1,0 +1,143 @@
+package apply_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// slotMillis is the interval of the scrapes in these tests.
+const slotMillis = 5000
+
+// scraped is a state machine over storage in memory, which takes scrapes.
+type scraped struct {
+	*rig
+	test     *testing.T
+	store    *memory.Store
+	sequence uint64
+}
+
+func newScraped(test *testing.T, t fatalfer) *scraped {
+	s := &scraped{rig: &rig{t: t}, test: test, store: memory.New(memory.Options{})}
+	s.machine = apply.New(apply.Options{Writer: s.store, Keeper: s.store, Reader: s.store})
+	state, err := s.store.Open(test.Context(), 0)
+	if err == nil {
+		err = s.machine.Restore(test.Context(), 0, state)
+	}
+	if err != nil {
+		t.Fatalf("open: %v", err)
+	}
+	s.register()
+	return s
+}
+
+// reading is a sample of a scrape, so many microseconds after its time.
+type reading struct {
+	key   string
+	after int64
+	value float64
+}
+
+// scrape applies a scrape at a time in milliseconds.
+func (s *scraped) scrape(at int64, succeeded bool, readings ...reading) {
+	s.t.Helper()
+	from := metric.Timestamp((at - at%slotMillis) * 1000)
+	c := outbound.Columns{Replace: true, Slot: target.Slot{From: from, At: metric.Timestamp(at * 1000), Until: from + slotMillis*1000, Succeeded: succeeded}}
+	for _, r := range readings {
+		if !slices.Contains(c.Keys, r.key) {
+			c.Keys = append(c.Keys, r.key)
+		}
+		c.Series, c.Timestamps, c.Values = append(c.Series, uint32(slices.Index(c.Keys, r.key))), append(c.Timestamps, at*1000+r.after), append(c.Values, r.value)
+	}
+	if s.sequence++; s.sequence%2 == 0 {
+		c.Numbers = make([]uint32, len(c.Keys))
+		s.store.NumberSeries(0, c.Keys, c.Numbers)
+	}
+	var f command.Frame
+	f.EncodeWrite(none, c)
+	s.verdict(f.Seal(at1(s.sequence)), command.Applied)
+}
+
+// want compares the samples of a series, each as "microseconds=value".
+func (s *scraped) want(key string, want ...string) {
+	s.t.Helper()
+	series, _ := metric.ParseSeriesKey(key)
+	q, _ := rawdata.NewQuery(rawdata.Selector{Metric: series.Name()})
+	answer, err := s.store.ReadSamples(s.test.Context(), []shard.ID{0}, q)
+	if err != nil {
+		s.t.Fatalf("read: %v", err)
+	}
+	var got []string
+	for _, found := range slices.DeleteFunc(answer[0], func(f rawdata.Series) bool { return f.Series.Key() != key }) {
+		for _, c := range found.Columns {
+			for i, value := range c.Values() {
+				got = append(got, fmt.Sprint(c.At(i), "=", value))
+			}
+		}
+	}
+	if !slices.Equal(got, want) {
+		s.t.Fatalf("%s has %q, want %q", key, got, want)
+	}
+}
+
+func TestASuccessBeatsAFailure(t *testing.T) {
+	s := newScraped(t, t)
+	ended := reading{"m", -1000, metric.StaleMarker}
+	s.scrape(1000, false, reading{"up", 0, 0}, reading{"scrape_samples_scraped", 0, 0}, ended)
+	s.scrape(2000, true, reading{"up", 0, 1}, reading{"scrape_samples_scraped", 0, 1}, reading{"m", 0, 7})
+	s.scrape(3000, false, reading{"up", 0, 0}, reading{"scrape_samples_scraped", 0, 0}, ended)
+	s.want("up", "1000000=1")
+	s.want("scrape_samples_scraped", "1000000=1")
+	s.want("m", "999000=NaN", "2000000=7")
+}
+
+// TestSlotsTakePayloadsWholeAndSpareOwnTimes has a sample of two values, and one with a time from the target.
+func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
+	s := newScraped(t, t)
+	s.scrape(1000, true, reading{"h", 0, 1}, reading{"h", 1, 2}, reading{"own", -7000, 1})
+	s.scrape(2000, true, reading{"h", 0, 3}, reading{"h", 1, 4}, reading{"h", 2, 5}, reading{"own", -7000, 2})
+	s.want("h", "1000000=1", "1000001=2")
+	s.want("own", "993000=1", "1993000=2")
+}
+
+// TestEachSlotKeepsItsFirstSample applies scrapes in any order, of any series, with flushes between them.
+func TestEachSlotKeepsItsFirstSample(test *testing.T) {
+	keys := []string{"m", `m{a="1"}`, `m{a="1",b="2"}`, `n{a="1"}`}
+	rapid.Check(test, func(t *rapid.T) {
+		s := newScraped(test, t)
+		const slots = 4
+		var first [4][slots]string
+		for n := range rapid.IntRange(1, 20).Draw(t, "scrapes") {
+			slot := rapid.Int64Range(0, slots-1).Draw(t, "slot")
+			at := slot*slotMillis + rapid.SampledFrom([]int64{0, 1, 1200, slotMillis - 1}).Draw(t, "late")
+			var readings []reading
+			for _, k := range rapid.SliceOfNDistinct(rapid.IntRange(0, len(keys)-1), 1, -1, rapid.ID).Draw(t, "series") {
+				readings = append(readings, reading{keys[k], 0, float64(n)})
+				if first[k][slot] == "" {
+					first[k][slot] = fmt.Sprint(at*1000, "=", n)
+				}
+			}
+			s.scrape(at, true, readings...)
+			if rapid.Bool().Draw(t, "flush") {
+				s.machine.Cut(0)
+				if _, err := s.store.Flush(test.Context(), 0); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		for k, key := range keys {
+			s.want(key, slices.DeleteFunc(first[k][:], func(s string) bool { return s == "" })...)
+		}
+	})
+}
