@@ -38,7 +38,7 @@ func (m *member) buildScraper() error {
 	}
 	shards := m.view.State().Blueprint().Shards
 	m.scraper = scraping.New(scraping.Config{
-		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
+		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Commit: storage.CommitAll, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
 		Owns: func(hash uint64) bool {
 			status, here := m.replication.Shard(shards.OfKey(hash))
 			return here && status.Leader

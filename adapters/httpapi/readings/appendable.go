@@ -128,11 +128,16 @@ func (r *refs) forgetEnded(now int64) {
 // Appender returns an appender for samples of a scrape in a slot, which may be none. Commit stores everything, with one write to each
 // shard for every metric.BatchSamplesMax samples, and returns an error if something may not be stored when ctx ends or after commitMax.
 func (a *Appendable) Appender(ctx context.Context, slot target.Slot) storage.AppenderV2 {
-	p := &appender{to: a, known: a.refs.now()}
-	p.record = func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+	p := a.appender(func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		req.Slot = slot
 		return a.record(ctx, req)
-	}
+	})
+	p.slot = slot
+	return p
+}
+
+func (a *Appendable) appender(record func(inbound.RecordRequest) (inbound.RecordReply, error)) *appender {
+	p := &appender{to: a, known: a.refs.now(), record: record}
 	p.next()
 	return p
 }
@@ -143,7 +148,7 @@ func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inb
 	defer cancel()
 	for {
 		reply, err := a.recorder.Record(ctx, req)
-		if err == nil || fault.KindOf(err) != fault.Unavailable || errors.Is(err, errLevel) {
+		if !isPassing(err) {
 			return reply, err
 		}
 		*req.Refusals = inbound.Refusals{}
@@ -155,6 +160,11 @@ func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inb
 	}
 }
 
+// isPassing reports whether err says that the cluster is unavailable for the moment.
+func isPassing(err error) bool {
+	return err != nil && fault.KindOf(err) == fault.Unavailable && !errors.Is(err, errLevel)
+}
+
 // errLevel is the recorder's refusal of values that older nodes do not read. It lasts until somebody upgrades the cluster.
 var errLevel = fault.New(fault.Unavailable, "format_level", "")
 
@@ -163,10 +173,16 @@ type appender struct {
 	to     *Appendable
 	known  numbered // without a lock
 	record func(inbound.RecordRequest) (inbound.RecordReply, error)
+	slot   target.Slot
 	batch  *Batch
 	full   []*Batch // before batch
 	text   []byte
 	early  int // samples that Append has refused
+}
+
+// samples returns about how many samples were appended.
+func (a *appender) samples() int {
+	return len(a.full)*metric.BatchSamplesMax + len(a.batch.observations)
 }
 
 // next takes another batch, because a full one would be recorded before Commit.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -23,11 +24,14 @@ import (
 // ledger is a recorder that counts samples and refuses those of the metric "full".
 type ledger struct {
 	inbound.Recorder
+	sync.Mutex
 	writes, samples int
 	failures        []error // of the next writes
 }
 
 func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+	l.Lock()
+	defer l.Unlock()
 	l.writes++
 	if len(l.failures) > 0 {
 		err := l.failures[0]
@@ -110,6 +114,30 @@ func TestCommitsWaitForLeaders(t *testing.T) {
 		f(fault.New(fault.Unavailable, "format_level", ""), 1, false)
 		f(fault.New(fault.DiskFull, "disk_full", ""), 1, false)
 	})
+}
+
+// TestAppendersShareWrites commits appenders with a sample each, of which the second one's is refused, in so many slots.
+func TestAppendersShareWrites(t *testing.T) {
+	t.Parallel()
+	f := func(slots []metric.Timestamp, failures []error, writes, stored, failed int) {
+		t.Helper()
+		a, to, refused := openAppendable(t)
+		to.failures = failures
+		var all []storage.AppenderV2
+		for i, until := range slots {
+			all = append(all, a.Appender(t.Context(), target.Slot{Until: until}))
+			add(t, all[i], 0, []string{"a", "full", "b"}[i], 1, 1)
+		}
+		errs := slices.DeleteFunc(a.CommitAll(all), func(err error) bool { return err == nil })
+		if to.writes != writes || to.samples != stored || len(errs) != failed || *refused != 1 {
+			t.Errorf("slots %v: %d writes with %d samples, %d refused, %v; want %d with %d, 1 and %d errors",
+				slots, to.writes, to.samples, *refused, errs, writes, stored, failed)
+		}
+	}
+	f([]metric.Timestamp{1, 1, 1}, nil, 1, 2, 0)
+	f([]metric.Timestamp{1, 1, 2}, nil, 2, 2, 0)
+	large := fault.New(fault.TooLarge, "batch_too_large", "") // because of the first one
+	f([]metric.Timestamp{1, 1, 1}, []error{large, large}, 4, 1, 1)
 }
 
 func TestRefusedSamplesAreReported(t *testing.T) {

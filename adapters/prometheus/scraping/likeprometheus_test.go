@@ -37,11 +37,12 @@ type shelf struct {
 	mu      sync.Mutex
 	refs    map[string]storage.SeriesRef
 	values  map[string][]string
+	newest  map[string]int64 // appended, also if that was taken back
 	commits atomic.Int32
 }
 
 func newShelf() *shelf {
-	return &shelf{refs: map[string]storage.SeriesRef{}, values: map[string][]string{}}
+	return &shelf{refs: map[string]storage.SeriesRef{}, values: map[string][]string{}, newest: map[string]int64{}}
 }
 
 func (s *shelf) AppenderV2(context.Context) storage.AppenderV2 { return &sheet{to: s} }
@@ -55,7 +56,7 @@ type sheet struct {
 	lines [][2]string
 }
 
-func (a *sheet) Append(_ storage.SeriesRef, ls labels.Labels, _, _ int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
+func (a *sheet) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
 	text := fmt.Sprint(v)
 	switch {
 	case value.IsStaleNaN(v):
@@ -68,9 +69,13 @@ func (a *sheet) Append(_ storage.SeriesRef, ls labels.Labels, _, _ int64, v floa
 	if len(opts.Exemplars) > 0 {
 		text += fmt.Sprint(" # ", opts.Exemplars[0].Labels, opts.Exemplars[0].Value)
 	}
-	a.lines = append(a.lines, [2]string{ls.String(), text})
 	a.to.mu.Lock()
 	defer a.to.mu.Unlock()
+	if opts.RejectOutOfOrder && at < a.to.newest[ls.String()] {
+		return 0, storage.ErrOutOfOrderSample
+	}
+	a.to.newest[ls.String()] = max(a.to.newest[ls.String()], at)
+	a.lines = append(a.lines, [2]string{ls.String(), text})
 	if a.to.refs[ls.String()] == 0 {
 		a.to.refs[ls.String()] = storage.SeriesRef(len(a.to.refs) + 1)
 	}
@@ -143,6 +148,7 @@ func TestAnswersMeanWhatTheyMeanInPrometheus(t *testing.T) {
 		"nothing":          {"", func() http.Handler { return exporter(t, plain, some, "", some) }},
 		"twice the same":   {"", func() http.Handler { return exporter(t, plain, "a 1\na 2\n") }},
 		"sample_limit":     {"sample_limit: 2", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
+		"limit in between": {"sample_limit: 1", func() http.Handler { return exporter(t, plain, "a 1\n", "a 2\nb 1\n", "a 3\n") }},
 		"label_limit":      {"label_limit: 3", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
 		"value lengths":    {"label_value_length_limit: 16", func() http.Handler { return exporter(t, plain, "a 1\nb{c=\"12345678901234567\"} 1\n") }},
 		"target_limit":     {"target_limit: 1\n    static_configs: [{targets: [\"127.0.0.1:1\", \"127.0.0.1:2\"]}]", func() http.Handler { return exporter(t, plain, some) }},

@@ -85,20 +85,17 @@ func (l *loop) scrape(ctx, store context.Context) {
 	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
 	l.note(now, took, c, err)
-	last := to
+	all, health := scraped{by: l, samples: to}, to
 	if !l.s.c.Alone() {
-		last = appender(err == nil)
+		health = appender(err == nil)
+		all.health = health
 	}
-	if refused := l.report.append(to, last, l.values(took, c, size, err == nil), at); refused != nil {
+	if refused := l.report.append(to, health, l.values(took, c, size, err == nil), at); refused != nil {
 		l.s.c.Logger.Warn("reports of a scrape are refused", "target", l.url, "err", refused)
 	}
-	l.s.running.Go(func() {
-		together.wait(store, l.interval/2)
-		if err := commit(to, last); err != nil && store.Err() == nil {
-			l.s.c.Logger.Warn("a scrape could not be stored", "target", l.url, "err", err)
-		}
-		<-l.waiting
-	})
+	if together.add(all) {
+		l.s.running.Go(func() { l.s.store(store, together.gather(store, l.interval/2)) })
+	}
 }
 
 // stamp returns the time of a scrape that began now, in milliseconds, and what returns appenders for it. While the cluster cannot
@@ -170,19 +167,6 @@ func markEnded(to storage.AppenderV2, gone []*known, at int64) {
 	for _, k := range gone {
 		_, _ = to.Append(k.ref, k.labels, 0, at-1, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true})
 	}
-}
-
-// commit stores a scrape, and then the health of its target unless that is part of it. So the health tells a node that takes over that
-// all is there.
-func commit(scrape, health storage.AppenderV2) error {
-	err := scrape.Commit()
-	switch {
-	case health == scrape:
-		return err
-	case err != nil:
-		return errors.Join(err, health.Rollback())
-	}
-	return health.Commit()
 }
 
 // end marks the series of a target that is not there any more as ended, unless another target has them since. It waits for that.

@@ -4,18 +4,28 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/prometheus/prometheus/storage"
 )
 
 // gatherMax is how long scrapes wait for others of their round.
 const gatherMax = 250 * time.Millisecond
 
-// round is the scrapes that were due at one time. They are stored together, and share entries of the log and writes to the disk.
+// round is the scrapes that were due at one time. They are stored together, with one write to each shard.
 type round struct {
 	of      *rounds
 	slot    time.Time
 	began   time.Time
 	running int           // guarded by of
+	scraped []scraped     // that wait to be stored; guarded by of
 	read    chan struct{} // closed when none is running any more
+}
+
+// scraped is a scrape that waits to be stored.
+type scraped struct {
+	by      *loop
+	samples storage.AppenderV2
+	health  storage.AppenderV2 // nil: it is among the samples
 }
 
 // rounds knows the newest round.
@@ -35,6 +45,14 @@ func (all *rounds) join(slot time.Time) *round {
 	return all.newest
 }
 
+// add adds a scrape before it leaves. If it is the first one that waits, its caller must gather.
+func (r *round) add(s scraped) (first bool) {
+	r.of.Lock()
+	defer r.of.Unlock()
+	r.scraped = append(r.scraped, s)
+	return len(r.scraped) == 1
+}
+
 func (r *round) leave() {
 	r.of.Lock()
 	defer r.of.Unlock()
@@ -43,8 +61,8 @@ func (r *round) leave() {
 	}
 }
 
-// wait waits until all scrapes of the round are read. Where some are slow, the others go on together, within most and gatherMax.
-func (r *round) wait(ctx context.Context, most time.Duration) {
+// gather returns the scrapes of the round once all are read. Where some are slow, the others go on together, within most and gatherMax.
+func (r *round) gather(ctx context.Context, most time.Duration) (all []scraped) {
 	step := max(min(most, gatherMax), 1)
 	timer := time.NewTimer(step - time.Since(r.began)%step)
 	defer timer.Stop()
@@ -53,4 +71,44 @@ func (r *round) wait(ctx context.Context, most time.Duration) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+	r.of.Lock()
+	defer r.of.Unlock()
+	all, r.scraped = r.scraped, nil
+	return all
+}
+
+// store stores scrapes, and then the health of their targets unless that is part of them. So the health tells a node that takes over
+// that all is there.
+func (s *Scraper) store(ctx context.Context, all []scraped) {
+	failed := func(of scraped, err error) {
+		if err != nil && ctx.Err() == nil {
+			s.c.Logger.Warn("a scrape could not be stored", "target", of.by.url, "err", err)
+		}
+	}
+	appenders := make([]storage.AppenderV2, len(all))
+	for i := range all {
+		appenders[i] = all[i].samples
+		defer func() { <-all[i].by.waiting }()
+	}
+	var whole []scraped
+	for i, err := range s.c.Commit(appenders) {
+		switch failed(all[i], err); {
+		case all[i].health == nil:
+		case err != nil:
+			_ = all[i].health.Rollback()
+		default:
+			appenders[len(whole)], whole = all[i].health, append(whole, all[i])
+		}
+	}
+	for i, err := range s.c.Commit(appenders[:len(whole)]) {
+		failed(whole[i], err)
+	}
+}
+
+// commitEach is Config.Commit that shares nothing.
+func commitEach(appenders []storage.AppenderV2) (errs []error) {
+	for _, a := range appenders {
+		errs = append(errs, a.Commit())
+	}
+	return errs
 }

@@ -28,9 +28,13 @@ func TestScrapesAreStoredTogether(t *testing.T) {
 				r := all.join(slot)
 				scrapes.Go(func() {
 					time.Sleep(time.Duration(ms) * time.Millisecond)
-					r.leave()
-					r.wait(ctx, time.Minute)
-					stored[i] = time.Since(slot).Milliseconds()
+					first := r.add(scraped{by: &loop{found: &found{hash: uint64(i)}}})
+					if r.leave(); !first {
+						return
+					}
+					for _, s := range r.gather(ctx, time.Minute) {
+						stored[s.by.hash] = time.Since(slot).Milliseconds()
+					}
 				})
 			}
 			if scrapes.Wait(); !slices.Equal(stored, want) {

@@ -49,6 +49,8 @@ type Config struct {
 	Recent func(context.Context) (map[string]time.Time, error)
 	// Appender returns what stores the samples of a scrape in a slot, which may be none.
 	Appender func(context.Context, target.Slot) storage.AppenderV2
+	// Commit commits some of those, and returns the error of each. nil: one after the other.
+	Commit func([]storage.AppenderV2) []error
 	// Slots reports, at once, whether all nodes read writes with slots. nil: they do.
 	Slots func() bool
 	// Nodes answers for the targets of the job by which the cluster scrapes itself.
@@ -87,6 +89,9 @@ func New(c Config) *Scraper {
 	if c.Alone == nil {
 		c.Alone = func() bool { return false }
 	}
+	if c.Commit == nil {
+		c.Commit = commitEach
+	}
 	if c.Slots == nil {
 		c.Slots = func() bool { return true }
 	}
@@ -117,7 +122,7 @@ func (s *Scraper) now() time.Time {
 func (s *Scraper) untilLook() time.Duration {
 	every := lookInterval
 	if s.c.Alone() {
-		every *= 2
+		every = time.Second
 	}
 	now := time.Now()
 	return now.Truncate(every).Add(every).Sub(now)
