@@ -206,6 +206,38 @@ func TestOldShardIsFlushed(t *testing.T) {
 	})
 }
 
+// TestShardsTakeTurns writes to all shards each minute, for hours.
+func TestShardsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const shards, hours = 8, 5
+		r := newRig(t, shards)
+		var flushes atomic.Int32
+		r.flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(ctx context.Context, id shard.ID) (uint64, error) {
+			flushes.Add(1)
+			return r.flush(0)(ctx, id)
+		})
+		for minute := range uint64(hours * 60) {
+			waiting := uint64(0)
+			for id := range shard.ID(shards) {
+				r.apply(id, false)
+				r.mu.Lock()
+				waiting += minute - min(minute, r.mu.durable[id])
+				r.mu.Unlock()
+			}
+			if waiting > shards*60*5/8 {
+				t.Fatalf("after %d minutes %d entries wait, want a little more than half of an hour's %d", minute, waiting, shards*60)
+			}
+			r.pass(time.Minute)
+		}
+		if n := flushes.Load(); n > shards*hours {
+			t.Errorf("%d flushes of %d shards in %d hours", n, shards, hours)
+		}
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
 func TestRestoredShardIsNotFlushedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 0)

@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ type run struct {
 	results chan result
 	waiting []waiting
 	merges  merges
+	turned  time.Duration // monotonic: when a shard was last cut because of its age
 }
 
 // waiting is a request under way.
@@ -256,25 +258,45 @@ func (r *run) finished(done result) {
 // tick queues the retries that are due and cuts the shards that have waited long enough.
 func (r *run) tick() {
 	now := r.options.Clock.Monotonic()
-	for _, id := range r.options.Machine.Shards() {
+	shards := r.options.Machine.Shards()
+	var waiting []shard.ID
+	for _, id := range shards {
 		p := r.progress(id)
 		if p.retryAfter != 0 && p.retryAfter <= now {
 			p.retryAfter = 0
 			r.enqueue(id)
 		}
 		r.wantsMerge(id)
-		applied := r.options.Machine.Applied(id)
 		switch {
-		case applied <= p.durable:
+		case r.options.Machine.Applied(id) <= p.durable:
 			p.dirty = false
 		case !p.dirty:
 			p.dirty, p.since = true, now
 		case now-p.since >= r.options.AgeMax:
-			p.since = now
-			if !r.options.Machine.Cut(id) {
-				p.durable = max(p.durable, applied) // restored from disk, or in a cut on its way there
-			}
+			r.cutOld(id, now)
+		default:
+			waiting = append(waiting, id)
 		}
+	}
+	if len(waiting) < 2 || now-r.turned < r.options.AgeMax/time.Duration(len(shards)) {
+		return
+	}
+	// Shards that began together take turns from now on, each still once in AgeMax.
+	oldest := slices.MinFunc(waiting, func(a, b shard.ID) int { return cmp.Compare(r.shards[a].since, r.shards[b].since) })
+	if now-r.shards[oldest].since >= r.options.AgeMax/turnsAfterPart {
+		r.cutOld(oldest, now)
+	}
+}
+
+// turnsAfterPart says from which part of AgeMax on a shard is cut when it is its turn.
+const turnsAfterPart = 4
+
+// cutOld cuts a shard because of its age.
+func (r *run) cutOld(id shard.ID, now time.Duration) {
+	p, applied := r.shards[id], r.options.Machine.Applied(id)
+	p.since, r.turned = now, now
+	if !r.options.Machine.Cut(id) {
+		p.durable = max(p.durable, applied) // restored from disk, or in a cut on its way there
 	}
 }
 
