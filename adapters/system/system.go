@@ -36,16 +36,19 @@ func (c *Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 // beat is the time between two moments at which the loops of a node wake up.
 const beat = 500 * time.Millisecond
 
-// Beat returns a timer for loops that look after something now and then. Waits of whole beats end at the nearest beat, up to a
-// quarter of a second early or late, and so together: waking the process costs more than such a loop does.
+// Beat returns a timer for loops that look after something now and then. Waits of whole beats end at the nearest beat, and those of
+// whole seconds at the nearest second, so up to half of that early or late, and together: waking the process costs more than such a
+// loop does.
 func (*Clock) Beat() outbound.Timer { return beatTimer{} }
 
 type beatTimer struct{}
 
 // After implements outbound.Timer.
 func (beatTimer) After(d time.Duration) <-chan time.Time {
-	if now := time.Now(); d > 0 && d%beat == 0 {
-		d += now.Round(beat).Sub(now)
+	for _, grid := range [...]time.Duration{time.Second, beat} {
+		if now := time.Now(); d > 0 && d%grid == 0 {
+			return time.After(d + now.Round(grid).Sub(now))
+		}
 	}
 	return time.After(d)
 }

@@ -76,7 +76,7 @@ func TestClockAndEntropy(t *testing.T) {
 func TestLoopsWakeUpTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := NewClock()
-		for _, step := range [][2]int64{{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}} {
+		for _, step := range [][2]int64{{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}, {100, 2600}, {1000, 4000}} {
 			<-clock.Beat().After(time.Duration(step[0]) * time.Millisecond)
 			if got := clock.Monotonic(); got.Milliseconds() != step[1] {
 				t.Fatalf("a wait of %d ms ended at %v, want %d ms", step[0], got, step[1])

@@ -141,7 +141,7 @@ func (n *Node) tickGroups(ctx context.Context) {
 		}
 		passed := int((n.cfg.Clock.Monotonic() - last) / TickInterval)
 		last += time.Duration(passed) * TickInterval
-		pause = ticksWaitingMax * TickInterval // an idle single node wakes up seldom
+		pause = electionTicks * TickInterval // an idle single node wakes up seldom
 		for _, g := range n.groups.Load().list {
 			if g.tick(min(passed, ticksWaitingMax)) {
 				pause = TickInterval

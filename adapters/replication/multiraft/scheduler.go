@@ -75,18 +75,17 @@ func (g *group) offer(e Event, ticket Ticket, w *waiter) bool {
 	return true
 }
 
-// tick adds to the ticks that the group has not seen, and reports whether it needs them soon: a replica without others
-// neither hears nor sends heartbeats.
-func (g *group) tick(count int) (soon bool) {
+// tick adds to the ticks that the group has not seen, unless it needs none: a leader without others, for which nobody waits, has no
+// heartbeats to send and nothing that expires.
+func (g *group) tick(count int) (needed bool) {
 	g.mu.Lock()
-	g.mu.ticks = min(g.mu.ticks+count, ticksWaitingMax)
-	soon = !g.mu.status.Alone || len(g.mu.waiters) > 0
-	if !soon && g.mu.ticks < ticksWaitingMax {
+	if g.mu.status.Alone && len(g.mu.waiters) == 0 {
 		g.mu.Unlock()
 		return false
 	}
+	g.mu.ticks = min(g.mu.ticks+count, ticksWaitingMax)
 	g.wakeLocked()
-	return soon
+	return true
 }
 
 func (g *group) wake() {

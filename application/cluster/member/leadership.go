@@ -62,7 +62,7 @@ func (l *Leadership) Run(ctx context.Context) error {
 			return nil
 		case <-l.stopping:
 			stopping = true
-		case <-l.timer.After(leadershipInterval):
+		case <-l.timer.After(l.interval()):
 		}
 	}
 	// The last attempt comes after ctx has ended, for what was transferred to this node at the last moment. Each attempt
@@ -77,6 +77,14 @@ func (l *Leadership) Run(ctx context.Context) error {
 		l.forEach(func(group cluster.RaftGroup) { _ = l.transfer(unended, group, attempt) }) // TransferAll has logged the errors
 	}
 	return nil
+}
+
+// interval returns the time until the next round. A node that is alone has seldom anything to change.
+func (l *Leadership) interval() time.Duration {
+	if state := l.view.State(); state != nil && len(state.Nodes()) == 1 {
+		return 2 * leadershipInterval
+	}
+	return leadershipInterval
 }
 
 // Settled returns the Raft groups led by this node whose configuration matches their placement, in no particular order.
