@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/binary"
+	"runtime"
 	"sync"
 	"time"
 
@@ -79,6 +80,7 @@ func (o *outbox) add(kind frame.Kind, payload []byte, numbers ...uint64) bool {
 
 // flush sends what is queued.
 func (o *outbox) flush() error {
+	runtime.Gosched() // Go runs a goroutine next that was just woken, before the other shards of a write have added theirs
 	o.mu.Lock()
 	out := o.mu.frames
 	o.mu.frames = o.spare[:0]

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -43,6 +44,7 @@ func (s *sender) run() error {
 		case <-s.ended:
 			return s.pongErr
 		case <-s.p.wake:
+			runtime.Gosched() // as in outbox.flush
 			if err := s.drain(); err != nil {
 				return err
 			}

@@ -3,6 +3,7 @@ package multiraft
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 )
 
@@ -60,6 +61,7 @@ func (l *logWriter) run(ctx context.Context) {
 			return
 		case <-l.wake:
 		}
+		runtime.Gosched() // Go runs this one next, before goroutines that are about to propose the other shards of a write
 		l.mu.Lock()
 		items, l.mu.items = l.mu.items, items[:0]
 		l.mu.Unlock()
