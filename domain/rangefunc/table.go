@@ -44,9 +44,11 @@ func (p *Part) NewGroup(tags []metric.Tag, steps int) *Group {
 }
 
 // Values returns the result of each step, and metric.StaleMarker where no series had a value. It returns false if a
-// result is not finite.
+// result is not finite. Nothing may be added to the group afterwards, since the values may be in its memory.
 func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
-	values = make([]float64, len(g.Counts))
+	if values = g.Extremes; values == nil {
+		values = make([]float64, len(g.Counts))
+	}
 	for i, n := range g.Counts {
 		switch {
 		case n == 0:
@@ -58,8 +60,6 @@ func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 			values[i] = g.Sums[i].High + g.Sums[i].Low
 		case a == Avg:
 			values[i] = g.Sums[i].High/float64(n) + g.Sums[i].Low/float64(n)
-		default:
-			values[i] = g.Extremes[i]
 		}
 		if !metric.IsFinite(values[i]) {
 			return nil, false

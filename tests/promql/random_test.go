@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,19 +113,26 @@ func TestNewestSamplesSuffice(t *testing.T) {
 	}
 }
 
+// duplicates matches the labels in an error about duplicate series.
+var duplicates = regexp.MustCompile(`match group \{.*\} on|: \[\{.*\}\];`)
+
 // compareAnswers asks both engines and returns how many points the answers have.
 func compareAnswers(t *testing.T, q adapter.Question, plain, swept *adapter.Engine) (points int) {
 	t.Helper()
 	want, wantErr := plain.Ask(t.Context(), q)
 	got, gotErr := swept.Ask(t.Context(), q)
 	if wantErr != nil || gotErr != nil {
-		if fmt.Sprint(wantErr) != fmt.Sprint(gotErr) {
+		// Which of several duplicates the engine names depends on the order of its maps.
+		if kind := func(err error) string { return duplicates.ReplaceAllString(fmt.Sprint(err), "") }; kind(wantErr) != kind(gotErr) {
 			t.Errorf("%s: error %v, want %v", describe(q), gotErr, wantErr)
 		}
 		return 0
 	}
 	defer want.Close()
 	defer got.Close()
+	for _, remarks := range [][]string{want.Warnings, got.Warnings, want.Infos, got.Infos} {
+		slices.Sort(remarks) // they come from a map
+	}
 	if !slices.Equal(want.Warnings, got.Warnings) || !slices.Equal(want.Infos, got.Infos) {
 		t.Errorf("%s: warnings %v and %v, want %v and %v", describe(q), got.Warnings, got.Infos, want.Warnings, want.Infos)
 	}
@@ -235,6 +243,8 @@ func (r random) question() adapter.Question {
 		text = "-(" + text + ") * 100"
 	case 3:
 		text = r.one("absent", "abs", "timestamp", "scalar", "sum", "count") + "(" + text + ")"
+	case 5, 6:
+		text = r.arithmetic(2)
 	case 4:
 		text = "max_over_time((" + text + ")[10m:1m])"
 	}
@@ -245,6 +255,30 @@ func (r random) question() adapter.Question {
 		q.End = q.Start.Add(time.Duration(r.IntN(200)) * q.Step)
 	}
 	return q
+}
+
+// arithmetic returns operators, so many deep at most. Sums may differ in their last bits, which a difference would show: so there are none.
+func (r random) arithmetic(depth int) string {
+	side := func() string {
+		if depth > 1 && r.IntN(4) == 0 {
+			return "(" + r.arithmetic(depth-1) + ")"
+		}
+		of := r.one(randomMetrics...) + r.one("", "", `{dc="d1"}`, `{host="h3"}`, `{host=~"h[1-3]"}`)
+		return fmt.Sprintf(r.one("%s", "%s", "%s offset 7m", "count_over_time(%s[5m])", "max by (dc) (%s)", "min without (rack) (%s)", "count(%s)", "abs(%s)"), of)
+	}
+	op := r.one("+", "-", "*", "/", "%", "^", "atan2")
+	switch r.IntN(6) {
+	case 0:
+		return side() + " " + op + " " + r.one("0", "2.5", "NaN", "time()")
+	case 1:
+		return r.one("0", "2.5") + " " + op + " " + side()
+	}
+	matching := r.one("", "", "on (host)", "on (host, __name__)", "on ()", "ignoring (rack)", "ignoring (rack, dc)", "on (dc) group_left", "on () group_right (dc)",
+		"on (host) group_left (rack, none)", "ignoring (host, rack) group_right (rack)", "on (host) group_left (__name__)")
+	if strings.HasSuffix(matching, "group_left") {
+		matching += " ()"
+	}
+	return side() + " " + op + " " + matching + " " + side()
 }
 
 // aggregation returns a random one, or only what it would be of.

@@ -8,14 +8,12 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -35,8 +33,8 @@ var (
 var reserved = []string{model.MetricNameLabel, model.MetricTypeLabel, model.MetricUnitLabel}
 
 // Sweep has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
-// without one. It makes from, which comes from NewQueryable, answer with the results where the statement had them. Call it
-// once, before the statement is evaluated. The engine evaluates the rest.
+// without one. It computes arithmetic with the results of a range of steps, too. It makes from, which comes from NewQueryable,
+// answer with the results where the statement had them. Call it once, before the statement is evaluated. The engine evaluates the rest.
 func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
 	q, ok := from.(*queryable)
 	if !ok || !q.sweeps || s.Interval != 0 && s.Interval < time.Millisecond {
@@ -60,10 +58,23 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 		return err
 	}
 	defer release()
+	results := map[parser.Expr]*seriesSet{}
+	places := make([]*parser.Expr, len(answer))
 	for i := range answer {
 		q.samplesRead.Add(answer[i].SamplesRead)
+		places[i] = f.found[i].at
 		if set, ok := f.result(f.found[i], answer[i]); ok {
-			if err := q.replace(ctx, f.found[i], set); err != nil {
+			results[*places[i]] = set
+		}
+	}
+	for _, at := range f.arithmetic {
+		if err := q.compute(ctx, *at, f.steps(), results); err != nil {
+			return err
+		}
+	}
+	for _, at := range append(places, f.arithmetic...) {
+		if set := results[*at]; set != nil {
+			if err := q.replace(ctx, at, f.steps(), set); err != nil {
 				return err
 			}
 		}
@@ -83,7 +94,9 @@ type swept struct {
 type sweepFinder struct {
 	statement *parser.EvalStmt
 	found     []swept
-	names     int // how many of the expressions around the present one may ask for names of metrics
+	// arithmetic are the operators that may be computed from what was found, each after those in its sides.
+	arithmetic []*parser.Expr
+	names      int // how many of the expressions around the present one may ask for names of metrics
 }
 
 // steps returns the number of times at which the statement is evaluated.
@@ -102,14 +115,20 @@ func (f *sweepFinder) visit(at *parser.Expr) {
 	case *parser.UnaryExpr:
 		f.visit(&n.Expr)
 	case *parser.BinaryExpr:
-		f.visit(&n.LHS)
-		f.visit(&n.RHS)
+		if f.statement.Interval == 0 || f.names > 0 || !isArithmetic(n) {
+			f.visit(&n.LHS)
+			f.visit(&n.RHS)
+			return
+		}
+		f.side(&n.LHS)
+		f.side(&n.RHS)
+		f.arithmetic = append(f.arithmetic, at)
 	case *parser.Call:
 		switch n.Func.Name {
 		case "absent", "info", "timestamp", "start_timestamp": // they treat selectors in another way
 			return
 		}
-		if found, ok := f.alone(n); ok && f.keep(found, at) {
+		if found, ok := f.alone(n); ok && (f.statement.Interval == 0 || f.statement.Interval >= shortestStepAlone) && f.keep(found, at) {
 			return
 		}
 		if n.Func.Name == "label_replace" || n.Func.Name == "label_join" {
@@ -131,8 +150,27 @@ func (f *sweepFinder) visit(at *parser.Expr) {
 	}
 }
 
+// side looks at a side of an operator in arithmetic. Its series are computed next to the samples at any step, also those of a selector.
+func (f *sweepFinder) side(at *parser.Expr) {
+	var found swept
+	ok := false
+	switch n := (*at).(type) {
+	case *parser.ParenExpr:
+		f.side(&n.Expr)
+		return
+	case *parser.Call:
+		found, ok = f.alone(n)
+	case *parser.VectorSelector:
+		found = swept{alone: true, part: rangefunc.Part{Function: rangefunc.Newest, Range: f.statement.LookbackDelta, Aggregation: rangefunc.Max, Without: true}}
+		ok = f.selector(&found.part, n)
+	}
+	if !ok || !f.keep(found, at) {
+		f.visit(at)
+	}
+}
+
 func groupsByName(n *parser.AggregateExpr) bool {
-	return !n.Without && slices.ContainsFunc(n.Grouping, func(key string) bool { return slices.Contains(reserved, key) })
+	return !n.Without && slices.ContainsFunc(n.Grouping, isReserved)
 }
 
 // keep notes what was found. It returns false if there is no room for more.
@@ -152,7 +190,7 @@ const shortestStepAlone = time.Minute
 // alone returns what a function without an aggregation asks for, and whether package sweep can compute it.
 func (f *sweepFinder) alone(n *parser.Call) (found swept, ok bool) {
 	// last_over_time keeps names, and the engine may have the others remove them only at the end.
-	if f.statement.Interval != 0 && f.statement.Interval < shortestStepAlone || f.names > 0 || n.Func.Name == "last_over_time" {
+	if f.names > 0 || n.Func.Name == "last_over_time" {
 		return found, false
 	}
 	found.alone = true
@@ -246,81 +284,4 @@ func remarks(p *rangefunc.Part, call *parser.Call) *annotations.Annotations {
 	}
 	all := annotations.New().Add(annotations.NewPossibleNonCounterInfo(name, call.Args[0].PositionRange()))
 	return &all
-}
-
-// result returns the series of a table, with a stale marker at each step without value. It returns false if the engine must
-// compute them.
-func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, ok bool) {
-	if table.Refused {
-		return nil, false
-	}
-	set = &seriesSet{fetched: true, next: -1}
-	b := labels.NewScratchBuilder(8)
-	first, step := f.statement.Start.UnixMilli()*microsPerMilli, f.statement.Interval.Milliseconds()*microsPerMilli
-	for _, g := range table.Groups {
-		values, ok := g.Values(of.part.Aggregation)
-		if !ok || of.alone && slices.Max(g.Counts) > 1 { // the engine refuses equal series
-			return nil, false
-		}
-		b.Reset()
-		for _, t := range g.Tags {
-			b.Add(t.Key, t.Value)
-		}
-		b.Sort()
-		set.series = append(set.series, &series{
-			labels: b.Labels(), columns: []rawdata.Column{rawdata.NewRegularColumn(first, step, values)}, from: noTime,
-		})
-	}
-	if of.warn != nil && len(set.series) > 0 {
-		set.warnings = *of.warn
-	}
-	return set, true
-}
-
-// replace puts a selector in the place of an aggregation, for which Select returns set.
-func (q *queryable) replace(ctx context.Context, of swept, set *seriesSet) error {
-	steps := 0
-	if len(set.series) > 0 {
-		steps = set.series[0].columns[0].Len()
-	}
-	if q.held != nil {
-		if err := q.held.take(ctx, q.questions, float64(len(set.series)*steps)*(8+pointBytes)); err != nil {
-			return err
-		}
-	}
-	marker := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "")
-	if q.swept == nil {
-		q.swept = map[*labels.Matcher]*seriesSet{}
-	}
-	q.swept[marker] = set
-	*of.at = &parser.VectorSelector{LabelMatchers: []*labels.Matcher{marker}, PosRange: (*of.at).PositionRange()}
-	return nil
-}
-
-// computed returns the result of a range query if Sweep has replaced all of it, so that the engine has nothing to evaluate.
-func (q *queryable) computed(query promql.Query) (*promql.Result, bool) {
-	s, ok := query.Statement().(*parser.EvalStmt)
-	if !ok || s.Interval == 0 {
-		return nil, false
-	}
-	selector, ok := unwrapParentheses(s.Expr).(*parser.VectorSelector)
-	if !ok || len(selector.LabelMatchers) != 1 || q.swept[selector.LabelMatchers[0]] == nil {
-		return nil, false
-	}
-	set := q.swept[selector.LabelMatchers[0]]
-	matrix := make(promql.Matrix, 0, len(set.series))
-	for _, one := range set.series {
-		column := &one.columns[0]
-		points := make([]promql.FPoint, 0, column.Len())
-		for i, v := range column.Values() {
-			if !metric.IsStale(v) {
-				points = append(points, promql.FPoint{T: metric.Timestamp(column.At(i)).UnixMilli(), F: v})
-			}
-		}
-		if len(points) > 0 {
-			matrix = append(matrix, promql.Series{Metric: one.labels, Floats: points})
-		}
-	}
-	slices.SortFunc(matrix, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
-	return &promql.Result{Value: matrix, Warnings: set.warnings}, true
 }

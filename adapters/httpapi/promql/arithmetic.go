@@ -1,0 +1,186 @@
+package promql
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+)
+
+// The engine pairs the series of an operator anew at each step, which costs more than reading them. Results of Sweep have a value or a
+// stale marker at every step, so their series are paired once.
+
+// operators are those that keep all steps and remove the names of metrics.
+var operators = map[parser.ItemType]func(a, b float64) float64{
+	parser.ADD: func(a, b float64) float64 { return a + b }, parser.SUB: func(a, b float64) float64 { return a - b },
+	parser.MUL: func(a, b float64) float64 { return a * b }, parser.DIV: func(a, b float64) float64 { return a / b },
+	parser.POW: math.Pow, parser.MOD: math.Mod, parser.ATAN2: math.Atan2,
+}
+
+// isArithmetic reports whether combine knows an operator.
+func isArithmetic(n *parser.BinaryExpr) bool {
+	m := n.VectorMatching
+	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, isReserved))
+}
+
+func isReserved(key string) bool { return slices.Contains(reserved, key) }
+
+// compute puts the result of an operator in the place of those of its sides, if these have one or are numbers.
+func (q *queryable) compute(ctx context.Context, e parser.Expr, steps int, results map[parser.Expr]*seriesSet) error {
+	n, _ := e.(*parser.BinaryExpr)
+	side := func(e parser.Expr) (operand, bool) {
+		if number, ok := unwrap(e).(*parser.NumberLiteral); ok {
+			return operand{number: number.Val}, true
+		}
+		set := results[unwrapParentheses(e)]
+		return operand{set: set}, set != nil
+	}
+	left, hasLeft := side(n.LHS)
+	right, hasRight := side(n.RHS)
+	if !hasLeft || !hasRight || left.set == nil && right.set == nil {
+		return nil
+	}
+	all, ok := pairs(n, left, right)
+	if !ok {
+		return nil
+	}
+	if err := q.take(ctx, len(all)*steps*valueBytes); err != nil {
+		return err
+	}
+	delete(results, unwrapParentheses(n.LHS))
+	delete(results, unwrapParentheses(n.RHS))
+	results[e] = combine(n.Op, all, left, right)
+	return nil
+}
+
+// operand is a side of an operator: series from Sweep, or else a number.
+type operand struct {
+	set    *seriesSet
+	number float64
+}
+
+// pair is what a series of the result is computed from. A side that is a number has no series.
+type pair struct {
+	labels      labels.Labels
+	left, right *series
+}
+
+// pairs returns the series of an operator's result, for sides of which at least one has series. It returns false if some have equal
+// labels, or several partners: whether that is an error depends on their steps, and is left to the engine.
+func pairs(n *parser.BinaryExpr, left, right operand) (all []pair, ok bool) {
+	if left.set != nil && right.set != nil {
+		if all, ok = match(n.VectorMatching, left.set.series, right.set.series); !ok {
+			return nil, false
+		}
+	} else {
+		all = withNumber(left, right)
+	}
+	seen := make(map[uint64]bool, len(all))
+	for _, p := range all {
+		seen[p.labels.Hash()] = true
+	}
+	return all, len(seen) == len(all)
+}
+
+// withNumber pairs each series of one side with the number of the other.
+func withNumber(left, right operand) (all []pair) {
+	if left.set != nil {
+		for _, s := range left.set.series {
+			all = append(all, pair{labels: s.labels.DropReserved(isReserved), left: s})
+		}
+		return all
+	}
+	for _, s := range right.set.series {
+		all = append(all, pair{labels: s.labels.DropReserved(isReserved), right: s})
+	}
+	return all
+}
+
+// match pairs series by their labels.
+func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) {
+	if m.Card == parser.CardOneToMany {
+		many, one = one, many
+	}
+	names := slices.Clone(m.MatchingLabels)
+	signature := labels.Labels.BytesWithLabels
+	if !m.On {
+		names, signature = append(names, reserved...), labels.Labels.BytesWithoutLabels
+	}
+	slices.Sort(names)
+	var text []byte
+	partners := make(map[string]*series, len(one))
+	for _, s := range one {
+		text = signature(s.labels, text, names...)
+		partners[string(text)] = s
+	}
+	if len(partners) < len(one) {
+		return nil, false
+	}
+	b := labels.NewBuilder(labels.EmptyLabels())
+	for _, s := range many {
+		text = signature(s.labels, text, names...)
+		partner := partners[string(text)]
+		if partner == nil {
+			continue
+		}
+		b.Reset(s.labels)
+		switch b.Del(reserved...); {
+		case m.Card != parser.CardOneToOne:
+			for _, name := range m.Include {
+				b.Set(name, partner.labels.Get(name)) // without a value it is removed
+			}
+		case m.On:
+			b.Keep(m.MatchingLabels...)
+		default:
+			b.Del(m.MatchingLabels...)
+		}
+		p := pair{labels: b.Labels(), left: s, right: partner}
+		if m.Card == parser.CardOneToMany {
+			p.left, p.right = p.right, p.left
+		}
+		all = append(all, p)
+	}
+	return all, true
+}
+
+// combine computes an operator for pairs of series.
+func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
+	set, compute := &seriesSet{fetched: true, next: -1}, operators[op]
+	for _, side := range []operand{left, right} {
+		if side.set != nil {
+			set.warnings.Merge(side.set.warnings)
+		}
+	}
+	for _, p := range all {
+		var steps *rawdata.Column
+		valuesOf := func(s *series) []float64 {
+			if s == nil {
+				return nil
+			}
+			steps = &s.columns[0]
+			return steps.Values()
+		}
+		as, bs := valuesOf(p.left), valuesOf(p.right)
+		values := make([]float64, steps.Len())
+		a, b := left.number, right.number
+		for i := range values {
+			if as != nil {
+				a = as[i]
+			}
+			if bs != nil {
+				b = bs[i]
+			}
+			if values[i] = metric.StaleMarker; !metric.IsStale(a) && !metric.IsStale(b) {
+				values[i] = metric.Canonical(compute(a, b))
+			}
+		}
+		step, _ := steps.Step()
+		set.series = append(set.series, &series{labels: p.labels, columns: []rawdata.Column{rawdata.NewRegularColumn(steps.At(0), step, values)}, from: noTime})
+	}
+	return set
+}
