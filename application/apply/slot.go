@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -24,7 +26,7 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 	kept := 0
 	for i, key := range columns.Series {
 		at, value := columns.Timestamps[i], columns.Values[i]
-		if stored, ok := taken[key]; ok && slot.Stamps(metric.Timestamp(at)) {
+		if stored, ok := taken[key]; ok && slot.Stamps(metric.Timestamp(at)) && !slot.Ends(stored.At, metric.Timestamp(at), value) {
 			if !slot.Replaces(stored.Series.Name(), stored.Value, value) {
 				continue
 			}
@@ -45,7 +47,7 @@ func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint
 		return nil, nil //nolint:nilnil // an empty map
 	}
 	taken := make(map[uint32]outbound.SeriesSample, len(newest))
-	var hidden []outbound.SeriesSample // the newest sample does not tell
+	var hidden []outbound.SeriesSample // series whose newest sample says nothing about the slot
 	for _, s := range newest {
 		if s.At < slot.Until && !metric.IsStale(s.Value) {
 			taken[s.Key] = s
@@ -79,7 +81,7 @@ func (m *machine) readSlot(ctx context.Context, slot target.Slot, series []outbo
 	if err != nil {
 		return err
 	}
-	answer, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
+	answer, err := m.read(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -98,4 +100,27 @@ func (m *machine) readSlot(ctx context.Context, slot target.Slot, series []outbo
 		}
 	}
 	return nil
+}
+
+const (
+	// readMax bounds the attempts to read a slot, and readPause is the time between two. The shard's writes wait for as long.
+	readMax   = time.Minute
+	readPause = 100 * time.Millisecond
+)
+
+// read tries again after errors that may pass, as when queries have all of the memory.
+func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
+	for {
+		answer, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
+		if err == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
+			return answer, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(readPause):
+		}
+	}
 }

@@ -1,15 +1,18 @@
 package apply_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -24,12 +27,12 @@ const slotMillis = 5000
 type scraped struct {
 	*rig
 	test     *testing.T
-	store    *memory.Store
+	store    *busy
 	sequence uint64
 }
 
 func newScraped(test *testing.T, t fatalfer) *scraped {
-	s := &scraped{rig: &rig{t: t}, test: test, store: memory.New(memory.Options{})}
+	s := &scraped{rig: &rig{t: t}, test: test, store: &busy{Store: memory.New(memory.Options{})}}
 	s.machine = apply.New(apply.Options{Writer: s.store, Keeper: s.store, Reader: s.store})
 	state, err := s.store.Open(test.Context(), 0)
 	if err == nil {
@@ -100,6 +103,39 @@ func TestASuccessBeatsAFailure(t *testing.T) {
 	s.want("up", "1000000=1")
 	s.want("scrape_samples_scraped", "1000000=1")
 	s.want("m", "999000=NaN", "2000000=7")
+}
+
+func TestASuccessEndsSeries(t *testing.T) {
+	s := newScraped(t, t)
+	ended := reading{"m", -1000, metric.StaleMarker}
+	s.scrape(2000, true, reading{"m", 0, 7})
+	s.scrape(1000, true, ended)
+	s.scrape(3000, true, ended)
+	s.want("m", "2000000=7", "2999000=NaN")
+}
+
+// busy is storage whose next reads fail.
+type busy struct {
+	*memory.Store
+	failures int
+}
+
+func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+	if b.failures--; b.failures >= 0 {
+		return nil, fault.New(fault.Exhausted, "query_memory", "")
+	}
+	return b.Store.ReadSamples(ctx, shards, q)
+}
+
+func TestLateScrapesOutlastQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScraped(t, t)
+		s.store.failures = 100
+		for _, at := range []int64{1000, 5000, 2000} {
+			s.scrape(at, true, reading{"m", 0, 7})
+		}
+		s.want("m", "1000000=7", "5000000=7")
+	})
 }
 
 // TestSlotsTakePayloadsWholeAndSpareOwnTimes has a sample of two values, and one with a time from the target.

@@ -35,6 +35,12 @@ func (s Slot) Stamps(at metric.Timestamp) bool {
 	return s.At-scrapeExact <= at && at < s.At+scrapeExact
 }
 
+// Ends reports whether a value of the scrape at a time is a stale marker that counts, although its series has a sample in the slot: as
+// after a change of the target's interval.
+func (s Slot) Ends(stored, at metric.Timestamp, value float64) bool {
+	return s.Succeeded && metric.IsStale(value) && at > stored
+}
+
 // Replaces reports whether a value of the scrape takes the place of the one that a series of the metric has in the slot already.
 func (s Slot) Replaces(name metric.Metric, stored, value float64) bool {
 	isReport := name.String() == HealthMetric || strings.HasPrefix(name.String(), "scrape_")

@@ -3,6 +3,7 @@ package duckdb_test
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -167,5 +168,48 @@ func checkName(t *testing.T, s *duckdb.Store, text string, want float64) {
 	g := table.Groups[0]
 	if g.Tags[0] != text || g.Cells[0].Partial.Count() != 1 || g.Cells[0].Partial.Max() != want {
 		t.Errorf("%q: %v, want %v", text, g, want)
+	}
+}
+
+// TestNewestNaNsKeepTheirBits restarts with newest samples that DuckDB takes for equal: replicas decide by them what a scrape stores.
+func TestNewestNaNsKeepTheirBits(t *testing.T) {
+	part := metric.AppendPayload(nil, []byte{1})[1]
+	for name, values := range map[string][]float64{
+		"markers":        {metric.StaleMarker},
+		"only NaNs":      {metric.StaleMarker, metric.NaN, part},
+		"NaNs in runs":   append(slices.Repeat([]float64{1}, 700), append(slices.Repeat([]float64{metric.StaleMarker}, 700), part, metric.NaN)...),
+		"NaNs and zeros": {math.Copysign(0, -1), metric.StaleMarker},
+	} {
+		for _, series := range []int{3, 3000} {
+			t.Run(fmt.Sprint(name, " ", series), func(t *testing.T) {
+				n := newNode(t, duckdb.Options{})
+				s := start(t, n)
+				open(t, s, 0)
+				var c outbound.Columns
+				for i := range series {
+					c.Keys = append(c.Keys, fmt.Sprintf(`cpu{host="h%d"}`, i))
+					c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, 10), append(c.Values, values[i%len(values)])
+				}
+				if err := s.Append(t.Context(), 0, c); err != nil {
+					t.Fatal(err)
+				}
+				s.Cut(0, outbound.AppliedState{Index: 1})
+				if _, err := s.Flush(t.Context(), 0); err != nil {
+					t.Fatal(err)
+				}
+				stop(t, n)
+				s = start(t, n)
+				open(t, s, 0)
+				newest := s.NewestSince(0, c, 0)
+				if len(newest) != series {
+					t.Fatalf("%d newest samples, want %d", len(newest), series)
+				}
+				for i, got := range newest {
+					if math.Float64bits(got.Value) != math.Float64bits(c.Values[i]) {
+						t.Fatalf("series %d: newest value %#x, want %#x", i, math.Float64bits(got.Value), math.Float64bits(c.Values[i]))
+					}
+				}
+			})
+		}
 	}
 }
