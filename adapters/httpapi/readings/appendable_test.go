@@ -119,7 +119,7 @@ func TestCommitsWaitForLeaders(t *testing.T) {
 // TestAppendersShareWrites commits appenders with a sample each, of which the second one's is refused, in so many slots.
 func TestAppendersShareWrites(t *testing.T) {
 	t.Parallel()
-	f := func(slots []metric.Timestamp, failures []error, writes, stored, failed int) {
+	f := func(slots []metric.Timestamp, failures []error, writes int) {
 		t.Helper()
 		a, to, refused := openAppendable(t)
 		to.failures = failures
@@ -129,15 +129,13 @@ func TestAppendersShareWrites(t *testing.T) {
 			add(t, all[i], 0, []string{"a", "full", "b"}[i], 1, 1)
 		}
 		errs := slices.DeleteFunc(a.CommitAll(all), func(err error) bool { return err == nil })
-		if to.writes != writes || to.samples != stored || len(errs) != failed || *refused != 1 {
-			t.Errorf("slots %v: %d writes with %d samples, %d refused, %v; want %d with %d, 1 and %d errors",
-				slots, to.writes, to.samples, *refused, errs, writes, stored, failed)
+		if to.writes != writes || to.samples != 2 || len(errs) > 0 || *refused != 1 {
+			t.Errorf("slots %v: %d writes with %d samples, %d refused, %v; want %d with 2, and 1", slots, to.writes, to.samples, *refused, errs, writes)
 		}
 	}
-	f([]metric.Timestamp{1, 1, 1}, nil, 1, 2, 0)
-	f([]metric.Timestamp{1, 1, 2}, nil, 2, 2, 0)
-	large := fault.New(fault.TooLarge, "batch_too_large", "") // because of the first one
-	f([]metric.Timestamp{1, 1, 1}, []error{large, large}, 4, 1, 1)
+	f([]metric.Timestamp{1, 1, 1}, nil, 1)
+	f([]metric.Timestamp{1, 2, 1}, nil, 2)
+	f([]metric.Timestamp{1, 1, 1}, []error{fault.New(fault.TooLarge, "batch_too_large", "")}, 4)
 }
 
 func TestRefusedSamplesAreReported(t *testing.T) {

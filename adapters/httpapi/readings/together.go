@@ -1,10 +1,13 @@
 package readings
 
 import (
+	"errors"
 	"maps"
 	"sync"
 
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // sharedSamplesMax bounds a write that appenders share. Larger ones save nothing more.
@@ -13,62 +16,57 @@ const sharedSamplesMax = 20_000
 // CommitAll commits appenders that Appender has returned for one context, and returns the error of each. Those with the same slot
 // share their writes. What one of them has costs the others nothing.
 func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
-	var groups [][]int
-	samples := 0 // of the last group
-	of := func(i int) *appender { p, _ := appenders[i].(*appender); return p }
-	for i := range appenders {
-		p := of(i)
-		if samples += p.samples(); i == 0 || samples > sharedSamplesMax || p.slot != of(i-1).slot {
-			groups, samples = append(groups, nil), p.samples()
-		}
-		groups[len(groups)-1] = append(groups[len(groups)-1], i)
+	type group struct {
+		members []*appender
+		errs    []*error
+		samples int
 	}
-	errs := make([]error, len(appenders))
-	commit := func(group []int) {
-		members := make([]*appender, len(group))
-		for k, i := range group {
-			members[k] = of(i)
+	var groups []*group
+	errs, open := make([]error, len(appenders)), map[target.Slot]*group{}
+	for i := range appenders {
+		p, _ := appenders[i].(*appender)
+		g := open[p.slot]
+		if g == nil || g.samples+p.samples() > sharedSamplesMax {
+			g = &group{}
+			open[p.slot], groups = g, append(groups, g)
 		}
-		err := a.share(members)
-		for k, i := range group {
-			if errs[i] = err; err == nil {
-				errs[i] = members[k].Commit()
-			} else {
-				_ = members[k].Rollback() // never fails
+		g.members, g.errs, g.samples = append(g.members, p), append(g.errs, &errs[i]), g.samples+p.samples()
+	}
+	atOnce(len(groups), func(n int) {
+		g := groups[n]
+		if len(g.members) > 1 {
+			if err := a.share(g.members); err == nil || isPassing(err) { // any other reason may be in one of them
+				for k, p := range g.members {
+					p.batch.empty()
+					*g.errs[k] = errors.Join(err, p.Commit()) // which only reports what Append has refused
+				}
+				return
 			}
 		}
-	}
-	var others sync.WaitGroup
-	for n, group := range groups {
-		if n < len(groups)-1 {
-			others.Go(func() { commit(group) })
-		} else {
-			commit(group)
-		}
-	}
-	others.Wait()
+		atOnce(len(g.members), func(k int) { *g.errs[k] = g.members[k].Commit() })
+	})
 	return errs
 }
 
-// share stores the readings of several appenders with one write, and leaves these empty. If that write is refused they stay as they
-// are, since the reason may be in one of them. An error says that the cluster is unavailable.
-func (a *Appendable) share(members []*appender) error {
-	if len(members) < 2 {
-		return nil
+// atOnce calls do for the numbers below count, and returns when all calls have.
+func atOnce(count int, do func(int)) {
+	var others sync.WaitGroup
+	for n := 1; n < count; n++ {
+		others.Go(func() { do(n) })
 	}
+	if count > 0 {
+		do(0)
+	}
+	others.Wait()
+}
+
+// share stores the readings of several appenders with one write, and leaves them as they are.
+func (a *Appendable) share(members []*appender) error {
 	all := a.appender(members[0].record)
 	for _, p := range members {
 		all.batch.addAll(p.batch)
 	}
-	switch err := all.Commit(); {
-	case isPassing(err):
-		return err
-	case err == nil:
-		for _, p := range members {
-			p.batch.empty()
-		}
-	}
-	return nil
+	return all.Commit()
 }
 
 // addAll adds the readings of another batch, for which there must be room.

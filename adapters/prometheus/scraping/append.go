@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -56,10 +57,35 @@ type answer struct {
 
 // read appends everything. After an error nothing may be stored.
 func (a *answer) read(body []byte, contentType string) error {
+	c := a.cache
+	values, _ := skimmed.Get().(*[]float64)
+	defer skimmed.Put(values)
+	var form uint64
+	if *values, form = skim((*values)[:0], body, contentType, c.before); form != 0 && form == c.form && c.round-c.parsed < aboutEvery {
+		c.skimmed = true
+		k := c.before
+		for _, v := range *values {
+			a.add(k, nil, reading{number: v})
+			k = k.next
+		}
+		return a.limit
+	}
+	err := a.parse(body, contentType)
+	if c.form, c.parsed = 0, c.round; err == nil && a.refused == 0 && a.scraped == len(*values) && !a.converts() {
+		c.form = form
+	}
+	return err
+}
+
+// skimmed has memory for the values of answers.
+var skimmed = sync.Pool{New: func() any { return new([]float64) }}
+
+// parse is read with Prometheus' parser.
+func (a *answer) parse(body []byte, contentType string) error {
 	job := a.job.config
 	p, err := textparse.New(body, contentType, labels.NewSymbolTable(), textparse.ParserOptions{
 		IgnoreNativeHistograms:                  !a.flag("__scrape_native_histograms__", job.ScrapeNativeHistogramsEnabled()),
-		ConvertClassicHistogramsToNHCB:          a.flag("__convert_classic_histograms_to_nhcb__", job.ConvertClassicHistogramsToNHCBEnabled()),
+		ConvertClassicHistogramsToNHCB:          a.converts(),
 		KeepClassicOnClassicAndNativeHistograms: a.flag("__always_scrape_classic_histograms__", job.AlwaysScrapeClassicHistogramsEnabled()),
 		FallbackContentType:                     job.ScrapeFallbackProtocol.HeaderMediaType(),
 	})
@@ -113,22 +139,26 @@ func (f *family) change(of *model.MetricType, to model.MetricType) {
 	}
 }
 
-// sample appends one sample.
+// reading is a number or a native histogram, with what belongs to it.
+type reading struct {
+	number  float64
+	exact   *histogram.Histogram
+	float   *histogram.FloatHistogram
+	options storage.AOptions
+}
+
+// sample appends the sample that the parser is at.
 func (a *answer) sample(p textparse.Parser, isHistogram bool, family []byte, about *family) error {
 	var (
 		text []byte
 		own  *int64
-		v    float64
-		h    *histogram.Histogram
-		fh   *histogram.FloatHistogram
+		r    reading
 	)
 	if isHistogram {
-		text, own, h, fh = p.Histogram()
+		text, own, r.exact, r.float = p.Histogram()
 	} else {
-		text, own, v = p.Series()
+		text, own, r.number = p.Series()
 	}
-	a.scraped++
-	job := a.job.config
 	k := a.cache.find(text)
 	isNew := k == nil
 	if isNew {
@@ -136,56 +166,75 @@ func (a *answer) sample(p textparse.Parser, isHistogram bool, family []byte, abo
 		p.Labels(&ls)
 		ls, err := a.label(ls)
 		if err != nil {
+			a.scraped++
 			return err
 		}
 		k = a.cache.add(text, ls)
 	}
-	again := k.round == a.cache.round
-	a.cache.pass(k)
-	if k.dropped {
-		return nil
-	}
-	a.kept++
 	at := a.at
-	if own != nil && job.HonorTimestamps {
+	if own != nil && a.job.config.HonorTimestamps {
 		at = *own
 	} else {
 		own = nil
 	}
-	if again && own == nil {
-		a.refuse(storage.ErrDuplicateSampleForTimestamp)
+	r.options.Exemplars = a.exemplars(p, at, isHistogram)
+	described := about != nil && (about.stored == 0 || a.cache.round-about.stored >= aboutEvery) && isPartOf(k.labels.Get(model.MetricNameLabel), string(family))
+	if described {
+		r.options.MetricFamilyName, r.options.Metadata = string(family), about.Metadata
+	}
+	if !a.add(k, own, r) {
 		return nil
 	}
-	if at > a.at+aheadMax.Milliseconds() {
-		a.refuse(storage.ErrOutOfBounds)
-		return nil
-	}
-	if a.used++; job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
-		a.limit = errSamples
-		return nil
-	}
-	if isHistogram {
-		if err := a.coarsen(h, fh); err != nil {
-			a.limit = errors.Join(a.limit, err)
-			return nil
-		}
-	}
-	options := storage.AOptions{Exemplars: a.exemplars(p, at, isHistogram)}
-	if about != nil && (about.stored == 0 || a.cache.round-about.stored >= aboutEvery) && isPartOf(k.labels.Get(model.MetricNameLabel), string(family)) {
-		options.MetricFamilyName, options.Metadata, about.stored = string(family), about.Metadata, a.cache.round
-	}
-	ref, err := a.to.Append(k.ref, k.labels, 0, at, v, h, fh, options)
-	if err != nil {
-		a.refuse(err)
-		return nil
-	}
-	if k.ref = ref; !k.tracked && (own == nil || job.TrackTimestampsStaleness) {
-		k.tracked, a.fresh = true, append(a.fresh, k)
+	if described {
+		about.stored = a.cache.round
 	}
 	if isNew {
 		a.added++
 	}
 	return nil
+}
+
+// add appends a sample of a series, at its own time if it has one. It returns false if it is left out.
+func (a *answer) add(k *known, own *int64, r reading) bool {
+	job := a.job.config
+	a.scraped++
+	again := k.round == a.cache.round
+	a.cache.pass(k)
+	if k.dropped {
+		return false
+	}
+	a.kept++
+	at := a.at
+	if own != nil {
+		at = *own
+	}
+	if again && own == nil {
+		a.refuse(storage.ErrDuplicateSampleForTimestamp)
+		return false
+	}
+	if at > a.at+aheadMax.Milliseconds() {
+		a.refuse(storage.ErrOutOfBounds)
+		return false
+	}
+	if a.used++; job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
+		a.limit = errSamples
+		return false
+	}
+	if r.exact != nil || r.float != nil {
+		if err := a.coarsen(r.exact, r.float); err != nil {
+			a.limit = errors.Join(a.limit, err)
+			return false
+		}
+	}
+	ref, err := a.to.Append(k.ref, k.labels, 0, at, r.number, r.exact, r.float, r.options)
+	if err != nil {
+		a.refuse(err)
+		return false
+	}
+	if k.ref = ref; !k.tracked && (own == nil || job.TrackTimestampsStaleness) {
+		k.tracked, a.fresh = true, append(a.fresh, k)
+	}
+	return true
 }
 
 // undo forgets what was appended: it is not stored.
@@ -286,6 +335,11 @@ func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 		}
 		return nil
 	})
+}
+
+// converts reports whether classic histograms become native ones.
+func (f *found) converts() bool {
+	return f.flag("__convert_classic_histograms_to_nhcb__", f.job.config.ConvertClassicHistogramsToNHCBEnabled())
 }
 
 // flag returns a setting of the job, which a label of the target may change.

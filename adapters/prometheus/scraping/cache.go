@@ -2,6 +2,7 @@ package scraping
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -12,14 +13,23 @@ import (
 // spareMax is how many series and metrics a cache may have beyond twice those of the last whole answer.
 const spareMax = 1000
 
+// addedPartMax is the part of its series that a cache may get before it puts them in order again.
+const addedPartMax = 8
+
 // cache remembers what the names of series in a target's answers mean. It is for one goroutine.
 type cache struct {
 	round    uint64 // of the current scrape
 	series   map[string]*known
 	families map[string]*family
+	first    *known // of the current round
+	before   *known // the first of the round before
 	last     *known // the series before the current one
+	added    int    // series since they were put in order
 	seen     int    // series of the current round
 	whole    int    // series and metrics of the last answer that was stored
+	// form is that of the answer which was parsed last, in the round parsed; 0 if answers like it must be parsed, too. See skim.
+	form, parsed uint64
+	skimmed      bool // the current answer was not parsed
 	// former are the series of an earlier configuration of the target. Those that do not come again have ended.
 	former []*known
 }
@@ -60,7 +70,9 @@ func (c *cache) pass(k *known) {
 		k.round = c.round
 		c.seen++
 	}
-	if c.last != nil && c.last.next != k {
+	if c.last == nil {
+		c.first = k
+	} else if c.last.next != k {
 		c.last.next = k
 	}
 	c.last = k
@@ -69,7 +81,32 @@ func (c *cache) pass(k *known) {
 func (c *cache) add(name []byte, ls labels.Labels) *known {
 	k := &known{name: string(name), labels: ls, dropped: ls.IsEmpty()}
 	c.series[k.name] = k
+	c.added++
 	return k
+}
+
+// putInOrder moves the series, and their names, next to each other in the order of the last answer. Between two scrapes they leave the
+// processor's caches, and to fetch them one by one takes longer than to parse them.
+func (c *cache) putInOrder() {
+	all, bytes := make([]known, 0, len(c.series)), 0
+	for k := c.first; k != nil && c.series[k.name] == k; k = k.next {
+		all, bytes = append(all, *k), bytes+len(k.name)
+		delete(c.series, k.name)
+	}
+	for _, k := range c.series { // after a series that was there twice
+		all, bytes = append(all, *k), bytes+len(k.name)
+	}
+	var names strings.Builder
+	names.Grow(bytes)
+	c.series, c.before, c.first, c.last, c.added = make(map[string]*known, len(all)), nil, &all[0], nil, 0
+	for i := range all {
+		k, from := &all[i], names.Len()
+		names.WriteString(k.name)
+		if k.name, k.next = names.String()[from:], nil; i+1 < len(all) {
+			k.next = &all[i+1]
+		}
+		c.series[k.name] = k
+	}
 }
 
 // about returns what is known of a metric.
@@ -86,7 +123,7 @@ func (c *cache) about(name []byte) *family {
 // begin begins a scrape.
 func (c *cache) begin() {
 	c.round++
-	c.last, c.seen = nil, 0
+	c.before, c.first, c.last, c.seen, c.skimmed = c.first, nil, nil, 0, false
 }
 
 // ended returns the series that the last scrape had and this one has not. complete says that this one has answered, and that the
@@ -108,11 +145,14 @@ func (c *cache) ended(complete bool) (gone []*known) {
 			}
 		}
 	}
-	if forget {
+	if forget && !c.skimmed {
 		maps.DeleteFunc(c.families, func(_ string, f *family) bool { return f.round != c.round })
 	}
 	if complete {
 		c.whole = len(c.series) + len(c.families)
+	}
+	if complete && len(c.series) > 0 && c.added > len(c.series)/addedPartMax {
+		c.putInOrder()
 	}
 	if complete && c.former != nil {
 		here := make(map[storage.SeriesRef]bool, len(c.series))

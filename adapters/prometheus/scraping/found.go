@@ -67,8 +67,7 @@ type found struct {
 	hash     uint64
 	interval time.Duration
 	timeout  time.Duration
-	failure  error     // why it is not even asked
-	waited   time.Time // the slot for which it could not be found out whether another node has scraped the target
+	failure  error // why it is not even asked
 }
 
 // findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report.

@@ -7,15 +7,14 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/config"
-	"github.com/prometheus/prometheus/discovery/targetgroup"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
+	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -43,29 +42,18 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a 1\n") }))
 	defer server.Close()
-	logger := slog.New(slog.DiscardHandler)
-	c, err := config.Load(fmt.Sprintf("scrape_configs: [{job_name: a, fallback_scrape_protocol: PrometheusText0.0.4, static_configs: [{targets: [%q]}]}]", server.Listener.Addr()), logger)
+	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &counted{}
+	s := New(Config{Appender: toNowhere, Logger: slog.New(slog.DiscardHandler), Now: func() (time.Time, bool) { return time.Now(), true }})
+	fetcher, err := newFetcher(f, func(func()) (Share, bool) { return share, true })
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]*found{}
-	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(server.Listener.Addr().String())}}}
-	findTargets(newJob(c.ScrapeConfigs[0], nil), []*targetgroup.Group{group}, all, &target.Report{DroppedCount: map[string]int{}}, logger)
-	s := New(Config{Appender: toNowhere, Logger: logger, Now: func() (time.Time, bool) { return time.Now(), true }})
-	for _, f := range all {
-		share := &counted{}
-		l := &loop{found: f, s: s, waiting: make(chan struct{}, 1), cache: newCache(), report: newReport(f)}
-		if l.fetcher, err = newFetcher(f, func(func()) (Share, bool) { return share, true }); err != nil {
-			t.Fatal(err)
-		}
-		l.scrape(t.Context(), t.Context())
-		s.running.Wait()
-		if l.status().Samples != 1 || !share.closed || l.body != nil {
-			t.Errorf("status %+v, memory released: %v, the body kept: %v", l.status(), share.closed, l.body != nil)
-		}
-		return
+	l := &loop{found: f, s: s, fetcher: fetcher, waiting: make(chan struct{}, 1), cache: newCache(), report: newReport(f)}
+	l.scrape(t.Context(), t.Context())
+	s.running.Wait()
+	if l.status().Samples != 1 || !share.closed || l.body != nil {
+		t.Errorf("status %+v, memory released: %v, the body kept: %v", l.status(), share.closed, l.body != nil)
 	}
-	t.Fatal("there is no target")
 }
 
 // TestCacheIsBounded has answers with other series each time.
@@ -94,4 +82,35 @@ func TestCacheIsBounded(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestCacheKnowsWhatEnded has answers with any series in any order, some of them twice.
+func TestCacheKnowsWhatEnded(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		c, before := newCache(), []string{}
+		for _, names := range rapid.SliceOf(rapid.SliceOf(rapid.StringMatching("[a-k]x?"))).Draw(t, "answers") {
+			c.begin()
+			for i, name := range names {
+				k := c.find([]byte(name))
+				if known := slices.Contains(before, name) || slices.Contains(names[:i], name); (k != nil) != known || known && k.labels.Get("is") != name {
+					t.Fatalf("%s was found as %+v after %q and %q", name, k, before, names[:i])
+				}
+				if k == nil {
+					k = c.add([]byte(name), labels.FromStrings("is", name))
+				}
+				c.pass(k)
+				k.tracked = true
+			}
+			var gone []string
+			for _, k := range c.ended(true) {
+				gone = append(gone, k.labels.Get("is"))
+			}
+			want := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(names, name) })
+			if slices.Sort(gone); !slices.Equal(gone, want) {
+				t.Fatalf("%q have ended, want %q", gone, want)
+			}
+			before = slices.Compact(slices.Sorted(slices.Values(names)))
+		}
+	})
 }

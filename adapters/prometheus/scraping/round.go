@@ -77,7 +77,7 @@ func (r *round) gather(ctx context.Context, most time.Duration) (all []scraped) 
 	return all
 }
 
-// store stores scrapes, and then the health of their targets unless that is part of them. So the health tells a node that takes over
+// store stores scrapes, and then the health of their targets unless that is part of them. So the health shows a node that takes over
 // that all is there.
 func (s *Scraper) store(ctx context.Context, all []scraped) {
 	failed := func(of scraped, err error) {

@@ -30,7 +30,7 @@ func TestTakeover(t *testing.T) {
 		"the slot is scraped":       {last: now},
 		"the slot is not scraped":   {last: now.Add(-time.Hour), scrapes: true},
 		"the scrape failed":         {last: time.Unix(0, 0), scrapes: true},
-		"nobody can tell":           {unknown: true, scrapes: true},
+		"nobody knows":              {unknown: true, scrapes: true},
 		"it may be stored in part":  {last: now, alone: true, scrapes: true},
 		"old nodes are still there": {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
 	} {
