@@ -68,6 +68,7 @@ type loaded struct { //nolint:recvcheck // one method fills it
 	acked, settled    time.Duration // processor time until then
 	data, all         int64         // bytes on disk when settled, without and with the logs
 	resident, highest int64
+	logMost           int64 // bytes of one node's log while the load was sent; only of shapes
 	copies            int // of each sample
 }
 

@@ -195,8 +195,8 @@ func compared[T any](all []T, i, peer int, figure func(T) float64) string {
 func (t *trial) print(out io.Writer, took []loaded) {
 	peer := t.peer()
 	for i, s := range t.systems {
-		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample",
-			t.shape.Says, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].highest/mebi, took[i].bytesASample())
+		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample, a log of %d MiB at most",
+			t.shape.Says, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].highest/mebi, took[i].bytesASample(), took[i].logMost/mebi)
 		if planned := time.Duration(float64(t.shape.Span()) / t.shape.Speed); took[i].wall > planned*5/4 {
 			progress("%s took %v instead of %v: it flushed more often than in life, so its processor time is too high", s.name, took[i].wall.Round(time.Second), planned)
 		}
@@ -242,7 +242,9 @@ func sendShape(ctx context.Context, load *scrape.Load, systems []*system, connec
 			}
 		}()
 		l, cpu, began := &all[i], s.cpu(), time.Now()
-		if l.samples, err = consume(ctx, s, queues[i], connections); err != nil {
+		logMost := s.watchLogs(ctx)
+		l.samples, err = consume(ctx, s, queues[i], connections)
+		if l.logMost = logMost(); err != nil {
 			return err
 		}
 		l.acked, l.wall = s.cpu()-cpu, time.Since(began)

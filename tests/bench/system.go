@@ -80,6 +80,23 @@ func (s *system) disk() (data, all int64, err error) {
 	return data, all, nil
 }
 
+// watchLogs looks at the logs once a second, until the function that it returns is called. That returns the most that one has taken.
+func (s *system) watchLogs(ctx context.Context) func() int64 {
+	ctx, stop := context.WithCancel(ctx)
+	result := make(chan int64, 1)
+	go func() {
+		var most int64
+		for fleet.Pause(ctx, time.Second) == nil {
+			for _, folder := range s.logs {
+				bytes, _ := diskBytes(folder) // disk reports errors
+				most = max(most, bytes)
+			}
+		}
+		result <- most
+	}()
+	return func() int64 { stop(); return <-result }
+}
+
 // diskBytes returns how much space the files in folder use.
 func diskBytes(folder string) (total int64, err error) {
 	const blockBytes = 512

@@ -41,7 +41,7 @@ func (p privateFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 const (
 	logReservedBytesMax = 1 << 20
 	// logReusedBytesMax bounds what is kept of a log that is written again: after an import the logs become small, too.
-	logReusedBytesMax = 4 << 20
+	logReusedBytesMax = memtableBytesDefault
 )
 
 // walFile is a write-ahead log.

@@ -25,10 +25,10 @@ import (
 )
 
 // Sizes of the store. A log is written once, seldom read and truncated from its start. So memory goes to write buffers
-// rather than to caches, and nothing is compressed.
+// rather than to caches, and only what stays long enough for a compaction is compressed.
 const (
-	memtableBytesDefault   = 4 << 20
-	memtableCountMax       = 16
+	memtableBytesDefault   = 2 << 20
+	memtableCountMax       = 32
 	blockCacheBytes        = 8 << 20
 	blockBytes             = 8 << 10
 	tableBytes             = 16 << 20
@@ -196,8 +196,9 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 	options.Levels[0].BlockSize = blockBytes
 	options.TargetFileSizes[0] = tableBytes
 	for i := range options.Levels {
-		options.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
+		options.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	}
+	options.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
 	return options
 }
 
