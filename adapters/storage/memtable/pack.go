@@ -10,7 +10,7 @@ import (
 
 const (
 	// packPoints is the number of samples that a series collects before they are packed.
-	packPoints = 32
+	packPoints = 16
 	// trickleMax is the most samples for each series that an append has if it packs. More come from loads, which are
 	// flushed soon.
 	trickleMax = 4
