@@ -258,9 +258,8 @@ func (r *run) finished(done result) {
 // tick queues the retries that are due and cuts the shards that have waited long enough.
 func (r *run) tick() {
 	now := r.options.Clock.Monotonic()
-	shards := r.options.Machine.Shards()
 	var waiting []shard.ID
-	for _, id := range shards {
+	for _, id := range r.options.Machine.Shards() {
 		p := r.progress(id)
 		if p.retryAfter != 0 && p.retryAfter <= now {
 			p.retryAfter = 0
@@ -278,7 +277,7 @@ func (r *run) tick() {
 			waiting = append(waiting, id)
 		}
 	}
-	if len(waiting) < 2 || now-r.turned < r.options.AgeMax/time.Duration(len(shards)) {
+	if len(waiting) < 2 || now-r.turned < r.options.AgeMax/time.Duration(len(waiting)) {
 		return
 	}
 	// Shards that began together take turns from now on, each still once in AgeMax.
