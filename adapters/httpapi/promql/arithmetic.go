@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/schema"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
@@ -25,10 +26,8 @@ var operators = map[parser.ItemType]func(a, b float64) float64{
 // isArithmetic reports whether combine knows an operator.
 func isArithmetic(n *parser.BinaryExpr) bool {
 	m := n.VectorMatching
-	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, isReserved))
+	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, schema.IsMetadataLabel))
 }
-
-func isReserved(key string) bool { return slices.Contains(reserved, key) }
 
 // compute puts the result of an operator in the place of those of its sides, if these have one or are numbers.
 func (q *queryable) compute(ctx context.Context, e parser.Expr, steps int, results map[parser.Expr]*seriesSet) error {
@@ -91,12 +90,12 @@ func pairs(n *parser.BinaryExpr, left, right operand) (all []pair, ok bool) {
 func withNumber(left, right operand) (all []pair) {
 	if left.set != nil {
 		for _, s := range left.set.series {
-			all = append(all, pair{labels: s.labels.DropReserved(isReserved), left: s})
+			all = append(all, pair{labels: s.labels.DropReserved(schema.IsMetadataLabel), left: s})
 		}
 		return all
 	}
 	for _, s := range right.set.series {
-		all = append(all, pair{labels: s.labels.DropReserved(isReserved), right: s})
+		all = append(all, pair{labels: s.labels.DropReserved(schema.IsMetadataLabel), right: s})
 	}
 	return all
 }

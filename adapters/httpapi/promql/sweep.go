@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/schema"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -170,7 +171,7 @@ func (f *sweepFinder) side(at *parser.Expr) {
 }
 
 func groupsByName(n *parser.AggregateExpr) bool {
-	return !n.Without && slices.ContainsFunc(n.Grouping, isReserved)
+	return !n.Without && slices.ContainsFunc(n.Grouping, schema.IsMetadataLabel)
 }
 
 // keep notes what was found. It returns false if there is no room for more.
