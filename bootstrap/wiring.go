@@ -51,7 +51,7 @@ import (
 func (m *member) buildReplication() (err error) {
 	n := m.node
 	m.machine = apply.New(apply.Options{
-		Writer: m.storage.shards, Keeper: m.storage.shards, Reader: m.storage.shards,
+		Writer: m.storage.shards, Keeper: m.storage.shards, Reader: m.storage.shards, Timer: n.clock,
 		CountsDeleted: func() bool { return m.view.State().FormatLevel() >= meta.LevelDeletedCount },
 	})
 	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring},

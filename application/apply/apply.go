@@ -31,8 +31,9 @@ type Options struct {
 	// Reader pins the content at marks, reads the slots of late scrapes, and counts the samples of deletions while CountsDeleted
 	// reports that all members read such outcomes. Without scrapes it may be nil: then marks are ignored and nothing is counted.
 	Reader        outbound.ShardReader
-	CountsDeleted func() bool // nil: never
-	Limits        Limits      // zero fields take defaults; equal on all replicas
+	CountsDeleted func() bool    // nil: never
+	Timer         outbound.Timer // for reads of slots that fail
+	Limits        Limits         // zero fields take defaults; equal on all replicas
 }
 
 // StateMachine has the state machines of a node's shards. It is safe for concurrent use. Calls for one shard are

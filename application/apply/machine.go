@@ -32,6 +32,7 @@ type machine struct {
 	keeper outbound.ShardKeeper
 	reader outbound.ShardReader
 	counts func() bool // see Options.CountsDeleted
+	timer  outbound.Timer
 	marks  marks
 	ledger *ledger // changed with mu
 	// keysUsed has the bits of a float64, see StateMachine.KeysUsed.
@@ -51,7 +52,7 @@ func newMachine(ctx context.Context, id shard.ID, o Options, state outbound.Appl
 	if err != nil {
 		return nil, fmt.Errorf("restore shard %v: %w", id, err)
 	}
-	m := &machine{id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, counts: o.CountsDeleted, ledger: l}
+	m := &machine{id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, counts: o.CountsDeleted, timer: o.Timer, ledger: l}
 	m.marks.init(id, o.Reader)
 	m.mu.applied, m.mu.cut = state, state.Index
 	m.mu.applied.Machine, m.mu.applied.Pages = nil, nil

@@ -120,7 +120,7 @@ func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Answer, er
 		select {
 		case <-ctx.Done():
 			return nil, err
-		case <-time.After(readPause):
+		case <-m.timer.After(readPause):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -26,17 +27,16 @@ const slotMillis = 5000
 // scraped is a state machine over storage in memory, which takes scrapes.
 type scraped struct {
 	*rig
-	test     *testing.T
 	store    *busy
 	sequence uint64
 }
 
-func newScraped(test *testing.T, t fatalfer) *scraped {
-	s := &scraped{rig: &rig{t: t}, test: test, store: &busy{Store: memory.New(memory.Options{})}}
-	s.machine = apply.New(apply.Options{Writer: s.store, Keeper: s.store, Reader: s.store})
-	state, err := s.store.Open(test.Context(), 0)
+func newScraped(t fatalfer) *scraped {
+	s := &scraped{rig: &rig{t: t}, store: &busy{Store: memory.New(memory.Options{})}}
+	s.machine = apply.New(apply.Options{Writer: s.store, Keeper: s.store, Reader: s.store, Timer: s.store})
+	state, err := s.store.Open(context.Background(), 0)
 	if err == nil {
-		err = s.machine.Restore(test.Context(), 0, state)
+		err = s.machine.Restore(context.Background(), 0, state)
 	}
 	if err != nil {
 		t.Fatalf("open: %v", err)
@@ -77,7 +77,7 @@ func (s *scraped) want(key string, want ...string) {
 	s.t.Helper()
 	series, _ := metric.ParseSeriesKey(key)
 	q, _ := rawdata.NewQuery(rawdata.Selector{Metric: series.Name()})
-	answer, err := s.store.ReadSamples(s.test.Context(), []shard.ID{0}, q)
+	answer, err := s.store.ReadSamples(context.Background(), []shard.ID{0}, q)
 	if err != nil {
 		s.t.Fatalf("read: %v", err)
 	}
@@ -95,7 +95,7 @@ func (s *scraped) want(key string, want ...string) {
 }
 
 func TestASuccessBeatsAFailure(t *testing.T) {
-	s := newScraped(t, t)
+	s := newScraped(t)
 	ended := reading{"m", -1000, metric.StaleMarker}
 	s.scrape(1000, false, reading{"up", 0, 0}, reading{"scrape_samples_scraped", 0, 0}, ended)
 	s.scrape(2000, true, reading{"up", 0, 1}, reading{"scrape_samples_scraped", 0, 1}, reading{"m", 0, 7})
@@ -106,7 +106,7 @@ func TestASuccessBeatsAFailure(t *testing.T) {
 }
 
 func TestASuccessEndsSeries(t *testing.T) {
-	s := newScraped(t, t)
+	s := newScraped(t)
 	ended := reading{"m", -1000, metric.StaleMarker}
 	s.scrape(2000, true, reading{"m", 0, 7})
 	s.scrape(1000, true, ended)
@@ -120,6 +120,8 @@ type busy struct {
 	failures int
 }
 
+func (*busy) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
 func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
 	if b.failures--; b.failures >= 0 {
 		return nil, fault.New(fault.Exhausted, "query_memory", "")
@@ -129,7 +131,7 @@ func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Que
 
 func TestLateScrapesOutlastQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScraped(t, t)
+		s := newScraped(t)
 		s.store.failures = 100
 		for _, at := range []int64{1000, 5000, 2000} {
 			s.scrape(at, true, reading{"m", 0, 7})
@@ -140,7 +142,7 @@ func TestLateScrapesOutlastQueries(t *testing.T) {
 
 // TestSlotsTakePayloadsWholeAndSpareOwnTimes has a sample of two values, and one with a time from the target.
 func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
-	s := newScraped(t, t)
+	s := newScraped(t)
 	s.scrape(1000, true, reading{"h", 0, 1}, reading{"h", 1, 2}, reading{"own", -7000, 1})
 	s.scrape(2000, true, reading{"h", 0, 3}, reading{"h", 1, 4}, reading{"h", 2, 5}, reading{"own", -7000, 2})
 	s.want("h", "1000000=1", "1000001=2")
@@ -148,10 +150,10 @@ func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
 }
 
 // TestEachSlotKeepsItsFirstSample applies scrapes in any order, of any series, with flushes between them.
-func TestEachSlotKeepsItsFirstSample(test *testing.T) {
+func TestEachSlotKeepsItsFirstSample(t *testing.T) {
 	keys := []string{"m", `m{a="1"}`, `m{a="1",b="2"}`, `n{a="1"}`}
-	rapid.Check(test, func(t *rapid.T) {
-		s := newScraped(test, t)
+	rapid.Check(t, func(t *rapid.T) {
+		s := newScraped(t)
 		const slots = 4
 		var first [4][slots]string
 		for n := range rapid.IntRange(1, 20).Draw(t, "scrapes") {
@@ -167,7 +169,7 @@ func TestEachSlotKeepsItsFirstSample(test *testing.T) {
 			s.scrape(at, true, readings...)
 			if rapid.Bool().Draw(t, "flush") {
 				s.machine.Cut(0)
-				if _, err := s.store.Flush(test.Context(), 0); err != nil {
+				if _, err := s.store.Flush(context.Background(), 0); err != nil {
 					t.Fatal(err)
 				}
 			}

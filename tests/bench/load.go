@@ -69,7 +69,7 @@ type loaded struct { //nolint:recvcheck // one method fills it
 	data, all         int64         // bytes on disk when settled, without and with the logs
 	resident, highest int64
 	logMost           int64 // bytes of one node's log while the load was sent; only of shapes
-	copies            int // of each sample
+	copies            int   // of each sample
 }
 
 func (l loaded) rate() float64           { return float64(l.samples) / l.wall.Seconds() }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -84,7 +85,7 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 				body = body[:rapid.IntRange(1, len(body)).Draw(t, "cut")]
 			}
 			for strings.Contains(body, "V") {
-				v := one([]string{fmt.Sprint(rapid.Uint64().Draw(t, "whole")), fmt.Sprint(rapid.Float64().Draw(t, "number"))})
+				v := one([]string{strconv.FormatUint(rapid.Uint64().Draw(t, "whole"), 10), fmt.Sprint(rapid.Float64().Draw(t, "number"))})
 				if seldom() {
 					v = one(odd)
 				}
