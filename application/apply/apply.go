@@ -32,7 +32,7 @@ type Options struct {
 	// reports that all members read such outcomes. Without scrapes it may be nil: then marks are ignored and nothing is counted.
 	Reader        outbound.ShardReader
 	CountsDeleted func() bool    // nil: never
-	Timer         outbound.Timer // for reads of slots that fail
+	Timer         outbound.Timer // nil: a read of a slot that fails is not tried again
 	Limits        Limits         // zero fields take defaults; equal on all replicas
 }
 

@@ -114,7 +114,7 @@ func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Answer, er
 	defer cancel()
 	for {
 		answer, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
-		if err == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
+		if err == nil || m.timer == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
 			return answer, err
 		}
 		select {

@@ -33,7 +33,7 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 			return err
 		}
 		b.storage = storage
-		b.machine = apply.New(apply.Options{Writer: storage, Keeper: storage})
+		b.machine = apply.New(apply.Options{Writer: storage, Keeper: storage, Reader: storage})
 	}
 	return b.replay(ctx, r.shard, from.of(r.choice.Log.Source).logs)
 }

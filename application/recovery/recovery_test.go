@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/states"
@@ -175,6 +176,23 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	}
 	if s, found, err := again.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); err != nil || !found || s.Value() != 3 {
 		t.Errorf("Latest=%v, %v, %v, want the last sample", s, found, err)
+	}
+}
+
+// TestLateScrapesAreReplayed has a scrape after one of a later slot, for which the state machine reads what is stored.
+func TestLateScrapesAreReplayed(t *testing.T) {
+	log := writes(3)
+	var f command.Frame
+	f.EncodeWrite(command.Identity{}, outbound.Columns{
+		Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{7}, Replace: true, Slot: target.Slot{Until: 2},
+	})
+	log = append(log, inbound.Entry{Index: 6, Term: 1, Commands: [][]byte{f.Seal(command.Header{Session: 1, Sequence: 4, Lowest: 4})}})
+	to := &builder{disk: memory.NewDisk()}
+	if err := surveyed(t, newLeft(t, "a", log)).Fill(t.Context(), to, &progress{}); err != nil {
+		t.Fatal(err)
+	}
+	if state, err := memory.New(memory.Options{Disk: to.disk}).Open(t.Context(), 0); err != nil || state.Index != 6 {
+		t.Errorf("the new node has the log up to %d, %v, want 6", state.Index, err)
 	}
 }
 
