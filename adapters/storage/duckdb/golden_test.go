@@ -65,6 +65,10 @@ func readGoldenFile(t *testing.T, format int) {
 	s = start(t, n)
 	open(t, s, 0)
 	checkRollups(t, s, 0)
+	mergeFully(t, s, true)
+	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 || now != goldenFormat {
+		t.Errorf("merging has left %d rows of the old form, in format %d", rows, now)
+	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {
 		t.Fatalf("count=%d sum=%v, %v", count, sum, err)
 	}
