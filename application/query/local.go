@@ -84,11 +84,8 @@ func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Qu
 	}
 	defer release()
 	q = q.Within(memory)
-	err = l.run(ctx, read, func() error {
-		samples, err := l.store.ReadSamples(ctx, read.Shards, q.Samples())
-		if err == nil {
-			answer, err = rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
-		}
+	err = l.run(ctx, read, func() (err error) {
+		answer, err = l.store.Sweep(ctx, read.Shards, q)
 		return err
 	})
 	return answer, err

@@ -280,10 +280,11 @@ func TestSweepKeepsOnlyGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(2)
-	r.store.EXPECT().ReadSamples(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
-		func(_ context.Context, _ []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+	r.store.EXPECT().Sweep(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
+		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
 			column := rawdata.NewRegularColumn(0, 1, []float64{1, 7})
-			return rawdata.Answer{{{Series: series, Columns: []rawdata.Column{column}}}}, q.Allowance().Take(poolBytes * 3 / 4)
+			answer, err := rangefunc.Compute(q, rawdata.Answer{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
+			return answer, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
 		})
 	for range 2 {
 		answer, release, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})

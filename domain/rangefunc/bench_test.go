@@ -46,7 +46,7 @@ func BenchmarkDay(b *testing.B) {
 			}
 			builder := rangefunc.NewBuilder(q)
 			for b.Loop() {
-				if err := builder.Add(0, series); err != nil {
+				if err := builder.Add(0, series.Series.Tags(), series.Columns); err != nil {
 					b.Fatal(err)
 				}
 			}

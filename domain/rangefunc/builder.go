@@ -41,7 +41,7 @@ func Compute(q Query, samples rawdata.Answer, ended func() error) (Answer, error
 			if err := ended(); err != nil {
 				return nil, err
 			}
-			if err := b.Add(i, samples[i][k]); err != nil {
+			if err := b.Add(i, samples[i][k].Series.Tags(), samples[i][k].Columns); err != nil {
 				return nil, err
 			}
 		}
@@ -49,21 +49,21 @@ func Compute(q Query, samples rawdata.Answer, ended func() error) (Answer, error
 	return b.Answer(), nil
 }
 
-// Add adds a series of a part, which has all its samples. Each series may come once.
-func (b *Builder) Add(part int, s rawdata.Series) error {
+// Add adds a series of a part, with all its samples. Each series may come once. It keeps only the texts of tags.
+func (b *Builder) Add(part int, tags metric.Tags, columns []rawdata.Column) error {
 	t, p := &b.tables[part], &b.query.parts[part]
-	t.SamplesRead += int64(s.Len())
+	t.SamplesRead += int64(rawdata.LenOf(columns))
 	if t.Refused {
 		return nil
 	}
-	if !b.points.load(s.Columns) || !b.points.evaluate(p, b.query.step, b.row) {
+	if !b.points.load(columns) || !b.points.evaluate(p, b.query.step, b.row) {
 		t.refuse()
 		return nil
 	}
 	if !slices.ContainsFunc(b.row, func(v float64) bool { return v == v }) {
 		return nil
 	}
-	b.tags = p.appendTags(b.tags[:0], s.Series.Tags())
+	b.tags = p.appendTags(b.tags[:0], tags)
 	g, err := b.group(part, b.tags)
 	if g != nil {
 		g.add(b.row, p.Aggregation)

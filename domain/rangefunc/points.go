@@ -1,6 +1,7 @@
 package rangefunc
 
 import (
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -49,14 +50,19 @@ func (p *points) load(columns []rawdata.Column) bool {
 
 // addEach adds samples of which some may be in the same millisecond.
 func (p *points) addEach(c *rawdata.Column) {
-	for i, v := range c.Values() {
-		at := metric.Timestamp(c.At(i)).UnixMilli()
-		if n := len(p.times); n > 0 && p.times[n-1] == at {
-			p.values[n-1] = v
-			continue
-		}
-		p.times, p.values = append(p.times, at), append(p.values, v)
+	n, last := len(p.times), int64(math.MinInt64)
+	if n > 0 {
+		last = p.times[n-1]
 	}
+	times, values := slices.Grow(p.times, c.Len())[:n+c.Len()], slices.Grow(p.values, c.Len())[:n+c.Len()]
+	for i, v := range c.Values() {
+		if at := metric.Timestamp(c.At(i)).UnixMilli(); at != last {
+			times[n], last = at, at
+			n++
+		}
+		values[n-1] = v
+	}
+	p.times, p.values = times[:n], values[:n]
 }
 
 // dropStale removes the stale markers: functions of ranges do not see them.

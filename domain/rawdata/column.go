@@ -28,6 +28,9 @@ func NewColumn(times []int64, values []float64) Column {
 	return c
 }
 
+// ColumnOf returns a column of samples, ascending by time, that is valid until times or values change.
+func ColumnOf(times []int64, values []float64) Column { return Column{times: times, values: values} }
+
 // NewRegularColumn returns a column of samples at first, first+step and so on. It keeps values.
 func NewRegularColumn(first, step int64, values []float64) Column {
 	return Column{first: first, step: step, values: values}

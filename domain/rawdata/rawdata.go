@@ -56,9 +56,12 @@ type Series struct {
 }
 
 // Len returns the number of samples.
-func (s *Series) Len() (n int) {
-	for i := range s.Columns {
-		n += s.Columns[i].Len()
+func (s *Series) Len() int { return LenOf(s.Columns) }
+
+// LenOf returns the number of samples in columns.
+func LenOf(columns []Column) (n int) {
+	for i := range columns {
+		n += columns[i].Len()
 	}
 	return n
 }
@@ -153,6 +156,7 @@ const (
 // Budget bounds the samples of an answer. It is for one goroutine.
 type Budget struct {
 	left      int64
+	passed    int // the most samples of a Pass
 	allowance aggregate.Allowance
 }
 
@@ -173,4 +177,12 @@ func (b *Budget) Take(n int) error {
 		return nil
 	}
 	return b.allowance.Take(int64(n) * sampleBytes)
+}
+
+// Pass is Take for samples whose memory is used again for those of the next call.
+func (b *Budget) Pass(n int) error {
+	more := max(0, n-b.passed)
+	b.passed += more
+	b.left -= int64(n - more)
+	return b.Take(more)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -183,6 +184,8 @@ type ShardReader interface {
 	// the call may be in the answer to a later one only. It returns Unprocessable (too_many_samples) for more than
 	// rawdata.SamplesMax. Columns may be shared: nobody may change them.
 	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error)
+	// Sweep returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
+	Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
 	// are decided as in inbound.Questions.
 	Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)

@@ -2,12 +2,17 @@ package contract
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"math"
+	"reflect"
 	"slices"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -23,6 +28,40 @@ func (d *differential) readAny(r *rapid.T) {
 		}
 	}
 	d.checkSamples(selectors, samples, ids...)
+	if len(samples) > 0 {
+		d.checkSweep(r, selectors, samples[rapid.IntRange(0, len(samples)-1).Draw(r, "around")].at, ids)
+	}
+}
+
+// checkSweep compares functions of each series of selectors around a time with those of its samples.
+func (d *differential) checkSweep(r *rapid.T, selectors []rawdata.Selector, at int64, shards []shard.ID) {
+	const steps = 4
+	width := rapid.SampledFrom([]time.Duration{time.Millisecond, time.Minute, 1000 * time.Hour}).Draw(r, "width")
+	parts := make([]rangefunc.Part, len(selectors))
+	for i, s := range selectors {
+		parts[i] = rangefunc.Part{
+			Metric: s.Metric, Matchers: s.Matchers, Range: width, First: at / 1000, Aggregation: rangefunc.Max, Without: true,
+			Function: rapid.SampledFrom([]rangefunc.Function{rangefunc.Newest, rangefunc.CountOverTime, rangefunc.MinOverTime}).Draw(r, "function"),
+		}
+	}
+	q, err := rangefunc.NewQuery(width.Milliseconds(), steps, parts...)
+	if err != nil {
+		return // beyond the last year
+	}
+	samples, readErr := d.store.ReadSamples(d.ctx, shards, q.Samples())
+	want, computeErr := rangefunc.Compute(q, samples, d.ctx.Err)
+	got, err := d.store.Sweep(d.ctx, shards, q)
+	if err := errors.Join(readErr, computeErr, err); err != nil {
+		d.Fatalf("Sweep: %v", err)
+	}
+	for _, table := range slices.Concat(got, want) {
+		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int { return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags)) })
+	}
+	for i := range want {
+		if !reflect.DeepEqual(got[i], want[i]) {
+			d.Fatalf("part %d: Sweep has %d groups, want %d with the same values", i, len(got[i].Groups), len(want[i].Groups))
+		}
+	}
 }
 
 // checkSamples compares stored samples with those that selectors select among samples, which are in log order.

@@ -27,11 +27,7 @@ type sweeping struct {
 func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, func(), error) {
 	b := rangefunc.NewBuilder(req.Query)
 	for _, id := range s.shards.All() {
-		samples, err := s.data.ReadSamples(ctx, []shard.ID{id}, req.Query.Samples())
-		if err != nil {
-			return nil, nil, err
-		}
-		answer, err := rangefunc.Compute(req.Query, samples, ctx.Err)
+		answer, err := s.data.Sweep(ctx, []shard.ID{id}, req.Query)
 		if err != nil {
 			return nil, nil, err
 		}

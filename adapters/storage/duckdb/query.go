@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -31,6 +32,15 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (answer rawdata.Answer, err error) {
 	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
 		answer, err = s.reader.Samples(running, open, q.Within(memory), how.Hold)
+		return err
+	})
+	return answer, err
+}
+
+// Sweep implements outbound.ShardReader.
+func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (answer rangefunc.Answer, err error) {
+	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
+		answer, err = s.reader.Sweep(running, open, q.Within(memory), how.Hold)
 		return err
 	})
 	return answer, err

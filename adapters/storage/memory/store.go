@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -321,6 +322,15 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 		}
 	}
 	return b.Table(), nil
+}
+
+// Sweep implements outbound.ShardReader.
+func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
+	samples, err := s.ReadSamples(ctx, shards, q.Samples())
+	if err != nil {
+		return nil, err
+	}
+	return rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
 }
 
 // ReadSamples implements outbound.ShardReader.

@@ -27,11 +27,18 @@ var packers = sync.Pool{New: func() any { return new(packer) }}
 
 // SetSamples replaces the samples of s by points.
 func SetSamples(s *pack.Samples, points []Point) {
-	times, values := slices.Grow(s.Times[:0], len(points))[:len(points)], slices.Grow(s.Values[:0], len(points))[:len(points)]
+	s.Reset()
+	AppendSamples(s, points)
+}
+
+// AppendSamples adds points to s.
+func AppendSamples(s *pack.Samples, points []Point) {
+	n := s.Len()
+	s.Times, s.Values = slices.Grow(s.Times, len(points))[:n+len(points)], slices.Grow(s.Values, len(points))[:n+len(points)]
+	times, values := s.Times[n:], s.Values[n:]
 	for i, p := range points {
 		times[i], values[i] = p.At, p.Value
 	}
-	s.Times, s.Values = times, values
 }
 
 // packs reports whether the tail is packed to make room for so many samples. Marks are not packed, so that nobody

@@ -2807,6 +2807,45 @@ func (c *MockShardReaderReadSamplesCall) DoAndReturn(f func(context.Context, []s
 	return c
 }
 
+// Sweep mocks base method.
+func (m *MockShardReader) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Sweep", ctx, shards, q)
+	ret0, _ := ret[0].(rangefunc.Answer)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Sweep indicates an expected call of Sweep.
+func (mr *MockShardReaderMockRecorder) Sweep(ctx, shards, q any) *MockShardReaderSweepCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardReader)(nil).Sweep), ctx, shards, q)
+	return &MockShardReaderSweepCall{Call: call}
+}
+
+// MockShardReaderSweepCall wrap *gomock.Call
+type MockShardReaderSweepCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardReaderSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockShardReaderSweepCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardReaderSweepCall) Do(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Answer, error)) *MockShardReaderSweepCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardReaderSweepCall) DoAndReturn(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Answer, error)) *MockShardReaderSweepCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // MockShardWriter is a mock of ShardWriter interface.
 type MockShardWriter struct {
 	ctrl     *gomock.Controller

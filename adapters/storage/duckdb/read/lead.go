@@ -16,11 +16,12 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalogue.SeriesID, take func(catalogue.SeriesID, []rawdata.Column)) error {
 			// The view is newer than the source, and so may be what is in the file.
 			earlier := newSource(src.watched, src.query.Earlier(), past)
-			c := sampleCollector{reader: s, use: func(_ *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
+			c := s.newSampleCollector(true, func(_ *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
 				take(id, columns)
 				return nil
-			}}
-			return c.collect(ctx, selection{source: earlier, ids: ids, spans: earlier.storedSpans()})
+			})
+			defer c.close()
+			return c.add(ctx, []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}, nil)
 		})
 		if err != nil {
 			return fmt.Errorf("read shard %d before the range: %w", src.shard.ID(), err)

@@ -78,10 +78,15 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 	return nil
 }
 
-// pass narrows the pack to a span, and calls use if something is left.
+// narrow narrows the pack to a span, and reports whether something is left.
+func (f *found) narrow(span shardfile.Span) (some bool) {
+	f.Span, some = f.Intersect(span)
+	return some
+}
+
+// pass calls use with what is left of the pack in a span, if anything.
 func (f *found) pass(span shardfile.Span, use func(*found) error) error {
-	var some bool
-	if f.Span, some = f.Intersect(span); !some {
+	if !f.narrow(span) {
 		return nil
 	}
 	return use(f)

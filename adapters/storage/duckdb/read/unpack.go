@@ -66,14 +66,19 @@ type unpacker struct {
 
 var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
 
+// unpack replaces the samples by those of a series' packs, in order.
+func (u *unpacker) unpack(packs []shardfile.Pack) error {
+	u.samples.Reset()
+	return u.sorter.Each(packs, func(some pack.Samples) error { u.samples.Append(some); return nil })
+}
+
 // unpack returns a block for each of windows. packs returns those of the k-th series.
 func (p *selection) unpack(windows []shardfile.Window, packs func(k int) []shardfile.Pack) ([]*cache.Block[rawdata.Column], error) {
 	u, _ := unpackers.Get().(*unpacker)
 	defer unpackers.Put(u)
 	items := byWindow[rawdata.Column](p, windows)
 	for k := range p.ids {
-		u.samples.Reset()
-		if err := u.sorter.Each(packs(k), func(some pack.Samples) error { u.samples.Append(some); return nil }); err != nil {
+		if err := u.unpack(packs(k)); err != nil {
 			return nil, err
 		}
 		for w, window := range windows {
