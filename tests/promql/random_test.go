@@ -190,11 +190,37 @@ func (r random) fill(t *testing.T, s *store) {
 			if i%5 == 0 {
 				ls = labels.FromStrings("__name__", name, "host", fmt.Sprint("h", i))
 			}
+			if i == 7 {
+				ls = labels.NewBuilder(ls).Set("__type__", "gauge").Labels()
+			}
 			r.series(t, to, ls, name)
 		}
 	}
+	for host := range 3 {
+		r.buckets(t, to, fmt.Sprint("h", host))
+	}
 	if err := to.Commit(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// buckets writes a classic histogram with gaps.
+func (r random) buckets(t *testing.T, to storage.AppenderV2, host string) {
+	t.Helper()
+	bounds := []string{"0.1", "0.25", "1", "10", "+Inf"}
+	counts := make([]float64, len(bounds))
+	for at := r.Int64N(hour / 2); at < 4*hour; at += 30_000 {
+		if r.IntN(100) == 0 {
+			at += hour / 3
+		}
+		added := 0.0
+		for i, le := range bounds {
+			added += float64(r.IntN(5))
+			counts[i] += added
+			if _, err := to.Append(0, labels.FromStrings("__name__", "waits_bucket", "host", host, "le", le), 0, at, counts[i], nil, nil, storage.AppendV2Options{}); err != nil {
+				t.Fatal(err)
+			}
+		}
 	}
 }
 
@@ -234,7 +260,7 @@ func (r random) one(of ...string) string { return of[r.IntN(len(of))] }
 
 func (r random) question() adapter.Question {
 	text := r.aggregation()
-	switch r.IntN(8) {
+	switch r.IntN(10) {
 	case 0:
 		text += " " + r.one("+", "/", "* on (dc) group_left", "and", "or", "> bool") + " " + r.aggregation()
 	case 1:
@@ -245,6 +271,10 @@ func (r random) question() adapter.Question {
 		text = r.one("absent", "abs", "timestamp", "scalar", "sum", "count") + "(" + text + ")"
 	case 5, 6:
 		text = r.arithmetic(2)
+	case 7:
+		text = r.top()
+	case 8:
+		text = r.quantile()
 	case 4:
 		text = "max_over_time((" + text + ")[10m:1m])"
 	}
@@ -279,6 +309,25 @@ func (r random) arithmetic(depth int) string {
 		matching += " ()"
 	}
 	return side() + " " + op + " " + matching + " " + side()
+}
+
+// top returns a topk or bottomk, also of equal values and NaNs.
+func (r random) top() string {
+	of := r.one("level", "odd", "requests_total", "count_over_time(level[1m])", "max by (host, dc) (level)")
+	around := r.one("%s", "%s", "%s * 2", "count(%s)")
+	if r.IntN(3) == 0 { // The engine has these series in any order, so it keeps any of equal ones.
+		of, around = r.one("level % 2 * 0", "(level % 3) ^ 0.5", "topk(9, level)"), r.one("count(%s)", "min(%s)")
+	}
+	grouping := r.one("", "", "by (dc)", "by (rack, dc)", "without (host)", "by (__name__)", "without ()")
+	text := fmt.Sprintf("%s %s (%s, %s)", r.one("topk", "bottomk"), grouping, r.one("1", "2", "3", "5", "2.5", "0", "100", "NaN", "(4)", "time() % 3"), of)
+	return fmt.Sprintf(around, text)
+}
+
+// quantile returns a histogram_quantile, also of buckets that are missing, fall or have no bounds.
+func (r random) quantile() string {
+	of := r.one("waits_bucket", "rate(waits_bucket[5m])", "max by (le) (waits_bucket)", "max by (le, host) (increase(waits_bucket[9m]))", "level", "1 / waits_bucket",
+		`waits_bucket{le!="+Inf"}`, `waits_bucket{host="h1"} * 0`, "topk(99, waits_bucket)")
+	return fmt.Sprintf(r.one("histogram_quantile(%s, %s)", "histogram_quantile(%s, %s) * 1000"), r.one("0", "0.5", "0.9", "0.99", "1", "2", "NaN"), of)
 }
 
 // aggregation returns a random one, or only what it would be of.

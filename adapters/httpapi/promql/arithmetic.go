@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -10,11 +11,7 @@ import (
 	"github.com/prometheus/prometheus/schema"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
-
-// The engine pairs the series of an operator anew at each step, which costs more than reading them. Results of Sweep have a value or a
-// stale marker at every step, so their series are paired once.
 
 // operators are those that keep all steps and remove the names of metrics.
 var operators = map[parser.ItemType]func(a, b float64) float64{
@@ -29,9 +26,8 @@ func isArithmetic(n *parser.BinaryExpr) bool {
 	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, schema.IsMetadataLabel))
 }
 
-// compute puts the result of an operator in the place of those of its sides, if these have one or are numbers.
-func (q *queryable) compute(ctx context.Context, e parser.Expr, steps int, results map[parser.Expr]*seriesSet) error {
-	n, _ := e.(*parser.BinaryExpr)
+// arithmetic returns the result of an operator if its sides have one or are numbers, and otherwise nil.
+func (q *queryable) arithmetic(ctx context.Context, n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet) (set *seriesSet, err error) {
 	side := func(e parser.Expr) (operand, bool) {
 		if number, ok := unwrap(e).(*parser.NumberLiteral); ok {
 			return operand{number: number.Val}, true
@@ -42,19 +38,14 @@ func (q *queryable) compute(ctx context.Context, e parser.Expr, steps int, resul
 	left, hasLeft := side(n.LHS)
 	right, hasRight := side(n.RHS)
 	if !hasLeft || !hasRight || left.set == nil && right.set == nil {
-		return nil
+		return nil, nil //nolint:nilnil // the engine computes it
 	}
-	all, ok := pairs(n, left, right)
-	if !ok {
-		return nil
+	if all, ok := pairs(n, left, right); ok {
+		if err = q.take(ctx, len(all)*steps*valueBytes); err == nil {
+			set = combine(n.Op, all, left, right)
+		}
 	}
-	if err := q.take(ctx, len(all)*steps*valueBytes); err != nil {
-		return err
-	}
-	delete(results, unwrapParentheses(n.LHS))
-	delete(results, unwrapParentheses(n.RHS))
-	results[e] = combine(n.Op, all, left, right)
-	return nil
+	return set, err
 }
 
 // operand is a side of an operator: series from Sweep, or else a number.
@@ -88,14 +79,12 @@ func pairs(n *parser.BinaryExpr, left, right operand) (all []pair, ok bool) {
 
 // withNumber pairs each series of one side with the number of the other.
 func withNumber(left, right operand) (all []pair) {
-	if left.set != nil {
-		for _, s := range left.set.series {
-			all = append(all, pair{labels: s.labels.DropReserved(schema.IsMetadataLabel), left: s})
+	for _, s := range cmp.Or(left.set, right.set).series {
+		p := pair{labels: s.labels.DropReserved(schema.IsMetadataLabel), left: s}
+		if left.set == nil {
+			p.left, p.right = nil, s
 		}
-		return all
-	}
-	for _, s := range right.set.series {
-		all = append(all, pair{labels: s.labels.DropReserved(schema.IsMetadataLabel), right: s})
+		all = append(all, p)
 	}
 	return all
 }
@@ -105,16 +94,11 @@ func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) 
 	if m.Card == parser.CardOneToMany {
 		many, one = one, many
 	}
-	names := slices.Clone(m.MatchingLabels)
-	signature := labels.Labels.BytesWithLabels
-	if !m.On {
-		names, signature = append(names, reserved...), labels.Labels.BytesWithoutLabels
-	}
-	slices.Sort(names)
+	by := signatureOf(m.On, m.MatchingLabels, reserved...)
 	var text []byte
 	partners := make(map[string]*series, len(one))
 	for _, s := range one {
-		text = signature(s.labels, text, names...)
+		text = by(s.labels, text)
 		partners[string(text)] = s
 	}
 	if len(partners) < len(one) {
@@ -122,7 +106,7 @@ func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) 
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
 	for _, s := range many {
-		text = signature(s.labels, text, names...)
+		text = by(s.labels, text)
 		partner := partners[string(text)]
 		if partner == nil {
 			continue
@@ -156,16 +140,14 @@ func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
 		}
 	}
 	for _, p := range all {
-		var steps *rawdata.Column
 		valuesOf := func(s *series) []float64 {
 			if s == nil {
 				return nil
 			}
-			steps = &s.columns[0]
-			return steps.Values()
+			return s.columns[0].Values()
 		}
 		as, bs := valuesOf(p.left), valuesOf(p.right)
-		values := make([]float64, steps.Len())
+		values := make([]float64, max(len(as), len(bs)))
 		a, b := left.number, right.number
 		for i := range values {
 			if as != nil {
@@ -178,8 +160,7 @@ func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
 				values[i] = metric.Canonical(compute(a, b))
 			}
 		}
-		step, _ := steps.Step()
-		set.series = append(set.series, &series{labels: p.labels, columns: []rawdata.Column{rawdata.NewRegularColumn(steps.At(0), step, values)}, from: noTime})
+		set.series = append(set.series, cmp.Or(p.left, p.right).with(p.labels, values))
 	}
 	return set
 }

@@ -34,7 +34,7 @@ var (
 var reserved = []string{model.MetricNameLabel, model.MetricTypeLabel, model.MetricUnitLabel}
 
 // Sweep has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
-// without one. It computes arithmetic with the results of a range of steps, too. It makes from, which comes from NewQueryable,
+// without one. It derives from the results of a range of steps, too (derived.go). It makes from, which comes from NewQueryable,
 // answer with the results where the statement had them. Call it once, before the statement is evaluated. The engine evaluates the rest.
 func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
 	q, ok := from.(*queryable)
@@ -42,7 +42,11 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 		return nil
 	}
 	f := sweepFinder{statement: s}
-	f.visit(&s.Expr)
+	if s.Interval == 0 {
+		f.visit(&s.Expr)
+	} else {
+		f.operand(&s.Expr)
+	}
 	if len(f.found) == 0 {
 		return nil
 	}
@@ -68,12 +72,12 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 			results[*places[i]] = set
 		}
 	}
-	for _, at := range f.arithmetic {
-		if err := q.compute(ctx, *at, f.steps(), results); err != nil {
+	for _, at := range f.derived {
+		if err := q.derive(ctx, *at, f.steps(), results); err != nil {
 			return err
 		}
 	}
-	for _, at := range append(places, f.arithmetic...) {
+	for _, at := range append(places, f.derived...) {
 		if set := results[*at]; set != nil {
 			if err := q.replace(ctx, at, f.steps(), set); err != nil {
 				return err
@@ -95,9 +99,9 @@ type swept struct {
 type sweepFinder struct {
 	statement *parser.EvalStmt
 	found     []swept
-	// arithmetic are the operators that may be computed from what was found, each after those in its sides.
-	arithmetic []*parser.Expr
-	names      int // how many of the expressions around the present one may ask for names of metrics
+	// derived are the expressions that may be computed from what was found, each after those in its operands.
+	derived []*parser.Expr
+	names   int // how many of the expressions around the present one may ask for names of metrics
 }
 
 // steps returns the number of times at which the statement is evaluated.
@@ -110,20 +114,21 @@ func (f *sweepFinder) steps() int {
 
 // visit looks at an expression that is evaluated at each step.
 func (f *sweepFinder) visit(at *parser.Expr) {
+	if operands := operandsOf(*at); operands != nil && f.statement.Interval != 0 && f.names == 0 {
+		for _, one := range operands {
+			f.operand(one)
+		}
+		f.derived = append(f.derived, at)
+		return
+	}
 	switch n := (*at).(type) {
 	case *parser.ParenExpr:
 		f.visit(&n.Expr)
 	case *parser.UnaryExpr:
 		f.visit(&n.Expr)
 	case *parser.BinaryExpr:
-		if f.statement.Interval == 0 || f.names > 0 || !isArithmetic(n) {
-			f.visit(&n.LHS)
-			f.visit(&n.RHS)
-			return
-		}
-		f.side(&n.LHS)
-		f.side(&n.RHS)
-		f.arithmetic = append(f.arithmetic, at)
+		f.visit(&n.LHS)
+		f.visit(&n.RHS)
 	case *parser.Call:
 		switch n.Func.Name {
 		case "absent", "info", "timestamp", "start_timestamp": // they treat selectors in another way
@@ -151,13 +156,13 @@ func (f *sweepFinder) visit(at *parser.Expr) {
 	}
 }
 
-// side looks at a side of an operator in arithmetic. Its series are computed next to the samples at any step, also those of a selector.
-func (f *sweepFinder) side(at *parser.Expr) {
+// operand looks at an operand of what is derived, or at all of a range query. Its series are computed next to the samples at any step, also those of a selector.
+func (f *sweepFinder) operand(at *parser.Expr) {
 	var found swept
 	ok := false
 	switch n := (*at).(type) {
 	case *parser.ParenExpr:
-		f.side(&n.Expr)
+		f.operand(&n.Expr)
 		return
 	case *parser.Call:
 		found, ok = f.alone(n)

@@ -1,0 +1,71 @@
+package promql
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// quantileOf returns what a histogram_quantile asks for, if that is a plain number of which the engine does not warn.
+func quantileOf(n *parser.Call) (quantile float64, ok bool) {
+	if n.Func.Name != "histogram_quantile" {
+		return 0, false
+	}
+	number, ok := unwrap(n.Args[0]).(*parser.NumberLiteral)
+	if !ok {
+		return 0, false
+	}
+	return number.Val, number.Val >= 0 && number.Val <= 1
+}
+
+// quantiles computes a histogram_quantile from series of buckets. It returns nil where the engine has something to say about them.
+func quantiles(n *parser.Call, buckets *seriesSet) *seriesSet {
+	quantile, _ := quantileOf(n)
+	set := &seriesSet{fetched: true, next: -1, warnings: buckets.warnings}
+	seen := map[uint64]bool{}
+	for _, group := range groupsOf(buckets.series, signatureOf(false, nil, model.BucketLabel)) {
+		values := quantileRow(quantile, group)
+		ls := labels.NewBuilder(group[0].labels).Del(reserved...).Del(model.BucketLabel).Labels()
+		if values == nil || seen[ls.Hash()] {
+			return nil
+		}
+		seen[ls.Hash()] = true
+		set.series = append(set.series, group[0].with(ls, values))
+	}
+	return set
+}
+
+// quantileRow returns the quantile of one histogram at each step, or nil if a bound is no number, or counts fall from one bucket to the next.
+func quantileRow(quantile float64, group []*series) []float64 {
+	bounds := make([]float64, len(group))
+	for i, s := range group {
+		var err error
+		if bounds[i], err = strconv.ParseFloat(s.labels.Get(model.BucketLabel), 64); err != nil || math.IsNaN(bounds[i]) {
+			return nil
+		}
+	}
+	values, buckets := make([]float64, group[0].columns[0].Len()), make(promql.Buckets, 0, len(group))
+	for step := range values {
+		buckets = buckets[:0]
+		for i, s := range group {
+			if count := s.columns[0].Values()[step]; !metric.IsStale(count) {
+				buckets = append(buckets, promql.Bucket{UpperBound: bounds[i], Count: count})
+			}
+		}
+		if values[step] = metric.StaleMarker; len(buckets) == 0 {
+			continue
+		}
+		value, falls, _, _, _, _ := promql.BucketQuantile(quantile, buckets)
+		if falls {
+			return nil
+		}
+		values[step] = metric.Canonical(value)
+	}
+	return values
+}
