@@ -1,0 +1,6 @@
+//go:build !linux
+
+package system
+
+// ReleaseProgram does nothing here.
+func ReleaseProgram() {}
