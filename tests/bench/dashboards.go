@@ -20,7 +20,6 @@ import (
 const (
 	viewers       = 8 // each looks at the dashboard of an application
 	panelsEach    = 20
-	refreshes     = 2
 	repeatsMin    = 3 // of a question about everything
 	repeatsMax    = 30
 	repeatSpan    = 3 * time.Second
@@ -170,7 +169,7 @@ func (t *trial) view(ctx context.Context, s *system, now func() time.Time) (all 
 	for viewer := range viewers {
 		wg.Go(func() {
 			var paths []string
-			for range refreshes {
+			for range t.refreshes {
 				paths = append(paths, t.shape.Panels(viewer%t.shape.Apps, panelsEach, now())...)
 			}
 			each[viewer], errs[viewer] = askRepeatedly(ctx, s, paths)

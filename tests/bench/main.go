@@ -40,6 +40,7 @@ type options struct {
 	scale, speed float64
 	span         time.Duration
 	connections  int
+	refreshes    int
 	idle         time.Duration
 
 	environment, peerFlags []string // further settings of nodes and of VictoriaMetrics
@@ -71,6 +72,7 @@ func main() {
 	flag.Float64Var(&o.speed, "speed", 0, "how many times faster than life the shapes are sent; 0: each as it is made for")
 	flag.DurationVar(&o.span, "span", 0, "time that the samples of a shape cover; 0: as each is made")
 	flag.IntVar(&o.connections, "connections", 1, "connections that send the shapes to each system; Prometheus opens more where one is too slow")
+	flag.IntVar(&o.refreshes, "refreshes", 2, "how often each dashboard is loaded")
 	flag.DurationVar(&o.idle, "idle", 0, "how long the systems rest before the shapes are sent, to say what that takes")
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
 	flag.Parse()
@@ -93,8 +95,8 @@ func (o options) check() error {
 	if o.hosts < 1 || o.times < 1 || o.rounds < 1 || o.loads < 1 {
 		return errors.New("-hosts, -samples, -rounds and -loads must be at least 1")
 	}
-	if o.scale <= 0 || o.speed < 0 || o.span < 0 || o.idle < 0 || o.connections < 1 {
-		return errors.New("-scale and -connections must be more than 0, -speed, -span and -idle not less")
+	if o.scale <= 0 || o.speed < 0 || o.span < 0 || o.idle < 0 || o.connections < 1 || o.refreshes < 1 {
+		return errors.New("-scale, -connections and -refreshes must be more than 0, -speed, -span and -idle not less")
 	}
 	if o.step < 0 || o.step > stepMax {
 		return fmt.Errorf("-step is %d; expected 0 to %d", o.step, stepMax)
