@@ -7,13 +7,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
 	"runtime/debug"
+	"sync"
 	"syscall"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 )
 
 // Run executes the program with its arguments, without its name, and returns the exit code. A running server stops in
@@ -48,16 +49,6 @@ const (
 	goHeapGrowth  = "GOGC"
 )
 
-const (
-	// heapGrowth is by how many percent the heap grows before garbage is collected. With Go's default of 100 the heap
-	// doubles, which is too much for a node with a million series. 30 took no more processor time than 50, for memory that is
-	// new to the process has its price, too.
-	heapGrowth = 30
-	// heapFloorBytes are allocated and never touched, so that they count as heap but use no memory. Without them a small
-	// node collects garbage every few megabytes, after every second large answer.
-	heapFloorBytes = 64 << 20
-)
-
 // serve runs a node with the configuration that read returns until ctx ends. SIGHUP makes it read the configuration
 // again.
 func serve(ctx context.Context, read func() (Config, error), getenv func(string) string, stderr io.Writer) error {
@@ -75,10 +66,12 @@ func serve(ctx context.Context, read func() (Config, error), getenv func(string)
 		debug.SetMemoryLimit(limit)
 	}
 	if getenv(goHeapGrowth) == "" {
-		debug.SetGCPercent(heapGrowth)
+		var pacing sync.WaitGroup
+		defer pacing.Wait()
+		running, stop := context.WithCancel(context.WithoutCancel(ctx))
+		defer stop()
+		pacing.Go(func() { system.PaceCollector(running, system.NewClock()) })
 	}
-	floor := make([]byte, heapFloorBytes)
-	defer runtime.KeepAlive(floor)
 	c.welcome = newWelcome(c, stderr)
 	c.welcome.ordinary(logger).Object("config", c).Str("version", version()).Msg("starting")
 	c.warnOfTokens(logger)
