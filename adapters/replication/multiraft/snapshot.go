@@ -125,7 +125,7 @@ func (r *Replica) truncate(durable uint64, out *Effects) {
 	to := min(durable, r.applied)
 	if !r.alone() {
 		floor := to - min(to, r.limits.TrailingEntriesMax)
-		to = max(floor, min(to, r.needed(floor)))
+		to = max(floor, min(to, r.needed(to)))
 	}
 	if to <= r.view.truncated.Index || to > r.view.last {
 		return
@@ -141,10 +141,14 @@ func (r *Replica) truncate(durable uint64, out *Effects) {
 	out.Appends = append(out.Appends, a)
 }
 
-// needed returns the index up to which all active followers have the log; floor on a replica that does not lead.
-func (r *Replica) needed(floor uint64) uint64 {
+// followerShare is the part of TrailingEntriesMax that a follower keeps for the others, in case it leads next. They are hardly
+// ever so far apart unless one is down, and for that one no leader keeps anything.
+const followerShare = 32
+
+// needed returns the index up to which all active followers have the log. A replica that does not lead guesses it from durable.
+func (r *Replica) needed(durable uint64) uint64 {
 	if r.role != raft.StateLeader {
-		return floor
+		return durable - min(durable, r.limits.TrailingEntriesMax/followerShare+1)
 	}
 	least := r.applied
 	r.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
