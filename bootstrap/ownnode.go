@@ -25,13 +25,21 @@ func (o ownNode) Propose(ctx context.Context, id shard.ID, command []byte) ([]by
 	return o.member.replication.Propose(ctx, id, command)
 }
 
+// ProposeEach implements outbound.Node.
+func (o ownNode) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	o.member.replication.ProposeEach(ctx, commands, answered)
+}
+
 // Claim implements outbound.Node.
 func (o ownNode) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
 	return o.member.registrar.Claim(ctx, id, claim)
 }
 
 // Flush implements outbound.Node.
-func (o ownNode) Flush(ctx context.Context) error { return o.member.maintainer.Flush(ctx) }
+func (o ownNode) Flush(ctx context.Context) error {
+	o.CatchUp(ctx)
+	return o.member.maintainer.Flush(ctx)
+}
 
 // DigestAt implements outbound.Node.
 func (o ownNode) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {

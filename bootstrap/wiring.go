@@ -62,9 +62,10 @@ func (m *member) buildReplication() (err error) {
 		Dial: func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
 			return m.peers.Dial(ctx, node, link.Raft)
 		},
-		Receive: func(group uint64, msg *raftpb.Message) { m.replication.Receive(multiraft.GroupID(group), msg) },
-		Lost:    func(group uint64, msg *raftpb.Message) { m.replication.Lost(multiraft.GroupID(group), msg) },
-		Entropy: system.Entropy{}, Observer: n.metrics.Transport(), Log: n.logger,
+		Receive:  func(group uint64, msg *raftpb.Message) { m.replication.Receive(multiraft.GroupID(group), msg) },
+		Together: func(receive func()) { m.replication.Together(receive) },
+		Lost:     func(group uint64, msg *raftpb.Message) { m.replication.Lost(multiraft.GroupID(group), msg) },
+		Entropy:  system.Entropy{}, Observer: n.metrics.Transport(), Log: n.logger,
 	})
 	if err != nil {
 		return err
@@ -115,7 +116,15 @@ func (m *member) buildReplication() (err error) {
 type raftTransport struct{ stream *stream.Transport }
 
 // Send implements multiraft.Transport.
-func (t raftTransport) Send(id multiraft.GroupID, m *raftpb.Message) { t.stream.Send(uint64(id), m) }
+func (t raftTransport) Send(id multiraft.GroupID, m *raftpb.Message, wait time.Duration) {
+	t.stream.Send(uint64(id), m, wait)
+}
+
+// PlaceOf implements multiraft.Transport.
+func (t raftTransport) PlaceOf(id multiraft.GroupID, replica uint64) string {
+	node, _ := t.stream.Locate(uint64(id), replica)
+	return node.String()
+}
 
 // buildRequests builds the use cases of clients: writes and queries.
 func (m *member) buildRequests(placement shard.Map) {
@@ -128,7 +137,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.members = route.Peers{Self: n.self().ID(), Own: m.own, Others: func(id cluster.NodeID) outbound.Node { return m.peers.Client(id) }}
 	m.proposer = route.NewProposer(where, m.members)
 	m.writer = ingest.New(ingest.Options{
-		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, Local: m.replication, WriteGate: m.storage.shards,
+		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, Batches: m.proposer, WriteGate: m.storage.shards,
 		Limits: outbound.SeriesLimits{Shard: n.config.SeriesPerShard, Metric: n.config.SeriesPerMetric},
 		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{},
 		Special: func() bool { return m.view.State().FormatLevel() >= meta.LevelSpecialValues },

@@ -76,7 +76,7 @@ func (c *call) stepLocked(ev Event) {
 // act carries out the pending effects. If there is only one and no goroutine is running, it does so itself and returns
 // the event. Otherwise it starts goroutines, which send their events to the inbox.
 func (c *call) act(ctx context.Context) (Event, bool) {
-	c.proposeLocally(ctx)
+	c.proposeTogether(ctx)
 	for len(c.effects) > 0 {
 		e := c.effects[0]
 		alone := len(c.effects) == 1 && c.running == 0 && len(c.inbox) == 0
@@ -110,17 +110,17 @@ func (c *call) act(ctx context.Context) (Event, bool) {
 	return Event{}, false
 }
 
-// proposeLocally proposes at once what this node leads, if that is more than one command.
-func (c *call) proposeLocally(ctx context.Context) {
-	local := c.recorder.options.Local
-	if local == nil || len(c.effects) < 2 || c.contextEnded {
+// proposeTogether proposes all commands that are ready at once, if they are more than one.
+func (c *call) proposeTogether(ctx context.Context) {
+	batches := c.recorder.options.Batches
+	if batches == nil || len(c.effects) < 2 || c.contextEnded {
 		return
 	}
 	var commands []outbound.ShardCommand
 	var tasks []*Task
 	others := c.effects[:0:0]
 	for _, e := range c.effects {
-		if e.Kind != Propose || !local.Leads(e.Task.shard) {
+		if e.Kind != Propose {
 			others = append(others, e)
 			continue
 		}
@@ -132,7 +132,7 @@ func (c *call) proposeLocally(ctx context.Context) {
 	c.effects = others
 	c.running += len(commands)
 	go func(inbox chan<- message) {
-		local.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
+		batches.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
 			inbox <- message{finished: true, event: Event{Kind: Proposed, Task: tasks[i], Outcome: outcome, Err: err}}
 		})
 	}(c.inbox)

@@ -16,7 +16,7 @@ import (
 
 func TestSeriesNumbering(t *testing.T) {
 	ctrl := gomock.NewController(t)
-	proposer, series := outboundmock.NewMockProposer(ctrl), outboundmock.NewMockShardWriter(ctrl)
+	proposer, series := outboundmock.NewMockBatchProposer(ctrl), outboundmock.NewMockShardWriter(ctrl)
 	series.EXPECT().NumberSeries(shard.ID(3), []string{"a", "b"}, gomock.Any()).Times(2).
 		DoAndReturn(func(_ shard.ID, _ []string, numbers []uint32) uint32 {
 			copy(numbers, []uint32{8, 0})

@@ -11,15 +11,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// evenLeader leads the even shards of a node.
-type evenLeader struct {
+// batching is a node that takes commands together.
+type batching struct {
 	*node
 	together atomic.Int64
 }
 
-func (*evenLeader) Leads(id shard.ID) bool { return id%2 == 0 }
-
-func (l *evenLeader) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (l *batching) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
 	l.together.Add(1)
 	for i, c := range commands {
 		outcome, err := l.node.Propose(ctx, c.Shard, c.Command)
@@ -27,12 +25,12 @@ func (l *evenLeader) ProposeEach(ctx context.Context, commands []outbound.ShardC
 	}
 }
 
-// TestLocalShardsAreProposedTogether has some shards of a write refuse it at first.
-func TestLocalShardsAreProposedTogether(t *testing.T) {
+// TestShardsAreProposedTogether has some shards of a write refuse it at first.
+func TestShardsAreProposedTogether(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, 8)
-	o, local := n.options(), &evenLeader{node: n}
-	o.Local = local
+	o, local := n.options(), &batching{node: n}
+	o.Batches = local
 	var refused [8]atomic.Bool
 	n.onPropose(func(_ context.Context, id shard.ID, _ []byte, applied bool) error {
 		if !applied && id%4 < 2 && !refused[id].Swap(true) {

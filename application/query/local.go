@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/consistency"
@@ -107,6 +108,20 @@ func (l *Local) ListSeries(ctx context.Context, read consistency.Read, listing m
 		return err
 	})
 	return items, err
+}
+
+// catchUpMax bounds CatchUp.
+const catchUpMax = time.Second
+
+// CatchUp lets the replicas here apply all that was acknowledged, as far as their leaders answer soon.
+func (l *Local) CatchUp(ctx context.Context) {
+	var shards []shard.ID
+	for _, status := range l.replicas.Shards() {
+		shards = append(shards, status.Shard)
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpMax)
+	defer cancel()
+	_ = l.replicas.Fence(ctx, shards) // the others stay as they are
 }
 
 // run calls compute once the replicas are as fresh as required and a slot is free. Freshness is checked last, because

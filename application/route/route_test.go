@@ -29,10 +29,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // town is a cluster of named nodes that answer as a test says; the router stands on the node "here".
 type town struct {
-	state *cluster.State
-	here  []outbound.ShardStatus
-	mu    sync.Mutex
-	asked []string // node of each question, in order of arrival
+	state   *cluster.State
+	here    []outbound.ShardStatus
+	mu      sync.Mutex
+	asked   []string     // node of each question, in order of arrival
+	batches atomic.Int64 // calls of ProposeEach
 	// answer decides what a node says to a question about shards.
 	answer func(ctx context.Context, node string, shards []shard.ID) error
 }
@@ -162,6 +163,14 @@ func (n node) ListSeries(ctx context.Context, r consistency.Read, _ metric.Listi
 
 func (n node) Propose(ctx context.Context, s shard.ID, _ []byte) ([]byte, error) {
 	return []byte(n.name), n.w.ask(ctx, n.name, []shard.ID{s})
+}
+
+func (n node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	n.w.batches.Add(1)
+	for i, c := range commands {
+		outcome, err := n.Propose(ctx, c.Shard, c.Command)
+		answered(i, outcome, err)
+	}
 }
 
 func (w *town) Shard(s shard.ID) (outbound.ShardStatus, bool) {
@@ -484,6 +493,38 @@ func TestOnlyWhatNobodyTookIsOfferedAgain(t *testing.T) {
 	}
 }
 
+// TestEachLeaderGetsItsCommandsTogether has shards that b and c lead, one that has moved from b to c, one whose outcome is unknown,
+// one that nobody takes, and one that does not exist.
+func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
+	w := newTown(t, 6, 3, "here", "b", "c")
+	var commands []outbound.ShardCommand
+	for s, leader := range []string{"b", "c", "b", "b", "c", "c"} {
+		on, _ := w.state.Shard(shard.ID(s)).On(id(t, leader))
+		w.here[s].LeaderReplica = uint64(on.ID)
+		commands = append(commands, outbound.ShardCommand{Shard: shard.ID(s)})
+	}
+	w.answer = func(_ context.Context, node string, shards []shard.ID) error {
+		switch {
+		case shards[0] == 4:
+			return outbound.ErrAmbiguous
+		case shards[0] == 5, shards[0] == 3 && node != "c":
+			return outbound.ErrNotProposed
+		}
+		return nil
+	}
+	p, _ := w.router(t)
+	got := make([]string, len(commands)+1)
+	p.ProposeEach(t.Context(), append(commands, outbound.ShardCommand{Shard: 9}), func(i int, outcome []byte, err error) {
+		if err != nil {
+			outcome = []byte(fault.From(err).Code())
+		}
+		got[i] += string(outcome)
+	})
+	if want := []string{"b", "c", "b", "c", "outcome_unknown", "no_leader", "no_leader"}; !slices.Equal(got, want) || w.batches.Load() != 2 {
+		t.Errorf("answers %q in %d batches, want %q in 2", got, w.batches.Load(), want)
+	}
+}
+
 func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, 1, 2, "b", "c")
@@ -498,6 +539,11 @@ func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 		}
 		if took := time.Since(start); took > 2*time.Second {
 			t.Fatalf("waited %v for a frozen node", took)
+		}
+		var err error
+		p.ProposeEach(t.Context(), []outbound.ShardCommand{{}}, func(_ int, _ []byte, failure error) { err = failure })
+		if took := time.Since(start); took > 4*time.Second || !errors.Is(err, outbound.ErrAmbiguous) {
+			t.Fatalf("error %v after %v of a batch, want an unknown outcome", err, took)
 		}
 	})
 }

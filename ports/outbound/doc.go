@@ -18,4 +18,4 @@
 // names the error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound Clock,Entropy,GroupController,MemberProber,MetaGroup,Node,Proposer,Recruiter,ReplicaManager,Replication,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BatchProposer,Clock,Entropy,GroupController,MemberProber,MetaGroup,Node,Proposer,Recruiter,ReplicaManager,Replication,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore

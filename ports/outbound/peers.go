@@ -30,11 +30,11 @@ type Peers interface {
 // Unavailable if the node was not reached or stopped answering, and any node does if it holds no replica of one of the shards. Report
 // also returns Forbidden (not_a_member) if the node does not accept this one as a member of the cluster.
 type Node interface {
-	Proposer
+	BatchProposer
 	ShardQuerier
 
-	// Flush returns once everything that the node's replicas had applied when it was called is on disk and merged
-	// as far as possible.
+	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and merged
+	// as far as possible. Of a shard without a leader that is what the replica has applied.
 	Flush(ctx context.Context) error
 	// DigestAt returns the digest of the shard's content as of the log entry with the given mark. The caller has
 	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is

@@ -29,6 +29,14 @@ type Proposer interface {
 	Claim(ctx context.Context, id shard.ID, claim []byte) (outcome []byte, err error)
 }
 
+// BatchProposer is a Proposer that takes the commands of one write together.
+type BatchProposer interface {
+	Proposer
+	// ProposeEach proposes a command to each of some shards, so that they share frames and writes to the disk. It calls answered,
+	// perhaps concurrently, with the index of each command and what Propose returns for it, and returns after the last.
+	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
+}
+
 // ShardCommand is a command for a shard.
 type ShardCommand struct {
 	Shard   shard.ID
@@ -52,11 +60,8 @@ type ShardStatus struct {
 type Replication interface {
 	// Propose is that of Proposer, for a shard that this node leads.
 	Propose(ctx context.Context, id shard.ID, command []byte) (outcome []byte, err error)
-	// ProposeEach proposes a command to each of some shards that this node leads, so that they share a write to the disk. It calls
-	// answered, one call after the other, with the index of each command and what Propose returns for it, and returns after the last.
+	// ProposeEach is that of BatchProposer, for shards that this node leads.
 	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
-	// Leads reports, at once, whether this node leads the shard.
-	Leads(id shard.ID) bool
 	// Shard returns, at once, the status of this node's replica of the shard, or false if there is none.
 	Shard(id shard.ID) (ShardStatus, bool)
 	// Shards returns, at once, the status of every replica on this node, ascending by shard.

@@ -182,7 +182,7 @@ func (h *host) run(t *testing.T, links *link.Server, calls *rpc.Server) {
 func (h *host) send(to, index uint64) {
 	h.transport.Send(1, &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: proto.Uint64(9), To: &to, Index: &index,
-	})
+	}, 0)
 }
 
 // exchange sends until a message with this index arrived: what was sent before may be lost.

@@ -124,11 +124,12 @@ func (c *Client) unreachable(err error) *fault.Error {
 // Propose implements outbound.Proposer at the node, which must lead the shard. It returns ErrNotProposed only when
 // the command certainly did not get into a log: the node answered so, or nothing was sent to it.
 func (c *Client) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {
-	outcome, sent, err := c.ask(ctx, frame.Propose, id, command)
-	if err != nil {
-		return nil, c.unproposed(sent, err)
-	}
-	return outcome, nil
+	return c.ask(ctx, frame.Propose, id, command)
+}
+
+// ProposeEach implements outbound.BatchProposer at the node, which must lead the shards.
+func (c *Client) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	c.askEach(ctx, frame.Propose, commands, answered)
 }
 
 // Claim implements outbound.Proposer at the node, which must lead the shard.
@@ -137,34 +138,41 @@ func (c *Client) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, 
 	if !c.newClaims() {
 		kind, claim = stream.OldClaim(claim)
 	}
-	outcome, sent, err := c.ask(ctx, kind, id, claim)
-	if err != nil {
-		return nil, c.unproposed(sent, err)
-	}
-	return outcome, nil
+	return c.ask(ctx, kind, id, claim)
 }
 
-// ask sends one proposal or claim. Its error is a *fault.Error. sent is false when it certainly did not arrive.
-func (c *Client) ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, sent bool, err error) {
+// ask sends one proposal or claim.
+func (c *Client) ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
+	c.askEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, answer []byte, failure error) { outcome, err = answer, failure })
+	return outcome, err
+}
+
+// askEach sends proposals or claims as one call.
+func (c *Client) askEach(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
 	select {
 	case c.calls <- struct{}{}:
 		defer func() { <-c.calls }()
 	case <-ctx.Done():
-		return nil, false, c.unreachable(ctx.Err())
 	}
-	if ctx.Err() != nil {
-		return nil, false, c.unreachable(ctx.Err())
+	var open *stream.Proposals
+	err := ctx.Err()
+	if err == nil {
+		open, err = c.proposals.get(ctx)
 	}
-	open, err := c.proposals.get(ctx)
-	if err != nil {
-		return nil, false, c.unreachable(err)
+	if err == nil {
+		err = open.Ask(ctx, kind, commands, func(i int, outcome []byte, err error) {
+			if err != nil {
+				if _, answer := errors.AsType[*fault.Error](err); !answer {
+					err = c.unreachable(err)
+				}
+				err = c.unproposed(true, err)
+			}
+			answered(i, outcome, err)
+		})
 	}
-	outcome, sent, err = open.Ask(ctx, kind, id, data)
-	var answer *fault.Error
-	if err == nil || errors.As(err, &answer) {
-		return outcome, sent, err
+	for i := 0; err != nil && i < len(commands); i++ {
+		answered(i, nil, c.unproposed(false, c.unreachable(err)))
 	}
-	return nil, sent, c.unreachable(err)
 }
 
 // ProposeMeta replicates a change of the cluster's state at the node, which must lead the meta group.

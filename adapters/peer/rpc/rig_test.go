@@ -76,7 +76,7 @@ type remote struct {
 	newClaims atomic.Bool // as local believes
 
 	// plain, when not nil, replaces the mock in benchmarks: a mock is slow.
-	plain   outbound.Proposer
+	plain   outbound.BatchProposer
 	id      cluster.NodeID
 	address string
 	stop    func() // ends it as kill would, once
@@ -94,7 +94,7 @@ func newRemote(tb testing.TB) *remote {
 	return r
 }
 
-func (r *remote) proposing() outbound.Proposer {
+func (r *remote) proposing() outbound.BatchProposer {
 	if r.plain != nil {
 		return r.plain
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -39,6 +40,69 @@ func TestProposeCarriesCommandAndOutcome(t *testing.T) {
 	got, err := r.peers(t).Client(r.id).Propose(ctx, 7, command)
 	if err != nil || string(got) != "outcome" {
 		t.Fatalf("outcome=%q, %v", got, err)
+	}
+}
+
+// proposeEach proposes the number of each shard to it, and returns the outcomes or the codes of errors.
+func proposeEach(ctx context.Context, c *rpc.Client, shards int, each func()) []string {
+	commands, got := make([]outbound.ShardCommand, shards), make([]string, shards)
+	for i := range commands {
+		commands[i] = outbound.ShardCommand{Shard: shard.ID(i), Command: []byte(strconv.Itoa(i))}
+	}
+	c.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
+		if err != nil {
+			outcome = []byte(fault.From(err).Code())
+		}
+		got[i] += string(outcome)
+		each()
+	})
+	return got
+}
+
+// TestCommandsOfAWriteStayTogether sends more than the other end takes at once.
+func TestCommandsOfAWriteStayTogether(t *testing.T) {
+	r := newRemote(t)
+	for _, count := range []int{64, 6} {
+		r.EXPECT().ProposeEach(gomock.Any(), gomock.Len(count), gomock.Any()).Do(
+			func(_ context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+				for i, c := range slices.Backward(commands) {
+					if c.Shard == 3 {
+						answered(i, nil, outbound.ErrNotProposed)
+					} else {
+						answered(i, c.Command, nil)
+					}
+				}
+			})
+	}
+	for i, got := range proposeEach(t.Context(), r.peers(t).Client(r.id), 70, func() {}) {
+		want := strconv.Itoa(i)
+		if i == 3 {
+			want = "no_leader"
+		}
+		if got != want {
+			t.Errorf("shard %d: %q, want %q", i, got, want)
+		}
+	}
+}
+
+// TestAShardThatHangsHidesNoOutcome cancels after the outcome of one shard, which comes with a sign of life.
+func TestAShardThatHangsHidesNoOutcome(t *testing.T) {
+	r := newRemote(t)
+	ended := make(chan error, 1)
+	r.EXPECT().ProposeEach(gomock.Any(), gomock.Len(2), gomock.Any()).Do(
+		func(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+			answered(1, commands[1].Command, nil)
+			<-ctx.Done()
+			ended <- ctx.Err()
+			answered(0, nil, outbound.ErrAmbiguous)
+		})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if got := proposeEach(ctx, r.peers(t).Client(r.id), 2, cancel); !slices.Equal(got, []string{"outcome_unknown", "1"}) {
+		t.Errorf("answers %q, want an unknown outcome and 1", got)
+	}
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("the other node ended with %v, want that it was canceled", err)
 	}
 }
 
@@ -336,7 +400,7 @@ func TestLatest(t *testing.T) {
 }
 
 // instant answers at once.
-type instant struct{ outbound.Proposer }
+type instant struct{ outbound.BatchProposer }
 
 func (instant) Propose(context.Context, shard.ID, []byte) ([]byte, error) {
 	return []byte("outcome"), nil

@@ -2,7 +2,6 @@ package stream
 
 import (
 	"encoding/binary"
-	"runtime"
 	"sync"
 	"time"
 
@@ -19,6 +18,11 @@ import (
 //	ProposalFailure  number | workerpb.Fault
 //	Alive            nothing
 const (
+	// followed is set in the number of a Propose if the next frame is another one of the same write. Nodes of release 03c388b never
+	// reach such numbers, and return them as any others.
+	followed = 1 << 62
+	// togetherMax bounds the commands that are proposed together at the serving end.
+	togetherMax = 64
 	// ProposerSilenceMax is how long either end of a connection for proposals waits for the other.
 	ProposerSilenceMax = 2500 * time.Millisecond
 	// aliveInterval is how often the serving end shows that it runs.
@@ -55,32 +59,44 @@ func newOutbox(conn timedConn) *outbox {
 	return &outbox{conn: conn, wake: make(chan struct{}, 1)}
 }
 
-// add queues a frame of numbers and payload, and reports whether there was room for it.
-func (o *outbox) add(kind frame.Kind, payload []byte, numbers ...uint64) bool {
+// add queues a frame of numbers and payload if there is room for it, and has it sent.
+func (o *outbox) add(kind frame.Kind, payload []byte, numbers ...uint64) {
+	o.put(len(payload), func(b []byte) []byte { return appendFrame(b, kind, payload, numbers...) })
+	o.rouse()
+}
+
+// put queues the frames that write appends, with payloads of so many bytes, and reports whether there was room for them. They
+// leave with the next that rouse follows.
+func (o *outbox) put(bytes int, write func([]byte) []byte) bool {
 	o.mu.Lock()
-	b, start := o.mu.frames, len(o.mu.frames)
-	if start > 0 && start+len(payload) > outboxBytesMax {
-		o.mu.Unlock()
+	defer o.mu.Unlock()
+	if n := len(o.mu.frames); n > 0 && n+bytes > outboxBytesMax {
 		return false
 	}
+	o.mu.frames = write(o.mu.frames)
+	return true
+}
+
+func (o *outbox) rouse() {
+	select {
+	case o.wake <- struct{}{}:
+	default:
+	}
+}
+
+func appendFrame(b []byte, kind frame.Kind, payload []byte, numbers ...uint64) []byte {
+	start := len(b)
 	b = frame.Begin(b, kind)
 	for _, n := range numbers {
 		b = binary.AppendUvarint(b, n)
 	}
 	b = append(b, payload...)
 	frame.Seal(b[start:])
-	o.mu.frames = b
-	o.mu.Unlock()
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-	return true
+	return b
 }
 
 // flush sends what is queued.
 func (o *outbox) flush() error {
-	runtime.Gosched() // Go runs a goroutine next that was just woken, before the other shards of a write have added theirs
 	o.mu.Lock()
 	out := o.mu.frames
 	o.mu.frames = o.spare[:0]

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
@@ -21,9 +23,11 @@ type peer struct {
 	late *time.Timer   // rouses the sender for messages that can wait
 	mu   struct {
 		sync.Mutex
-		queue []queued
-		bytes int
-		down  bool // the last attempt failed: nothing is queued
+		queue   []queued
+		bytes   int
+		appends map[uint64]int // by Raft group: the place in queue of its last MsgApp, if that is known
+		due     time.Time      // when late fires; zero if it does not
+		down    bool           // the last attempt failed: nothing is queued
 	}
 	logged string // the last failure in the log; "" after a success
 }
@@ -36,38 +40,55 @@ type queued struct {
 
 func newPeer(t *Transport, node cluster.NodeID) *peer {
 	p := &peer{t: t, node: node, wake: make(chan struct{}, 1)}
-	p.late = time.AfterFunc(noticeWait, p.rouse)
+	p.mu.appends = map[uint64]int{}
+	p.late = time.AfterFunc(time.Hour, p.rouse)
 	p.late.Stop()
 	return p
 }
 
-// noticeWait is how long a notice of a commit waits for another message to go with.
-const noticeWait = 25 * time.Millisecond
+// waitingBytesMax is the size from which a queue is sent although its messages could wait.
+const waitingBytesMax = 256 << 10
 
-// isNotice reports whether m only reports to a follower that its entries are committed. Nobody waits for that: a read asks the leader,
-// whose answer follows the notice.
-func isNotice(m *raftpb.Message) bool {
-	return m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0 && m.GetCommit() == m.GetIndex()
-}
-
-// offer queues a message and reports whether there was room.
-func (p *peer) offer(q queued) bool {
+// offer queues a message that may wait so long, and reports whether there was room.
+func (p *peer) offer(q queued, wait time.Duration) bool {
 	limits := &p.t.config.Limits
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	fits := !p.mu.down && len(p.mu.queue) < limits.QueueMessagesMax &&
 		(p.mu.bytes+q.size <= limits.QueueBytesMax || len(p.mu.queue) == 0)
 	if fits {
-		p.mu.queue = append(p.mu.queue, q)
-		p.mu.bytes += q.size
+		p.addLocked(q)
 	}
-	switch {
-	case !fits || !isNotice(q.message):
-		defer p.rouse() // also when the peer is down: this starts the next attempt to connect
-	case len(p.mu.queue) == 1:
-		p.late.Reset(noticeWait)
+	if !fits || wait == 0 || p.mu.bytes >= waitingBytesMax {
+		p.rouse() // also when the peer is down: this starts the next attempt to connect
+	} else if due := time.Now().Add(wait); p.mu.due.IsZero() || due.Before(p.mu.due) {
+		p.mu.due = due
+		p.late.Reset(wait)
 	}
-	p.mu.Unlock()
 	return fits
+}
+
+// addLocked queues a message. Entries that follow those of a waiting message join it, so that the receiver steps and answers once.
+func (p *peer) addLocked(q queued) {
+	if q.message.GetType() == raftpb.MsgApp {
+		if i, known := p.mu.appends[q.group]; known {
+			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && follows(q.message, last.message) {
+				last.message.Entries, last.message.Commit = slices.Concat(last.message.GetEntries(), q.message.GetEntries()), q.message.Commit
+				size := proto.Size(last.message)
+				p.mu.bytes, last.size = p.mu.bytes+size-last.size, size
+				return
+			}
+		}
+		p.mu.appends[q.group] = len(p.mu.queue)
+	}
+	p.mu.queue = append(p.mu.queue, q)
+	p.mu.bytes += q.size
+}
+
+// follows reports whether a MsgApp goes on where another one of the same leader ends.
+func follows(m, before *raftpb.Message) bool {
+	return m.GetTo() == before.GetTo() && m.GetFrom() == before.GetFrom() && m.GetTerm() == before.GetTerm() &&
+		m.GetIndex() == before.GetIndex()+uint64(len(before.GetEntries()))
 }
 
 // rouse makes the sender look at the queue.
@@ -92,8 +113,15 @@ func (p *peer) take(batch []queued) ([]queued, int) {
 	clear(p.mu.queue[left:])
 	p.mu.queue = p.mu.queue[:left]
 	p.mu.bytes -= bytes
-	p.late.Stop() // The sender goes on until the queue is empty.
+	p.stopWaitingLocked() // The sender goes on until the queue is empty.
 	return batch, left
+}
+
+// stopWaitingLocked follows each removal from the queue.
+func (p *peer) stopWaitingLocked() {
+	clear(p.mu.appends)
+	p.mu.due = time.Time{}
+	p.late.Stop()
 }
 
 // setDown sets whether messages are dropped from now on; going down also drops the queue.
@@ -103,6 +131,7 @@ func (p *peer) setDown(down bool) {
 	var lost []queued
 	if down {
 		lost, p.mu.queue, p.mu.bytes = p.mu.queue, nil, 0
+		p.stopWaitingLocked()
 	}
 	p.mu.Unlock()
 	p.lose(lost)

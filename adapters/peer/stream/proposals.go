@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/peer/frame"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/workerpb"
-	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Proposals sends commands and claims to one node and returns their outcomes, many at a time over one connection.
@@ -33,6 +34,7 @@ type Proposals struct {
 }
 
 type answer struct {
+	number  uint64
 	outcome []byte
 	err     error // what the other node returned, or why there is no answer
 }
@@ -80,47 +82,81 @@ func (p *Proposals) fail(err error) {
 	_ = p.conn.Close() // nothing is read from it any more
 	close(p.ended)
 	for number, waiting := range p.mu.pending {
-		waiting <- answer{err: err}
+		waiting <- answer{number: number, err: err}
 		delete(p.mu.pending, number)
 	}
 }
 
-// Ask sends a command (kind frame.Propose) or a claim (frame.Claim) and waits for its outcome. A *fault.Error is the other node's
-// answer. sent is false when the data certainly did not arrive.
-func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, sent bool, err error) {
+// Ask sends commands (kind frame.Propose) of different shards or a claim (frame.Claim), and calls answered with the index and
+// outcome of each. A *fault.Error there is the other node's answer. If Ask returns an error, nothing was sent or answered.
+func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, answered func(int, []byte, error)) error {
 	left := proposalMax
 	if deadline, ok := ctx.Deadline(); ok {
 		left = time.Until(deadline)
 	}
-	waiting := make(chan answer, 1)
-	p.mu.Lock()
-	if p.mu.err != nil {
-		defer p.mu.Unlock()
-		return nil, false, p.mu.err
+	numbers, waiting, err := p.register(len(commands))
+	if err != nil {
+		return err
 	}
-	p.mu.last++
-	number := p.mu.last
-	p.mu.pending[number] = waiting
-	p.mu.Unlock()
-	if !p.outbox.add(kind, data, number, uint64(id), uint64(max(left.Milliseconds(), 1))) {
-		p.forget(number)
-		return nil, false, errOutboxFull
+	bytes := 0
+	for _, c := range commands {
+		bytes += len(c.Command)
 	}
-	select {
-	case a := <-waiting:
-		return a.outcome, true, a.err
-	case <-ctx.Done():
-		p.forget(number)
-		p.outbox.add(frame.CancelProposal, nil, number)
-		return nil, true, ctx.Err()
+	if !p.outbox.put(bytes, func(b []byte) []byte {
+		for i, c := range commands {
+			b = appendFrame(b, kind, c.Command, numbers[i], uint64(c.Shard), uint64(max(left.Milliseconds(), 1)))
+		}
+		return b
+	}) {
+		p.forget(numbers)
+		return errOutboxFull
 	}
+	p.outbox.rouse()
+	for range commands {
+		select {
+		case a := <-waiting:
+			i := slices.Index(numbers, a.number)
+			numbers[i] = 0
+			answered(i, a.outcome, a.err)
+		case <-ctx.Done():
+			p.forget(numbers)
+			for i, number := range numbers {
+				if number != 0 {
+					p.outbox.add(frame.CancelProposal, nil, number)
+					answered(i, nil, ctx.Err())
+				}
+			}
+			return nil
+		}
+	}
+	return nil
 }
 
-// forget drops the answer to a proposal that its caller canceled.
-func (p *Proposals) forget(number uint64) {
+// register returns the numbers of so many new proposals, and where their answers arrive.
+func (p *Proposals) register(count int) ([]uint64, <-chan answer, error) {
+	numbers, waiting := make([]uint64, count), make(chan answer, count)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.mu.pending, number)
+	if p.mu.err != nil {
+		return nil, nil, p.mu.err
+	}
+	for i := range numbers {
+		p.mu.last++
+		if numbers[i] = p.mu.last; i < count-1 {
+			numbers[i] |= followed
+		}
+		p.mu.pending[numbers[i]] = waiting
+	}
+	return numbers, waiting, nil
+}
+
+// forget drops the answers to proposals for which nobody waits.
+func (p *Proposals) forget(numbers []uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, number := range numbers {
+		delete(p.mu.pending, number)
+	}
 }
 
 func (p *Proposals) write() error {
@@ -151,7 +187,7 @@ func (p *Proposals) read(conn timedConn) error {
 		if n <= 0 {
 			return fmt.Errorf("receive an answer: number: %w", frame.ErrInvalid)
 		}
-		var a answer
+		a := answer{number: number}
 		if kind == frame.ProposalOutcome {
 			a.outcome = bytes.Clone(payload[n:])
 		} else {

@@ -1,23 +1,16 @@
 package stream
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/peer/frame"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -26,7 +19,7 @@ const stopMax = 3 * time.Second
 
 // ProposalServer proposes the commands that other nodes send to this one, and answers their claims.
 type ProposalServer struct {
-	proposer outbound.Proposer
+	proposer outbound.BatchProposer
 	log      zerolog.Logger
 	stopping chan struct{} // closed when no more proposals are accepted
 	idle     chan struct{} // closed when stopping and no connection is left
@@ -38,7 +31,7 @@ type ProposalServer struct {
 }
 
 // NewProposalServer returns a server; pass it connections by Serve, and stop it by the end of Run's context.
-func NewProposalServer(proposer outbound.Proposer, log zerolog.Logger) *ProposalServer {
+func NewProposalServer(proposer outbound.BatchProposer, log zerolog.Logger) *ProposalServer {
 	return &ProposalServer{proposer: proposer, log: log, stopping: make(chan struct{}), idle: make(chan struct{})}
 }
 
@@ -78,19 +71,6 @@ func (s *ProposalServer) leave() {
 	defer s.mu.Unlock()
 	if s.mu.conns--; s.mu.conns == 0 && s.mu.stopped {
 		close(s.idle)
-	}
-}
-
-// proposing is the serving end of one connection.
-type proposing struct {
-	server *ProposalServer
-	outbox *outbox
-	room   chan struct{} // one value for each proposal in flight
-	work   sync.WaitGroup
-	ctx    context.Context //nolint:containedctx // of the proposals in flight
-	mu     struct {
-		sync.Mutex
-		cancels map[uint64]context.CancelFunc
 	}
 }
 
@@ -138,90 +118,4 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 			}
 		}
 	}
-}
-
-func (p *proposing) read(conn net.Conn) error {
-	r := frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), requestLimits)
-	for {
-		kind, payload, err := r.Next()
-		if err != nil {
-			return err
-		}
-		number, n := binary.Uvarint(payload)
-		if n <= 0 {
-			return fmt.Errorf("number: %w", frame.ErrInvalid)
-		}
-		if kind != frame.CancelProposal {
-			if err := p.begin(kind, number, payload[n:]); err != nil {
-				return err
-			}
-			continue
-		}
-		p.mu.Lock()
-		if cancel := p.mu.cancels[number]; cancel != nil {
-			cancel()
-		}
-		p.mu.Unlock()
-	}
-}
-
-// begin starts a proposal or claim as soon as there is room.
-func (p *proposing) begin(kind frame.Kind, number uint64, request []byte) error {
-	id, n := binary.Uvarint(request)
-	if n <= 0 || id >= shard.CountMax {
-		return fmt.Errorf("shard: %w", frame.ErrInvalid)
-	}
-	millis, m := binary.Uvarint(request[n:])
-	if m <= 0 {
-		return fmt.Errorf("time: %w", frame.ErrInvalid)
-	}
-	kind, data := renew(kind, bytes.Clone(request[n+m:])) // the log keeps commands
-	limit := time.Duration(min(millis, uint64(proposalMax.Milliseconds()))) * time.Millisecond
-	select {
-	case p.room <- struct{}{}:
-	case <-p.ctx.Done():
-		return context.Cause(p.ctx)
-	}
-	ctx, cancel := context.WithTimeout(p.ctx, limit)
-	p.mu.Lock()
-	p.mu.cancels[number] = cancel
-	p.mu.Unlock()
-	p.work.Go(func() {
-		p.answer(ctx, kind, number, shard.ID(id), data)
-		p.mu.Lock()
-		delete(p.mu.cancels, number)
-		p.mu.Unlock()
-		cancel()
-		<-p.room
-	})
-	return nil
-}
-
-func (p *proposing) answer(ctx context.Context, kind frame.Kind, number uint64, id shard.ID, data []byte) {
-	outcome, err := p.ask(ctx, kind, id, data)
-	if err == nil {
-		p.outbox.add(frame.ProposalOutcome, outcome, number)
-		return
-	}
-	message, err := proto.Marshal(workerpb.NewFault(err))
-	if err != nil { // cannot happen: it has plain values only
-		message = nil
-	}
-	p.outbox.add(frame.ProposalFailure, message, number)
-}
-
-var errPanic = errors.New("panic")
-
-// ask turns a panic into the error of its one proposal or claim.
-func (p *proposing) ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
-	defer func() {
-		if what := recover(); what != nil {
-			p.server.log.Error().Stringer("shard", id).Any("panic", what).Stack().Msg("a proposal of another node panicked; this is a defect")
-			err = errPanic
-		}
-	}()
-	if kind == frame.Claim {
-		return p.server.proposer.Claim(ctx, id, data)
-	}
-	return p.server.proposer.Propose(ctx, id, data)
 }

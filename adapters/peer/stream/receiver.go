@@ -34,7 +34,8 @@ func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
 		}
 		switch kind {
 		case frame.RaftMessages:
-			messages, err := decodeBatch(payload, t.config.Receive)
+			var messages int
+			t.config.Together(func() { messages, err = decodeBatch(payload, t.config.Receive) })
 			if err != nil {
 				return err
 			}

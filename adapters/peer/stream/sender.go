@@ -44,7 +44,7 @@ func (s *sender) run() error {
 		case <-s.ended:
 			return s.pongErr
 		case <-s.p.wake:
-			runtime.Gosched() // as in outbox.flush
+			runtime.Gosched() // Go runs a goroutine next that was just woken, before others have added their messages
 			if err := s.drain(); err != nil {
 				return err
 			}

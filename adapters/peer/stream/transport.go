@@ -67,7 +67,7 @@ func (l *Limits) fill() error {
 	return nil
 }
 
-// Config is what a Transport needs. Limits, Lost and Observer may be left zero. A group is the number of a Raft
+// Config is what a Transport needs. Limits, Together, Lost and Observer may be left zero. A group is the number of a Raft
 // group, which the transport only passes on.
 type Config struct {
 	// Locate returns the node that has a replica, at once; false when it is not known.
@@ -76,6 +76,8 @@ type Config struct {
 	Dial func(ctx context.Context, node cluster.NodeID) (net.Conn, error)
 	// Receive gets each message that arrives, may keep it, and returns at once.
 	Receive func(group uint64, m *raftpb.Message)
+	// Together calls receive, which passes the messages of one frame to Receive.
+	Together func(receive func())
 	// Lost, when not nil, gets the messages with entries or a snapshot that certainly or probably did not
 	// arrive. Report them to raft (Unreachable, SnapshotSent), or it waits for ever. Lost returns at once.
 	Lost     func(group uint64, m *raftpb.Message)
@@ -108,6 +110,9 @@ func New(config Config) (*Transport, error) {
 	if config.Observer == nil {
 		config.Observer = silent{}
 	}
+	if config.Together == nil {
+		config.Together = func(receive func()) { receive() }
+	}
 	if config.Lost == nil {
 		config.Lost = func(uint64, *raftpb.Message) {}
 	}
@@ -133,16 +138,21 @@ func (t *Transport) Run(ctx context.Context) error {
 }
 
 // Send queues a message for the node that has the replica it is addressed to, and returns at once. The message
-// belongs to the transport from then on.
-func (t *Transport) Send(group uint64, m *raftpb.Message) {
+// belongs to the transport from then on, and may wait so long for others to go with.
+func (t *Transport) Send(group uint64, m *raftpb.Message, wait time.Duration) {
 	node, ok := t.config.Locate(group, m.GetTo())
 	if !ok {
 		t.lose(cluster.NodeID{}, group, m)
 		return
 	}
-	if p := t.peer(node); p == nil || !p.offer(queued{group: group, message: m, size: proto.Size(m)}) {
+	if p := t.peer(node); p == nil || !p.offer(queued{group: group, message: m, size: proto.Size(m)}, wait) {
 		t.lose(node, group, m)
 	}
+}
+
+// Locate returns the node that has a replica, if that is known.
+func (t *Transport) Locate(group, replica uint64) (cluster.NodeID, bool) {
+	return t.config.Locate(group, replica)
 }
 
 // lose counts a message that will not arrive and reports it where raft has to know.

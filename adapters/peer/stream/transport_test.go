@@ -65,7 +65,7 @@ type message struct {
 
 func send(t *stream.Transport, messages ...message) {
 	for _, m := range messages {
-		t.Send(m.Group, m.Message)
+		t.Send(m.Group, m.Message, 0)
 	}
 }
 
@@ -339,21 +339,53 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 	})
 }
 
-// TestNoticesOfCommitsWait sends one alone, and one before entries.
-func TestNoticesOfCommitsWait(t *testing.T) {
+// TestMessagesWaitForOthers sends some alone, some before one that cannot wait, and many.
+func TestMessagesWaitForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
-		notice := appendTo(2, 1, nil)
-		notice.Message.Entries, notice.Message.Commit = nil, notice.Message.Index
-		began := time.Now()
-		send(a, notice)
+		send(a, appendTo(2, 0, nil))
 		s.serve(t, <-far)
 		<-s.got
-		send(a, notice, appendTo(2, 2, nil))
-		first, second := <-s.got, <-s.got
-		if took := time.Since(began); took != 25*time.Millisecond || first.Message.GetIndex() != 1 || second.Message.GetIndex() != 2 {
-			t.Errorf("%v and %v after %v, want both in order, and 25 ms for the first notice", first, second, took)
+		f := func(bytes int, want time.Duration, waits ...time.Duration) {
+			t.Helper()
+			synctest.Wait() // until the sender rests
+			began := time.Now()
+			for i, wait := range waits {
+				m := appendTo(2, uint64(i), make([]byte, bytes))
+				a.Send(m.Group, m.Message, wait)
+			}
+			for i := range waits {
+				if got := <-s.got; got.Message.GetIndex() != uint64(i) || time.Since(began) != want {
+					t.Errorf("waits %v: message %d after %v, want %d after %v", waits, got.Message.GetIndex(), time.Since(began), i, want)
+				}
+			}
+		}
+		const ms = time.Millisecond
+		f(1, 30*ms, 30*ms)
+		f(1, 20*ms, 30*ms, 20*ms, 40*ms)
+		f(1, 0, 30*ms, 0)
+		f(200<<10, 0, 30*ms, 30*ms)
+	})
+}
+
+// TestWaitingEntriesJoin sends entries that follow each other, a notice of their commit, and what does not follow.
+func TestWaitingEntriesJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		far := make(chan net.Conn, 4)
+		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
+		log := []*raftpb.Entry{{Index: new(uint64(1))}, {Index: new(uint64(2))}, {Index: new(uint64(3))}, {Index: new(uint64(4))}}
+		entries := func(term, after, last, commit uint64) *raftpb.Message {
+			return &raftpb.Message{Type: raftpb.MsgApp.Enum(), To: new(uint64(2)), Term: &term, Index: &after, Commit: &commit, Entries: log[after:last]}
+		}
+		for _, m := range []*raftpb.Message{entries(1, 0, 1, 0), entries(1, 1, 2, 1), entries(1, 2, 2, 2), entries(2, 2, 3, 2), entries(2, 2, 4, 2)} {
+			a.Send(5, m, time.Millisecond)
+		}
+		s.serve(t, <-far)
+		for _, want := range []*raftpb.Message{entries(1, 0, 2, 2), entries(2, 2, 3, 2), entries(2, 2, 4, 2)} {
+			if got := <-s.got; !proto.Equal(got.Message, want) {
+				t.Errorf("got %v, want %v", got.Message, want)
+			}
 		}
 	})
 }

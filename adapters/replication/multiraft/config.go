@@ -18,8 +18,10 @@ import (
 // Transport sends messages to the nodes that have the replicas they are addressed to.
 type Transport interface {
 	// Send returns at once. It owns the message from then on, and drops it when its queues are full. Pass each message
-	// that arrives to Node.Receive.
-	Send(id GroupID, m *raftpb.Message)
+	// that arrives to Node.Receive. The message may wait so long for others to go with.
+	Send(id GroupID, m *raftpb.Message, wait time.Duration)
+	// PlaceOf returns the name of the node that has a replica, at once.
+	PlaceOf(id GroupID, replica uint64) string
 }
 
 // SnapshotStore copies snapshots between replicas. Calls of one method for one Raft group are serial. An error of Make

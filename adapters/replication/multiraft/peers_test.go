@@ -23,8 +23,16 @@ import (
 type network struct {
 	t *testing.T
 	sync.Mutex
-	rigs []*nodeRig
-	cut  map[uint64]bool
+	rigs    []*nodeRig
+	cut     map[uint64]bool
+	delay   func(m *raftpb.Message, wait time.Duration) time.Duration // for one shard; nil: messages arrive at once
+	waiting map[[2]uint64][]*raftpb.Message                           // by sender and receiver
+}
+
+func (net *network) setDelay(delay func(*raftpb.Message, time.Duration) time.Duration) {
+	net.Lock()
+	defer net.Unlock()
+	net.delay, net.waiting = delay, map[[2]uint64][]*raftpb.Message{}
 }
 
 // setCut sets whether all messages from and to a replica are lost.
@@ -37,7 +45,9 @@ func (net *network) setCut(replica uint64, cut bool) {
 // link is the Transport of one node.
 type link struct{ net *network }
 
-func (l link) Send(id GroupID, m *raftpb.Message) {
+func (link) PlaceOf(_ GroupID, replica uint64) string { return fmt.Sprint(replica) }
+
+func (l link) Send(id GroupID, m *raftpb.Message, wait time.Duration) {
 	l.net.Lock()
 	defer l.net.Unlock()
 	to, from := m.GetTo(), m.GetFrom()
@@ -49,7 +59,22 @@ func (l link) Send(id GroupID, m *raftpb.Message) {
 	if !ok {
 		panic("a clone of another type")
 	}
-	l.net.rigs[to-1].node.Receive(id, copied)
+	node := l.net.rigs[to-1].node
+	if l.net.delay == nil {
+		node.Receive(id, copied)
+		return
+	}
+	way := [2]uint64{from, to}
+	l.net.waiting[way] = append(l.net.waiting[way], copied)
+	time.AfterFunc(l.net.delay(m, wait), func() {
+		l.net.Lock()
+		defer l.net.Unlock()
+		n := slices.Index(l.net.waiting[way], copied) + 1 // A message takes the earlier ones along.
+		for _, earlier := range l.net.waiting[way][:n] {
+			node.Receive(id, earlier)
+		}
+		l.net.waiting[way] = l.net.waiting[way][n:]
+	})
 }
 
 // snapshotCopies is a SnapshotStore that copies the source's state when it is fetched.

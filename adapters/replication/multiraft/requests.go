@@ -68,12 +68,6 @@ func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 	return errQueueFull
 }
 
-// Leads implements outbound.Replication.
-func (n *Node) Leads(id shard.ID) bool {
-	g := n.group(GroupOf(id))
-	return g != nil && g.known().Leads
-}
-
 // ProposeEach implements outbound.Replication.
 func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(i int, outcome []byte, err error)) {
 	since := n.cfg.Clock.Monotonic()

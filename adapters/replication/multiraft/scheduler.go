@@ -16,6 +16,7 @@ type group struct {
 	id        GroupID
 	toMachine applyFunc
 	core      *Replica     // guarded by stepping
+	thrift    thrift       // guarded by stepping
 	settled   bool         // as last published; guarded by stepping
 	solo      atomic.Bool  // reads need no confirmation: see Status.Solo
 	confirmed atomic.Int64 // start of the newest confirmed fence, on the node's clock; 0: none
@@ -144,6 +145,9 @@ func (g *group) step(out *Effects) error {
 	}
 	// Publish before any message or answer leaves: its receiver may become a voter, or read the status.
 	g.publish(ticked || out.MembershipChanged)
+	if transport := g.node.cfg.Transport; transport != nil {
+		g.thrift.observe(g.core, events, out, func(replica uint64) string { return transport.PlaceOf(g.id, replica) })
+	}
 	g.dispatch(out)
 	switch {
 	case out.LogLost:
@@ -194,7 +198,7 @@ func (g *group) dispatch(out *Effects) {
 		n.log.add(g, out.Appends)
 	}
 	if n.cfg.Transport != nil && len(out.Send) > 0 {
-		n.out.add(g.id, out.Send)
+		n.out.add(g, out.Send)
 	}
 	if len(out.Applies) > 0 || out.Install != nil {
 		g.addApplies(out)

@@ -38,9 +38,6 @@ func TestProposeEachAnswersForEveryShard(t *testing.T) {
 		rig, cfg := newRig(4)
 		rig.run(t, cfg)
 		rig.serving(t)
-		if !rig.node.Leads(0) || rig.node.Leads(9) {
-			t.Error("the node does not know what it leads")
-		}
 		errs := proposeEach(t.Context(), t, rig.node, 3, 9, 0, 1)
 		if !errors.Is(errs[1], outbound.ErrNotProposed) || errors.Join(errs[0], errs[2], errs[3]) != nil {
 			t.Errorf("shards 3, 9, 0 and 1: %v", errs)
