@@ -1,38 +1,47 @@
 package system
 
-/*
-#define _GNU_SOURCE
-#include <link.h>
-#include <sys/mman.h>
-#include <unistd.h>
+import (
+	"fmt"
+	"os"
+	"strings"
 
-#ifndef MADV_COLD
-#define MADV_COLD 20 // kernels before 5.4 refuse it
-#endif
-
-// Only segments that were never writable equal their file: the loader relocates others, and protects them afterwards.
-static int release_segments(struct dl_phdr_info *object, size_t size, void *data) {
-	const ElfW(Addr) page = sysconf(_SC_PAGESIZE), piece = 16 * page;
-	for (int i = 0; i < object->dlpi_phnum; i++) {
-		const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
-		ElfW(Addr) begin = (object->dlpi_addr + segment->p_vaddr + page - 1) / page * page;
-		ElfW(Addr) end = (object->dlpi_addr + segment->p_vaddr + segment->p_filesz) / page * page;
-		if (segment->p_type != PT_LOAD || segment->p_flags & PF_W || begin >= end) {
-			continue;
-		}
-		// Linux keeps files in units of up to 2 MiB, and maps and reclaims those as a whole. Advice about a part splits one.
-		for (ElfW(Addr) at = begin; at + piece <= end; at += piece) {
-			madvise((void *)at, piece, MADV_COLD);
-		}
-		madvise((void *)begin, end - begin, MADV_DONTNEED);
-	}
-	return 1; // the first object is the program
-}
-
-static void release_program(void) { dl_iterate_phdr(release_segments, NULL); }
-*/
-import "C"
+	"golang.org/x/sys/unix"
+)
 
 // ReleaseProgram unmaps the pages of the program's file, and lets the system take them first when it needs memory. Those that are
-// used again come back from its cache. A start touches some 20 MiB that nothing else does.
-func ReleaseProgram() { C.release_program() }
+// used again come back from its cache. A start touches some 20 MiB that nothing else does. After a failure they stay.
+func ReleaseProgram() {
+	program, _ := os.Readlink("/proc/self/exe")
+	mappings, _ := os.ReadFile("/proc/self/smaps")
+	piece := 16 * uintptr(os.Getpagesize())
+	for _, m := range unchangedMappings(string(mappings), program) {
+		// Linux keeps files in units of up to 2 MiB, and maps and reclaims those as a whole. Advice about a part splits one.
+		for at := m.begin; at+piece <= m.end; at += piece {
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, at, piece, unix.MADV_COLD)
+		}
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, m.begin, m.end-m.begin, unix.MADV_DONTNEED)
+	}
+}
+
+type mapping struct{ begin, end uintptr }
+
+// unchangedMappings returns the parts of memory that equal a file and cannot be written, by the text of smaps in proc(5). Pages
+// that the loader has relocated, or that a debugger has changed, are anonymous or swapped there.
+func unchangedMappings(smaps, file string) (all []mapping) {
+	var m mapping
+	unchanged := false
+	for line := range strings.Lines(smaps) {
+		fields := strings.Fields(line)
+		switch {
+		case len(fields) < 2:
+		case !strings.HasSuffix(fields[0], ":"):
+			_, err := fmt.Sscanf(fields[0], "%x-%x", &m.begin, &m.end)
+			unchanged = err == nil && file != "" && strings.HasSuffix(line, "  "+file+"\n") && !strings.Contains(fields[1], "w")
+		case fields[0] == "Anonymous:":
+			unchanged = unchanged && fields[1] == "0"
+		case fields[0] == "Swap:" && unchanged && fields[1] == "0": // it follows Anonymous
+			all = append(all, m)
+		}
+	}
+	return all
+}

@@ -113,7 +113,7 @@ func (c *call) act(ctx context.Context) (Event, bool) {
 // proposeTogether proposes all commands that are ready at once, if they are more than one.
 func (c *call) proposeTogether(ctx context.Context) {
 	batches := c.recorder.options.Batches
-	if batches == nil || len(c.effects) < 2 || c.contextEnded {
+	if batches == nil || len(c.effects) < 2 || ctx.Err() != nil {
 		return
 	}
 	var commands []outbound.ShardCommand

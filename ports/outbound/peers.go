@@ -34,7 +34,7 @@ type Node interface {
 	ShardQuerier
 
 	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and merged
-	// as far as possible. Of a shard without a leader that is what the replica has applied.
+	// as far as possible. Of a replica that cannot catch up within a second that is what the replica has applied.
 	Flush(ctx context.Context) error
 	// DigestAt returns the digest of the shard's content as of the log entry with the given mark. The caller has
 	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is

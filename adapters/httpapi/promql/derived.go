@@ -46,11 +46,8 @@ func (q *queryable) derive(ctx context.Context, e parser.Expr, steps int, result
 			keepTop(n, set)
 		}
 	case *parser.Call:
-		if first == nil {
-			break
-		}
-		if err = q.take(ctx, len(first.series)*steps*valueBytes); err == nil {
-			set = quantiles(n, first)
+		if first != nil {
+			set = quantiles(n, first) // It takes less than the buckets, which it replaces.
 		}
 	}
 	if set == nil {

@@ -62,7 +62,7 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 	if err != nil {
 		return err
 	}
-	defer release()
+	release() // What is kept of the answer is counted from here on.
 	results := map[parser.Expr]*seriesSet{}
 	places := make([]*parser.Expr, len(answer))
 	for i := range answer {
@@ -70,6 +70,9 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 		places[i] = f.found[i].at
 		if set, ok := f.result(f.found[i], answer[i]); ok {
 			results[*places[i]] = set
+			if err := q.take(ctx, len(set.series)*f.steps()*valueBytes); err != nil {
+				return err
+			}
 		}
 	}
 	for _, at := range f.derived {

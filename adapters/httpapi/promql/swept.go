@@ -60,7 +60,7 @@ func (q *queryable) take(ctx context.Context, bytes int) error {
 
 // replace puts a selector in the place of an expression, for which Select returns set.
 func (q *queryable) replace(ctx context.Context, at *parser.Expr, steps int, set *seriesSet) error {
-	if err := q.take(ctx, len(set.series)*steps*(valueBytes+pointBytes)); err != nil {
+	if err := q.take(ctx, len(set.series)*steps*pointBytes); err != nil {
 		return err
 	}
 	marker := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "")

@@ -85,7 +85,7 @@ func TestCommandsOfAWriteStayTogether(t *testing.T) {
 	}
 }
 
-// TestAShardThatHangsHidesNoOutcome cancels after the outcome of one shard, which comes with a sign of life.
+// TestAShardThatHangsHidesNoOutcome cancels after the outcome of one shard.
 func TestAShardThatHangsHidesNoOutcome(t *testing.T) {
 	r := newRemote(t)
 	ended := make(chan error, 1)

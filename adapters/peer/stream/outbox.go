@@ -23,19 +23,21 @@ const (
 	followed = 1 << 62
 	// togetherMax bounds the commands that are proposed together at the serving end.
 	togetherMax = 64
+	// outcomeWaitMax is how long a shard that hangs holds up the outcomes of the others.
+	outcomeWaitMax = 100 * time.Millisecond
 	// ProposerSilenceMax is how long either end of a connection for proposals waits for the other.
 	ProposerSilenceMax = 2500 * time.Millisecond
 	// aliveInterval is how often the serving end shows that it runs.
 	aliveInterval = ProposerSilenceMax / 4
 	// proposalMax bounds a proposal that came without a deadline.
 	proposalMax = 30 * time.Second
-	// proposalsMax bounds the proposals that one connection has in flight at the serving end.
+	// proposalsMax bounds the claims and writes that one connection has in flight at the serving end.
 	proposalsMax = 512
 	// proposalBytesMax bounds a frame, which is mostly a command.
 	proposalBytesMax = 48 << 20
 	// claimBytesMax bounds a frame with a claim.
 	claimBytesMax = 256
-	// outboxBytesMax bounds what waits to be sent; one frame may exceed it.
+	// outboxBytesMax bounds what waits to be sent; the frames of one write may exceed it.
 	outboxBytesMax = 64 << 20
 )
 

@@ -24,7 +24,7 @@ import (
 type proposing struct {
 	server *ProposalServer
 	outbox *outbox
-	room   chan struct{} // one value for each proposal in flight
+	room   chan struct{} // one value for each request in flight
 	work   sync.WaitGroup
 	ctx    context.Context //nolint:containedctx // of the proposals in flight
 	mu     struct {
@@ -60,15 +60,16 @@ func (p *proposing) read(conn net.Conn) error {
 		if err := next.add(kind, number, payload[n:]); err != nil {
 			return err
 		}
+		if number&followed != 0 && len(next.numbers) < togetherMax {
+			continue
+		}
 		select {
 		case p.room <- struct{}{}:
 		case <-p.ctx.Done():
 			return context.Cause(p.ctx)
 		}
-		if number&followed == 0 || len(next.numbers) == togetherMax {
-			p.begin(next)
-			next = request{}
-		}
+		p.begin(next)
+		next = request{}
 	}
 }
 
@@ -116,8 +117,8 @@ func (p *proposing) begin(r request) {
 		defer p.mu.Unlock()
 		for _, number := range r.numbers {
 			delete(p.mu.cancels, number)
-			<-p.room
 		}
+		<-p.room
 	})
 }
 
@@ -136,6 +137,8 @@ func (p *proposing) serve(ctx context.Context, r request) {
 		}
 	}()
 	if len(r.commands) > 1 {
+		late := time.AfterFunc(outcomeWaitMax, p.outbox.rouse)
+		defer late.Stop()
 		p.server.proposer.ProposeEach(ctx, r.commands, answered)
 		return
 	}
@@ -147,8 +150,8 @@ func (p *proposing) serve(ctx context.Context, r request) {
 	answered(0, outcome, err)
 }
 
-// answer queues an answer. An outcome waits for the others of its request, or for the next sign of life. A failure leaves at
-// once, for its caller has to try again.
+// answer queues an answer. An outcome waits for the others of its request: until that is outcomeWaitMax old, and afterwards
+// until the next sign of life at most. A failure leaves at once, for its caller has to try again.
 func (p *proposing) answer(number uint64, outcome []byte, err error) {
 	if err == nil {
 		p.outbox.put(len(outcome), func(b []byte) []byte { return appendFrame(b, frame.ProposalOutcome, outcome, number) })

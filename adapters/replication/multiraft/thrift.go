@@ -16,6 +16,8 @@ const (
 	spareWait = 100 * time.Millisecond
 	// promptMax is how soon the followers of that majority must confirm entries. Otherwise no entries wait.
 	promptMax = 10 * time.Millisecond
+	// spareEntriesMax bounds the entries that wait. Raft counts them as in flight, and a follower that is far behind may not lead.
+	spareEntriesMax = 64
 	// changeTicks is for how long no entries wait after leader or members have changed, or are to.
 	changeTicks = 2 * electionTicks
 )
@@ -115,7 +117,7 @@ func (t *thrift) waitOf(m *raftpb.Message, now time.Duration) time.Duration {
 	return 0
 }
 
-// isSpare notes that a MsgApp leaves, and reports whether the majority does without its receiver.
+// isSpare notes that a MsgApp leaves, and reports whether it may wait since the majority does without its receiver.
 func (t *thrift) isSpare(m *raftpb.Message, now time.Duration) bool {
 	entries, allQuick := m.GetEntries(), true
 	for i := range t.prompt {
@@ -125,5 +127,6 @@ func (t *thrift) isSpare(m *raftpb.Message, now time.Duration) bool {
 		}
 		allQuick = allQuick && f.quick && (f.awaited == 0 || now-f.sent <= promptMax)
 	}
-	return allQuick && slices.Contains(t.spare, m.GetTo())
+	full := m.GetIndex()/spareEntriesMax != (m.GetIndex()+uint64(len(entries)))/spareEntriesMax
+	return allQuick && !full && slices.Contains(t.spare, m.GetTo())
 }

@@ -80,3 +80,25 @@ func TestReadsDoNotWait(t *testing.T) {
 		}
 	})
 }
+
+// TestBusyShardsKeepAllFollowersNear writes more in a moment than Raft has in flight.
+func TestBusyShardsKeepAllFollowersNear(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNetwork(t, 1, Limits{})
+		defer net.close()
+		leader := net.rigs[net.leader(0)].node
+		time.Sleep(2 * changeTicks * TickInterval) // fake time
+		net.setDelay(func(_ *raftpb.Message, wait time.Duration) time.Duration { return wait })
+		for range 2 * messagesInFlightMax {
+			if _, err := leader.Propose(t.Context(), 0, []byte("x")); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		for i, rig := range net.rigs {
+			if behind := 2*messagesInFlightMax - len(rig.applier.list(0)); behind > spareEntriesMax+1 {
+				t.Errorf("node %d is %d entries behind", i, behind)
+			}
+		}
+	})
+}
