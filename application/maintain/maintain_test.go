@@ -409,6 +409,30 @@ func TestFlushOnRequest(t *testing.T) {
 	})
 }
 
+// TestRequestedFlushesTakeTurns asks for flushes of a second each, then again while another shard is full.
+func TestRequestedFlushesTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 5)
+		r.flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(r.flush(time.Second))
+		for _, want := range []int{1, maintain.FlushesMaxDefault} {
+			for id := range shard.ID(4) {
+				r.apply(id, false)
+			}
+			done := make(chan error, 1)
+			go func() { done <- r.Flush(t.Context()) }()
+			if r.pass(1500 * time.Millisecond); want > 1 {
+				r.apply(4, true)
+			}
+			if err := <-done; err != nil || r.mu.most != want {
+				t.Errorf("%d flushes at once, want %d: %v", r.mu.most, want, err)
+			}
+		}
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
 func TestFlushOnRequestTellsWhatFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2)

@@ -18,6 +18,7 @@ type run struct {
 	shards  map[shard.ID]*progress
 	queue   []shard.ID // to be flushed, each at most once
 	running int
+	pressed bool // memory or a stop waits for the queue
 	results chan result
 	waiting []waiting
 	merges  merges
@@ -74,7 +75,7 @@ func (m *Maintainer) Run(ctx context.Context) error {
 			defer r.abandon()
 			return r.stop(flushes, cancel)
 		case <-m.options.Machine.CutReady():
-			r.taken()
+			r.pressed = r.taken() > 0 || r.pressed
 		case <-r.options.Short:
 			for _, id := range r.options.Machine.Shards() {
 				r.options.Machine.Cut(id)
@@ -182,9 +183,11 @@ func (r *run) progress(id shard.ID) *progress {
 	return p
 }
 
-// start begins as many of the queued flushes as may run.
+// start begins as many of the queued flushes as may run. Those that only a request waits for run one by one: each takes some 12 MiB
+// and a processor.
 func (r *run) start(ctx context.Context) {
-	for r.running < r.options.FlushesMax && len(r.queue) > 0 {
+	r.pressed = r.pressed && len(r.queue) > 0
+	for len(r.queue) > 0 && (r.running == 0 || r.running < r.options.FlushesMax && (r.pressed || len(r.waiting) == 0)) {
 		id := r.queue[0]
 		r.queue = r.queue[1:]
 		p := r.progress(id)
@@ -209,16 +212,17 @@ func (r *run) enqueue(id shard.ID) {
 	}
 }
 
-// taken queues the shards that were cut.
-func (r *run) taken() {
-	now := r.options.Clock.Monotonic()
-	for _, id := range r.options.Machine.TakeCut() {
+// taken queues the shards that were cut, and returns how many.
+func (r *run) taken() int {
+	now, cut := r.options.Clock.Monotonic(), r.options.Machine.TakeCut()
+	for _, id := range cut {
 		p := r.progress(id)
 		p.since = now // what waited longer is in the cut
 		if p.retryAfter == 0 {
 			r.enqueue(id)
 		}
 	}
+	return len(cut)
 }
 
 // finished deals with a flush's end.
@@ -307,6 +311,7 @@ func (r *run) stop(ctx context.Context, cancel context.CancelFunc) error {
 		r.enqueue(id)
 	}
 	machine.TakeCut()
+	r.pressed = true
 	timeout := r.options.Timer.After(r.options.StopTimeout)
 	var failures []error
 	left := 0 // shards whose flushes the timeout ended or kept from beginning
