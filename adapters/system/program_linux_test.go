@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -26,21 +27,26 @@ func TestProgramIsReleased(t *testing.T) {
 }
 
 func TestOnlyUnchangedPagesAreReleased(t *testing.T) {
-	smaps := ""
+	var text strings.Builder
 	for i, m := range []struct {
 		rights, file    string
 		anonymous, swap int
 	}{
-		{"r-xp", "/opt/my metrics", 0, 0}, {"r--p", "/opt/my metrics", 4, 0}, {"r--p", "/opt/my metrics", 0, 4}, {"rw-p", "/opt/my metrics", 0, 0},
-		{"r-xp", "", 0, 0}, {"r-xp", "/lib/opt/my metrics", 0, 0}, {"r--p", "/opt/my metrics", 0, 0},
+		{"r-xp", "/opt/my metrics", 0, 0},
+		{"r--p", "/opt/my metrics", 4, 0},
+		{"r--p", "/opt/my metrics", 0, 4},
+		{"rw-p", "/opt/my metrics", 0, 0},
+		{"r-xp", "", 0, 0},
+		{"r-xp", "/lib/opt/my metrics", 0, 0},
+		{"r--p", "/opt/my metrics", 0, 0},
 	} {
-		smaps += fmt.Sprintf("%x000-%x000 %s 00000000 fe:00 77      %s\nRss:  8 kB\nAnonymous:  %d kB\nSwap:  %d kB\nVmFlags: rd mr\n",
+		fmt.Fprintf(&text, "%x000-%x000 %s 00000000 fe:00 77      %s\nRss:  8 kB\nAnonymous:  %d kB\nSwap:  %d kB\nVmFlags: rd mr\n",
 			10+i, 11+i, m.rights, m.file, m.anonymous, m.swap)
 	}
-	if got, want := unchangedMappings(smaps, "/opt/my metrics"), []mapping{{0xa000, 0xb000}, {0x10000, 0x11000}}; !slices.Equal(got, want) {
+	if got, want := unchangedMappings(text.String(), "/opt/my metrics"), []mapping{{0xa000, 0xb000}, {0x10000, 0x11000}}; !slices.Equal(got, want) {
 		t.Errorf("mappings %x, want %x", got, want)
 	}
-	if got := unchangedMappings(smaps, ""); got != nil {
+	if got := unchangedMappings(text.String(), ""); got != nil {
 		t.Errorf("mappings %x of an unknown file", got)
 	}
 }

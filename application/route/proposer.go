@@ -47,11 +47,11 @@ type method func(node outbound.Node, ctx context.Context, id shard.ID, data []by
 func (p *Proposer) send(ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method) ([]byte, error) {
 	err := error(outbound.ErrNotProposed)
 	for _, node := range nodes {
-		o := p.begin(ctx, node)
+		bounded, end := p.bound(ctx, node)
 		var outcome []byte
-		outcome, err = by(p.peers.At(node), o.bounded, id, data)
-		again, result := o.judge(ctx, id, err)
-		if o.end(); !again {
+		outcome, err = by(p.peers.At(node), bounded, id, data)
+		again, result := p.judge(ctx, bounded, node, id, err)
+		if end(); !again {
 			return outcome, result
 		}
 	}
@@ -94,11 +94,11 @@ func (p *Proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCom
 }
 
 func (p *Proposer) offerShare(ctx context.Context, s share, work *sync.WaitGroup, answered func(int, []byte, error)) {
-	o := p.begin(ctx, s.node)
-	defer o.end()
-	p.peers.At(s.node).ProposeEach(o.bounded, s.commands, func(k int, outcome []byte, err error) {
+	bounded, end := p.bound(ctx, s.node)
+	defer end()
+	p.peers.At(s.node).ProposeEach(bounded, s.commands, func(k int, outcome []byte, err error) {
 		c := s.commands[k]
-		if again, result := o.judge(ctx, c.Shard, err); !again || len(s.others[k]) == 0 {
+		if again, result := p.judge(ctx, bounded, s.node, c.Shard, err); !again || len(s.others[k]) == 0 {
 			answered(s.indexes[k], outcome, result)
 			return
 		}
@@ -109,32 +109,24 @@ func (p *Proposer) offerShare(ctx context.Context, s share, work *sync.WaitGroup
 	})
 }
 
-// offer is one attempt at one node.
-type offer struct {
-	where   *Map
-	node    cluster.NodeID
-	bounded context.Context //nolint:containedctx // lives for the attempt
-	end     context.CancelFunc
-}
-
-func (p *Proposer) begin(ctx context.Context, node cluster.NodeID) offer {
-	o := offer{where: p.where, node: node, bounded: ctx, end: func() {}}
-	if node != p.where.self { // which does not freeze alone
-		o.bounded, o.end = context.WithTimeout(ctx, offerMax)
+// bound returns the context of an offer to a node.
+func (p *Proposer) bound(ctx context.Context, node cluster.NodeID) (context.Context, context.CancelFunc) {
+	if node == p.where.self { // which does not freeze alone
+		return ctx, func() {}
 	}
-	return o
+	return context.WithTimeout(ctx, offerMax)
 }
 
 // judge notes what the node's answer about a shard shows. It returns whether another node may be asked, and the caller's error.
-func (o offer) judge(ctx context.Context, id shard.ID, err error) (again bool, result error) {
+func (p *Proposer) judge(ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error) (again bool, result error) {
 	switch {
 	case err == nil:
-		o.where.leads(id, o.node)
+		p.where.leads(id, node)
 	case ctx.Err() != nil:
 	case errors.Is(err, outbound.ErrNotProposed):
 		return true, err
-	case o.bounded.Err() != nil:
-		o.where.failed(o.node)
+	case bounded.Err() != nil:
+		p.where.failed(node)
 		return false, outbound.ErrAmbiguous.WithCause(err)
 	}
 	return false, err

@@ -56,7 +56,7 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 	}
 	query, err := rangefunc.NewQuery(s.Interval.Milliseconds(), f.steps(), parts...)
 	if err != nil {
-		return nil // the engine has the words for what is wrong
+		return nil //nolint:nilerr // the engine has the words for what is wrong
 	}
 	answer, release, err := q.questions.Sweep(ctx, inbound.SweepRequest{Query: query, Requirement: q.need})
 	if err != nil {

@@ -59,7 +59,8 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*c
 		}
 	}
 	for k := range all {
-		switch p := &all[k]; {
+		p := &all[k]
+		switch {
 		case found != nil && len(p.spans) > 0:
 			err = c.addBlocks(ctx, p, found[0])
 			found = found[1:]
@@ -69,7 +70,7 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*c
 			err = c.uncached(ctx, p)
 		}
 		if err != nil {
-			return fmt.Errorf("read shard %d: %w", all[k].shard.ID(), err)
+			return fmt.Errorf("read shard %d: %w", p.shard.ID(), err)
 		}
 	}
 	return nil
