@@ -139,12 +139,12 @@ func TestStopLosesNothing(t *testing.T) {
 		t.Fatalf("exit code %d, %v, want 0; log:\n%s", code, err, p.Log())
 	}
 	p = start(t, folder)
+	if err := w.check(t.Context(), connect(t, p)); err != nil {
+		t.Error(err)
+	}
+	stop(t, p) // Only then is the log whole.
 	if !strings.Contains(p.Log(), `"replayed":0`) {
 		t.Errorf("the start after an orderly stop replays: %s", p.Log())
-	}
-	c = connect(t, p)
-	if err := w.check(t.Context(), c); err != nil {
-		t.Error(err)
 	}
 }
 

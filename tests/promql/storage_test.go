@@ -47,7 +47,7 @@ func newStore(tb testing.TB) storage.Storage {
 
 func openStore(tb testing.TB) *store {
 	tb.Helper()
-	files, err := duckdb.New(duckdb.Options{Directory: tb.TempDir(), Cluster: "c"})
+	files, err := duckdb.New(duckdb.Options{Directory: tb.TempDir(), Cluster: "c", Packs: func() bool { return true }})
 	if err != nil {
 		tb.Fatal(err)
 	}
