@@ -76,7 +76,7 @@ func (m *member) buildReplication() (err error) {
 	m.replicas, err = replicas.New(replicas.Config{
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock.Beat(), Entropy: system.Entropy{},
-			Transport: raftTransport{m.transport}, Observer: n.metrics.Replication(), Logger: n.logger,
+			Transport: raftTransport{m.transport, m.locate}, Observer: n.metrics.Replication(), Logger: n.logger,
 		},
 		Log: m.storage.log, Storage: m.storage.shards, Machine: m.machine, Meta: n.identity,
 		NewMetaMachine: func(state outbound.AppliedState) (replicas.MetaMachine, error) {
@@ -113,7 +113,10 @@ func (m *member) buildReplication() (err error) {
 }
 
 // raftTransport sends the messages of package multiraft with package stream. Neither imports the other.
-type raftTransport struct{ stream *stream.Transport }
+type raftTransport struct {
+	stream *stream.Transport
+	locate func(multiraft.GroupID, uint64) (cluster.NodeID, bool)
+}
 
 // Send implements multiraft.Transport.
 func (t raftTransport) Send(id multiraft.GroupID, m *raftpb.Message, wait time.Duration) {
@@ -122,7 +125,7 @@ func (t raftTransport) Send(id multiraft.GroupID, m *raftpb.Message, wait time.D
 
 // PlaceOf implements multiraft.Transport.
 func (t raftTransport) PlaceOf(id multiraft.GroupID, replica uint64) string {
-	node, _ := t.stream.Locate(uint64(id), replica)
+	node, _ := t.locate(id, replica)
 	return node.String()
 }
 
@@ -137,7 +140,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.members = route.Peers{Self: n.self().ID(), Own: m.own, Others: func(id cluster.NodeID) outbound.Node { return m.peers.Client(id) }}
 	m.proposer = route.NewProposer(where, m.members)
 	m.writer = ingest.New(ingest.Options{
-		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, Batches: m.proposer, WriteGate: m.storage.shards,
+		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
 		Limits: outbound.SeriesLimits{Shard: n.config.SeriesPerShard, Metric: n.config.SeriesPerMetric},
 		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{},
 		Special: func() bool { return m.view.State().FormatLevel() >= meta.LevelSpecialValues },

@@ -31,6 +31,14 @@ func (stub) Propose(_ context.Context, _ shard.ID, data []byte) ([]byte, error) 
 	}
 	return stubApplied, nil
 }
+
+func (s stub) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	for i, c := range commands {
+		outcome, err := s.Propose(ctx, c.Shard, c.Command)
+		answered(i, outcome, err)
+	}
+}
+
 func (stub) Claim(context.Context, shard.ID, []byte) ([]byte, error) { return nil, nil }
 func (stub) Admit(context.Context, int) error                        { return nil }
 func (stub) Now() time.Time                                          { return time.UnixMicro(1_700_000_000_000_000) }

@@ -112,8 +112,7 @@ func (c *call) act(ctx context.Context) (Event, bool) {
 
 // proposeTogether proposes all commands that are ready at once, if they are more than one.
 func (c *call) proposeTogether(ctx context.Context) {
-	batches := c.recorder.options.Batches
-	if batches == nil || len(c.effects) < 2 || ctx.Err() != nil {
+	if len(c.effects) < 2 || ctx.Err() != nil {
 		return
 	}
 	var commands []outbound.ShardCommand
@@ -132,7 +131,7 @@ func (c *call) proposeTogether(ctx context.Context) {
 	c.effects = others
 	c.running += len(commands)
 	go func(inbox chan<- message) {
-		batches.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
+		c.recorder.options.Proposer.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
 			inbox <- message{finished: true, event: Event{Kind: Proposed, Task: tasks[i], Outcome: outcome, Err: err}}
 		})
 	}(c.inbox)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +33,7 @@ type node struct {
 	shards   shard.Map
 	machine  *apply.StateMachine
 	recorder *ingest.Recorder
+	batches  atomic.Int64 // calls of ProposeEach
 
 	applying sync.Mutex // before mu
 
@@ -186,6 +188,23 @@ func (n *node) NumberSeries(id shard.ID, keys []string, numbers []uint32) uint32
 		}
 	}
 	return 1
+}
+
+func (n *node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	n.batches.Add(1)
+	proposeEach(ctx, n, commands, answered)
+}
+
+// proposeEach proposes commands at the same time.
+func proposeEach(ctx context.Context, to outbound.Proposer, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	var work sync.WaitGroup
+	for i, c := range commands {
+		work.Go(func() {
+			outcome, err := to.Propose(ctx, c.Shard, c.Command)
+			answered(i, outcome, err)
+		})
+	}
+	work.Wait()
 }
 
 func (n *node) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {

@@ -34,13 +34,12 @@ const (
 	sampleBytes = 24
 )
 
-// Options configure a Recorder. All ports but Series and Batches are required.
+// Options configure a Recorder. All ports but Series are required.
 type Options struct {
 	Shards    shard.Map
 	Series    outbound.ShardWriter  // nil: commands identify all series by their keys
 	Limits    outbound.SeriesLimits // of new series; they are proposed with the samples
-	Proposer  outbound.Proposer
-	Batches   outbound.BatchProposer // takes the commands of a write together; nil: Proposer takes each
+	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
 	Clock     outbound.Clock
 	Timer     outbound.Timer

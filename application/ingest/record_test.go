@@ -200,7 +200,7 @@ func TestRequestsAreChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := ingest.New(ingest.Options{Shards: shards, Proposer: outboundmock.NewMockProposer(ctrl)}) // is not asked
+	r := ingest.New(ingest.Options{Shards: shards, Proposer: outboundmock.NewMockBatchProposer(ctrl)}) // is not asked
 	f := func(req inbound.RecordRequest, kind fault.Kind, code string, details ...fault.Detail) {
 		t.Helper()
 		_, err := r.Record(t.Context(), req)
@@ -229,7 +229,7 @@ func TestGateRefuses(t *testing.T) {
 		return full
 	})
 	o := n.options()
-	o.WriteGate, o.Proposer = gate, outboundmock.NewMockProposer(ctrl) // is not asked
+	o.WriteGate, o.Proposer = gate, outboundmock.NewMockBatchProposer(ctrl) // is not asked
 	_, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 10)})
 	wantFault(t, err, fault.DiskFull, "disk_full")
 	if bytes < 160 || bytes > 1600 {
@@ -243,7 +243,7 @@ func TestAdmittedTooLate(t *testing.T) {
 	for _, samples := range []int{1, 100} { // of one shard, and of several
 		n := newNode(t, 4)
 		o := n.options()
-		o.Proposer = outboundmock.NewMockProposer(ctrl) // is not asked
+		o.Proposer = outboundmock.NewMockBatchProposer(ctrl) // is not asked
 		ctx, cancel := context.WithTimeout(t.Context(), 0)
 		_, err := ingest.New(o).Record(ctx, inbound.RecordRequest{Observations: observations(t, samples)})
 		cancel()
@@ -259,7 +259,7 @@ func TestClockBeyondAllYears(t *testing.T) {
 	clock := outboundmock.NewMockClock(ctrl)
 	clock.EXPECT().Now().Return(time.Date(20_000, 1, 1, 0, 0, 0, 0, time.UTC))
 	o := n.options()
-	o.Clock, o.Proposer = clock, outboundmock.NewMockProposer(ctrl)
+	o.Clock, o.Proposer = clock, outboundmock.NewMockBatchProposer(ctrl)
 	if _, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 1)}); err == nil {
 		t.Fatal("a timestamp beyond all years was taken")
 	}

@@ -132,6 +132,10 @@ func (p proposer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte
 	return p.by(ctx, id, data)
 }
 
+func (p proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+	proposeEach(ctx, p, commands, answered)
+}
+
 // answer is a proposer that gives every command of a kind the same verdict.
 func answer(n *node, kind command.Kind, v command.Verdict) proposer {
 	return proposer{n, func(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {

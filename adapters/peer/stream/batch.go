@@ -21,17 +21,26 @@ const (
 
 var raftLimits = frame.Limits{frame.RaftMessages: batchBytesMax, frame.Ping: pingBytes, frame.Pong: pingBytes}
 
-// appendMessage adds a message to a batch's payload; size is proto.Size of it.
-func appendMessage(b []byte, group uint64, m *raftpb.Message, size int) ([]byte, error) {
+// sizeAtMost bounds the bytes of a message in a batch. It is quicker than proto.Size, and can be added up for messages that join.
+func sizeAtMost(m *raftpb.Message) int {
+	const messageBytes, entryBytes = 128, 32 // but for their data
+	size := messageBytes + len(m.GetContext())
+	for _, e := range m.GetEntries() {
+		size += entryBytes + len(e.GetData())
+	}
+	if snapshot := m.GetSnapshot(); snapshot != nil {
+		size += proto.Size(snapshot)
+	}
+	return size
+}
+
+// appendMessage adds a message to a batch's payload.
+func appendMessage(b []byte, group uint64, m *raftpb.Message) ([]byte, error) {
 	b = binary.AppendUvarint(b, group)
-	b = binary.AppendUvarint(b, uint64(size))
-	before := len(b)
-	b, err := proto.MarshalOptions{}.MarshalAppend(b, m)
+	b = binary.AppendUvarint(b, uint64(proto.Size(m)))
+	b, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(b, m)
 	if err != nil {
 		return b, fmt.Errorf("encode message: %w", err)
-	}
-	if len(b)-before != size {
-		return b, fmt.Errorf("encode message: it changed from %d to %d bytes while it waited", size, len(b)-before)
 	}
 	return b, nil
 }

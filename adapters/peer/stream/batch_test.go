@@ -19,7 +19,7 @@ func sampleBatch(tb testing.TB) []byte {
 			Entries: []*raftpb.Entry{{Index: &i, Data: []byte("some data")}},
 		}
 		var err error
-		if b, err = appendMessage(b, i*1000, m, proto.Size(m)); err != nil {
+		if b, err = appendMessage(b, i*1000, m); err != nil {
 			tb.Fatal(err)
 		}
 	}
@@ -47,7 +47,7 @@ func TestLocalMessagesAreSkipped(t *testing.T) {
 		{Type: raftpb.MsgStorageAppendResp.Enum(), From: proto.Uint64(1)},
 		{Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1<<64 - 1)},
 	} {
-		b, err := appendMessage(nil, 1, m, proto.Size(m))
+		b, err := appendMessage(nil, 1, m)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,4 +74,18 @@ func FuzzBatch(f *testing.F) {
 		}
 		_, _ = decodeBatch(input, ignore) // without the checksum's protection
 	})
+}
+
+func TestSizeAtMostBoundsTheLargestNumbers(t *testing.T) {
+	most, data := proto.Uint64(1<<64-1), make([]byte, 1<<20)
+	m := &raftpb.Message{
+		Type: raftpb.MsgForgetLeader.Enum(), To: most, From: most, Term: most, LogTerm: most, Index: most, Commit: most, Vote: most,
+		Reject: proto.Bool(true), RejectHint: most, Context: data,
+	}
+	for range 100 {
+		if b, err := appendMessage(nil, *most, m); err != nil || len(b) > sizeAtMost(m) {
+			t.Fatalf("%d entries take %d bytes, not %d at most: %v", len(m.GetEntries()), len(b), sizeAtMost(m), err)
+		}
+		m.Entries = append(m.Entries, &raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Term: most, Index: most, Data: data[:1<<15]})
+	}
 }

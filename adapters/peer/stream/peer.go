@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
@@ -73,13 +72,13 @@ func (p *peer) addLocked(q queued) {
 	if q.message.GetType() == raftpb.MsgApp {
 		if i, known := p.mu.appends[q.group]; known {
 			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && follows(q.message, last.message) {
-				last.message.Entries, last.message.Commit = slices.Concat(last.message.GetEntries(), q.message.GetEntries()), q.message.Commit
-				size := proto.Size(last.message)
-				p.mu.bytes, last.size = p.mu.bytes+size-last.size, size
+				last.message.Entries, last.message.Commit = append(last.message.Entries, q.message.GetEntries()...), q.message.Commit
+				p.mu.bytes, last.size = p.mu.bytes+q.size, last.size+q.size
 				return
 			}
 		}
 		p.mu.appends[q.group] = len(p.mu.queue)
+		q.message.Entries = slices.Clip(q.message.GetEntries()) // What follows in that memory is raft's.
 	}
 	p.mu.queue = append(p.mu.queue, q)
 	p.mu.bytes += q.size

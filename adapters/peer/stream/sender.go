@@ -93,7 +93,7 @@ func (s *sender) sendBatch(left int) error {
 	s.frame = frame.Begin(s.frame[:0], frame.RaftMessages)
 	var err error
 	for _, q := range s.batch {
-		if s.frame, err = appendMessage(s.frame, q.group, q.message, q.size); err != nil {
+		if s.frame, err = appendMessage(s.frame, q.group, q.message); err != nil {
 			return err
 		}
 	}

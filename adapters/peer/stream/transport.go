@@ -18,7 +18,6 @@ import (
 
 	"github.com/rs/zerolog"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -145,14 +144,9 @@ func (t *Transport) Send(group uint64, m *raftpb.Message, wait time.Duration) {
 		t.lose(cluster.NodeID{}, group, m)
 		return
 	}
-	if p := t.peer(node); p == nil || !p.offer(queued{group: group, message: m, size: proto.Size(m)}, wait) {
+	if p := t.peer(node); p == nil || !p.offer(queued{group: group, message: m, size: sizeAtMost(m)}, wait) {
 		t.lose(node, group, m)
 	}
-}
-
-// Locate returns the node that has a replica, if that is known.
-func (t *Transport) Locate(group, replica uint64) (cluster.NodeID, bool) {
-	return t.config.Locate(group, replica)
 }
 
 // lose counts a message that will not arrive and reports it where raft has to know.

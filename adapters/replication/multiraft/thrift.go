@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// spareWait is how long a message may wait that nobody waits for: entries for a follower that their majority does without, or
-	// the notice of a commit. A read asks the leader, whose answer takes both along.
+	// spareWait is how long a message may wait that nobody waits for: entries for a follower that their majority does without, the
+	// notice of a commit, or a heartbeat. A read asks the leader, whose answer takes them along.
 	spareWait = 100 * time.Millisecond
 	// promptMax is how soon the followers of that majority must confirm entries. Otherwise no entries wait.
 	promptMax = 10 * time.Millisecond

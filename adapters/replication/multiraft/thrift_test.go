@@ -67,13 +67,20 @@ func TestOnlySpareEntriesWait(t *testing.T) {
 	})
 }
 
+// thriftyNetwork returns a network in which each message waits as long as it may, and its leader, which is not new any more.
+func thriftyNetwork(t *testing.T) (*network, *Node) {
+	t.Helper()
+	net := newNetwork(t, 1, Limits{})
+	leader := net.rigs[net.leader(0)].node
+	time.Sleep(2 * changeTicks * TickInterval) // fake time
+	net.setDelay(func(_ *raftpb.Message, wait time.Duration) time.Duration { return wait })
+	return net, leader
+}
+
 func TestReadsDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net := newNetwork(t, 1, Limits{})
+		net, leader := thriftyNetwork(t)
 		defer net.close()
-		leader := net.rigs[net.leader(0)].node
-		time.Sleep(2 * changeTicks * TickInterval) // fake time
-		net.setDelay(func(_ *raftpb.Message, wait time.Duration) time.Duration { return wait })
 		began := time.Now()
 		if err := leader.Fence(t.Context(), []shard.ID{0}); err != nil || time.Since(began) != 0 {
 			t.Errorf("Fence took %v: %v", time.Since(began), err)
@@ -84,11 +91,8 @@ func TestReadsDoNotWait(t *testing.T) {
 // TestBusyShardsKeepAllFollowersNear writes more in a moment than Raft has in flight.
 func TestBusyShardsKeepAllFollowersNear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net := newNetwork(t, 1, Limits{})
+		net, leader := thriftyNetwork(t)
 		defer net.close()
-		leader := net.rigs[net.leader(0)].node
-		time.Sleep(2 * changeTicks * TickInterval) // fake time
-		net.setDelay(func(_ *raftpb.Message, wait time.Duration) time.Duration { return wait })
 		for range 2 * messagesInFlightMax {
 			if _, err := leader.Propose(t.Context(), 0, []byte("x")); err != nil {
 				t.Fatal(err)
