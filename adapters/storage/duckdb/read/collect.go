@@ -79,19 +79,14 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*c
 // addRecent adds the series of a selection whose packs are in memory.
 func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	var f found
+	keep := func(f *found) error { c.packs = append(c.packs, f.Pack); return nil }
 	for _, id := range p.ids {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		c.packs = c.packs[:0]
 		for _, span := range p.spans {
-			err := p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error {
-				if f.narrow(span) {
-					c.packs = append(c.packs, f.Pack)
-				}
-				return nil
-			})
-			if err != nil {
+			if err := p.eachRecentOf(id, span, &f, keep); err != nil {
 				return err
 			}
 		}

@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
@@ -71,22 +72,22 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 			return context.Cause(ctx)
 		}
 		f.index = k
-		if err := p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) }); err != nil {
+		if err := p.eachRecentOf(id, span, f, use); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// narrow narrows the pack to a span, and reports whether something is left.
-func (f *found) narrow(span shardfile.Span) (some bool) {
-	f.Span, some = f.Intersect(span)
-	return some
+// eachRecentOf is eachRecent for one series.
+func (p *selection) eachRecentOf(id catalogue.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
+	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) })
 }
 
-// pass calls use with what is left of the pack in a span, if anything.
+// pass narrows the pack to a span, and calls use if something is left.
 func (f *found) pass(span shardfile.Span, use func(*found) error) error {
-	if !f.narrow(span) {
+	var some bool
+	if f.Span, some = f.Intersect(span); !some {
 		return nil
 	}
 	return use(f)
