@@ -1,6 +1,10 @@
 package aggregate
 
-import "github.com/raftmetrics/raftmetrics/domain/metric"
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // AddWithin is AddAll for samples that all lie in the window of at, where no detail needs order: their
 // times are not looked at.
@@ -63,6 +67,31 @@ func (f *Fold) AddBucket(at metric.Timestamp, p Partial) (enough bool, err error
 		f.cell.more.Spans[i].addBucket(&spans[i], p)
 	}
 	return true, nil
+}
+
+// AddOpened is AddWithin for the values of a bucket that was not enough. Only the spans that its partial does not decide look at them.
+func (f *Fold) AddOpened(at metric.Timestamp, p Partial, values []float64) error {
+	if all, _ := f.where.decide(p.min, p.max); !all || f.detail != DetailNarrow {
+		return f.AddWithin(at, values)
+	}
+	if err := f.group.b.count(int64(len(values))); err != nil {
+		return err
+	}
+	if err := f.enter(at); err != nil {
+		return err
+	}
+	f.cell.mergePlain(p)
+	x := f.cell.more
+	for i := range x.Spans {
+		if x.spans[i].decides(p.min, p.max) {
+			x.Spans[i].addBucket(&x.spans[i], p)
+			continue
+		}
+		for some := range slices.Chunk(values, runMax) {
+			x.Spans[i].addAll(&x.spans[i], some)
+		}
+	}
+	return nil
 }
 
 // decide reports whether all or none of values from least to greatest pass.

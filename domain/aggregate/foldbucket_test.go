@@ -61,7 +61,7 @@ func TestBucketsEqualSamples(t *testing.T) {
 					p.AddAll(values)
 					done, err := fold.AddBucket(at, p)
 					if err == nil && !done {
-						err = fold.AddWithin(at, values)
+						err = fold.AddOpened(at, p, values)
 					} else if done {
 						enough++
 					}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"slices"
+	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -28,10 +29,27 @@ type decoded struct {
 // scan adds decoded samples. With overlay it merges them in order with those in the memtable.
 func (r *collector) scan(ctx context.Context, in decoded, overlay bool) error {
 	workers := r.workers(samplesIn(in), runtime.GOMAXPROCS(0), in.selections)
-	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
-		return newScanner(r.query, b, overlay).share(ctx, in, w, workers)
+	shares := 1 // of each selection
+	if workers > 1 {
+		shares = max(workers, workers*sharesOfWorker/len(in.selections))
+	}
+	var taken atomic.Int64
+	return r.inBranches(ctx, workers, func(ctx context.Context, _ int, b *aggregate.Builder) error {
+		s := newScanner(r.query, b, overlay)
+		for {
+			next := int(taken.Add(1) - 1)
+			if next >= len(in.selections)*shares {
+				return nil
+			}
+			if err := s.share(ctx, in, next/shares, next%shares, shares); err != nil {
+				return err
+			}
+		}
 	})
 }
+
+// sharesOfWorker is into how many shares the work of each worker is divided at least, so that one that begins late takes fewer.
+const sharesOfWorker = 8
 
 // samplesIn estimates the samples of the selected series: as if all in a block had as many.
 func samplesIn(in decoded) (n int64) {
@@ -64,25 +82,23 @@ func newScanner(q aggregate.Query, b *aggregate.Builder, overlay bool) *scanner 
 	return &scanner{query: q, builder: b, overlay: overlay}
 }
 
-// share adds the n-th of equal shares of the series.
-func (s *scanner) share(ctx context.Context, in decoded, n, of int) error {
-	for i := range in.selections {
-		p := &in.selections[i]
-		columns := cursors(in.samples[i])
-		var hours []cache.Cursor[cache.Hours]
-		if in.hours != nil {
-			hours = cursors(in.hours[i])
-		}
-		for _, id := range share(p.ids, n, of) {
-			err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
-				if c, _ = columns[w].Find(id); c != nil && hours != nil {
-					h, _ = hours[w].Find(id)
-				}
-				return c, h, nil
-			})
-			if err != nil {
-				return err
+// share adds the n-th of equal shares of the series of the i-th selection.
+func (s *scanner) share(ctx context.Context, in decoded, i, n, of int) error {
+	p := &in.selections[i]
+	columns := cursors(in.samples[i])
+	var hours []cache.Cursor[cache.Hours]
+	if in.hours != nil {
+		hours = cursors(in.hours[i])
+	}
+	for _, id := range share(p.ids, n, of) {
+		err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
+			if c, _ = columns[w].Find(id); c != nil && hours != nil {
+				h, _ = hours[w].Find(id)
 			}
+			return c, h, nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -179,22 +195,26 @@ func (s *scanner) addHours(ctx context.Context, fold *aggregate.Fold, piece shar
 		next := min(hi, c.From(lo, end))
 		// Partials do not count what is not finite, so equal numbers alone do not mean that these are the hour's samples.
 		all := piece.From <= h.Start && end-1 <= piece.To
+		var err error
 		if all && uint64(next-lo) == h.Partial.Count() {
-			enough, err := fold.AddBucket(metric.Timestamp(h.Start), h.Partial)
-			if err != nil {
-				return err
-			}
-			if enough {
-				lo = next
-				continue
-			}
+			err = addHour(fold, metric.Timestamp(h.Start), h.Partial, c.Values()[lo:next])
+		} else {
+			err = s.addColumn(ctx, fold, c, lo, next)
 		}
-		if err := s.addColumn(ctx, fold, c, lo, next); err != nil {
+		if err != nil {
 			return err
 		}
 		lo = next
 	}
 	return nil
+}
+
+// addHour adds the values of an hour, unless their partial is enough.
+func addHour(fold *aggregate.Fold, start metric.Timestamp, p aggregate.Partial, values []float64) error {
+	if enough, err := fold.AddBucket(start, p); enough || err != nil {
+		return err
+	}
+	return fold.AddOpened(start, p, values)
 }
 
 // addPiece adds samples lo to hi, exclusive, of a column, and the recent samples before and between them.
