@@ -33,6 +33,9 @@ func (p privateFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	if err == nil && strings.HasSuffix(name, logSuffix) {
 		f = walFile{f}
 	}
+	if err == nil && strings.HasSuffix(name, tableSuffix) {
+		f = &tableFile{File: f}
+	}
 	return private(name, f, err)
 }
 
