@@ -65,6 +65,9 @@ func (s Series) KeyHash() uint64 { return s.data.keyHash }
 func (s Series) Attach(value any) Series {
 	data := *s.data
 	data.attached = value
+	if n := len(data.name.text); data.key[:n] == data.name.text { // Such handles are kept, and the key has the name already.
+		data.name.text = data.key[:n]
+	}
 	return Series{data: &data}
 }
 

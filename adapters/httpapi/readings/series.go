@@ -2,6 +2,7 @@ package readings
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"sync/atomic"
 
 	"github.com/prometheus/common/model"
@@ -16,7 +17,7 @@ import (
 // Known remembers series and metadata between requests. It is safe for concurrent use.
 type Known struct {
 	series   *seriescache.Cache           // by their labels
-	spelled  *seriescache.Of[*spelling]   // by the bytes that clients send for their labels, see Batch.Spell
+	spelled  *seriescache.Of[*spelling]   // by the digest of their labels as clients send them, see Batch.Spell
 	tags     *seriescache.Of[metric.Tags] // by labels without the name: many series have the same
 	metadata *seriescache.Of[int64]       // by its text: the hour for which it was stored last
 }
@@ -127,10 +128,22 @@ func (k *Known) tagsOf(labels []byte) (metric.Tags, error) {
 	return set, err
 }
 
-// spelling is a series with the bytes with which a client names it. Clients send their series in the same order again and
-// again, so it knows the one that followed it last, which is found without a search.
+// digest stands for the bytes with which a client names a series, which would be the largest part of what is kept of it. It has
+// two hashes whose seeds stay in this process. That two of ten million spellings have the same one is as likely as 1 in 10^25.
+type digest [16]byte
+
+var digestSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
+func digestOf(bytes []byte) (d digest) {
+	binary.LittleEndian.PutUint64(d[:8], maphash.Bytes(digestSeeds[0], bytes))
+	binary.LittleEndian.PutUint64(d[8:], maphash.Bytes(digestSeeds[1], bytes))
+	return d
+}
+
+// spelling is a series as a client names it. Clients send their series in the same order again and again, so it knows the one
+// that followed it last, which is found without a search.
 type spelling struct {
-	bytes  string
+	digest digest
 	series metric.Series
 	next   atomic.Pointer[spelling] // nil once this one has left the cache, so that no chain of those stays in memory
 }
@@ -139,8 +152,8 @@ type spelling struct {
 // batch must be of the same protocol. No bytes are not remembered.
 func (b *Batch) Spell(bytes []byte, series metric.Series) {
 	if len(bytes) > 0 {
-		s := &spelling{bytes: string(bytes), series: series}
-		b.known.spelled.PutText(s.bytes, s)
+		s := &spelling{digest: digestOf(bytes), series: series}
+		b.known.spelled.Put(s.digest[:], s)
 	}
 }
 
@@ -149,14 +162,14 @@ func (b *Batch) Spelled(bytes []byte) (metric.Series, bool) {
 	if len(bytes) == 0 {
 		return metric.Series{}, false
 	}
-	before := b.spelled
+	before, d := b.spelled, digestOf(bytes)
 	if before != nil {
-		if next := before.next.Load(); next != nil && next.bytes == string(bytes) {
+		if next := before.next.Load(); next != nil && next.digest == d {
 			b.spelled = next
 			return next.series, true
 		}
 	}
-	found, ok := b.known.spelled.Get(bytes)
+	found, ok := b.known.spelled.Get(d[:])
 	if b.spelled = found; !ok {
 		return metric.Series{}, false
 	}

@@ -42,3 +42,21 @@ func TestSpelledInAnyOrder(t *testing.T) {
 		t.Error("no bytes are a series")
 	}
 }
+
+// TestEachHalfOfADigestSeesEachBit has the lengths at which the hash of Go's runtime changes its way.
+func TestEachHalfOfADigestSeesEachBit(t *testing.T) {
+	seen := map[[8]byte]bool{}
+	for _, length := range []int{1, 15, 16, 17, 32, 33, 64, 65, 128, 129, 256, 700} {
+		for bit := range 8 * length {
+			bytes := make([]byte, length)
+			bytes[bit/8] = 1 << (bit % 8)
+			d := digestOf(bytes)
+			for _, half := range [][8]byte{[8]byte(d[:8]), [8]byte(d[8:])} {
+				if seen[half] {
+					t.Fatalf("bit %d of %d bytes has the digest %x, of which a half is known", bit, length, d)
+				}
+				seen[half] = true
+			}
+		}
+	}
+}
