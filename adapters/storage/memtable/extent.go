@@ -5,6 +5,7 @@ import "math"
 // Extent summarizes generations.
 type Extent struct {
 	Samples        int
+	Series         int   // of the generation with the most
 	Oldest, Newest int64 // times of samples; meaningless without samples
 	// Days is the number of days that have samples.
 	Days int
@@ -28,7 +29,7 @@ func ExtentOf(generations []*Generation) Extent {
 	e := Extent{Oldest: math.MaxInt64, Newest: math.MinInt64}
 	days := daySet{last: math.MaxInt64, days: map[int64]struct{}{}}
 	for _, g := range generations {
-		e.Samples += g.samples
+		e.Samples, e.Series = e.Samples+g.samples, max(e.Series, g.columns.Len())
 		g.columns.All(func(c *column) {
 			e.Replacing = e.Replacing || c.marked
 			e.Oldest, e.Newest = min(e.Oldest, c.oldest), max(e.Newest, c.newest.At)

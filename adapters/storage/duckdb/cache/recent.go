@@ -47,8 +47,7 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 		return nil, errFull
 	}
 	next := *r
-	var all []shardfile.Pack
-	size := 0
+	read := gathering{times: shardfile.Span{From: math.MaxInt64, To: math.MinInt64}}
 	err := source.Each(ctx, func(p *shardfile.Pack) error {
 		if p.To < r.From {
 			return nil
@@ -56,32 +55,64 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 		if next.Bytes += int64(len(p.Data)) + packBytes; next.Bytes > min(bytesMax, recentBytesMax) {
 			return errFull
 		}
-		p.Data = slices.Clone(p.Data)
-		all, size = append(all, *p), size+len(p.Data)
+		read.add(p)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	if next.Generation = generation; len(all) > 0 {
-		next.segments = append(slices.Clip(r.segments), newSegment(all, size))
+	if next.Generation = generation; len(read.places) > 0 {
+		next.segments = append(slices.Clip(r.segments), read.segment())
 	}
 	return &next, nil
 }
 
-// newSegment returns a segment of packs whose data has size bytes.
-func newSegment(all []shardfile.Pack, size int) *segment {
-	slices.SortFunc(all, func(a, b shardfile.Pack) int {
-		return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row))
+// gathering has packs as a segment has them, but in the order in which they were read.
+type gathering struct {
+	times  shardfile.Span
+	packs  []byte
+	places []gathered
+}
+
+// gathered says where a pack belongs, and where it is in gathering.packs.
+type gathered struct {
+	of         shardfile.Place
+	gen, row   int64
+	begin, end uint32
+}
+
+func (g *gathering) add(p *shardfile.Pack) {
+	begin := len(g.packs)
+	g.packs = binary.LittleEndian.AppendUint64(withRoom(g.packs, packBytes+len(p.Data)), uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
+	g.times, g.packs = g.times.With(p.Span), pack.AppendTo(binary.AppendUvarint(g.packs, uint64(p.Gen)), p.Data)
+	g.places = append(withRoom(g.places, 1), gathered{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.packs))})
+}
+
+// withRoom returns s with room for n more. It doubles, where append would leave four times the result as garbage.
+func withRoom[T any](s []T, n int) []T {
+	if cap(s)-len(s) >= n {
+		return s
+	}
+	return slices.Grow(s, max(n, len(s)))
+}
+
+func (g *gathering) segment() *segment {
+	slices.SortFunc(g.places, func(a, b gathered) int {
+		return cmp.Or(cmp.Compare(a.of, b.of), cmp.Compare(a.gen, b.gen), cmp.Compare(a.row, b.row))
 	})
-	s := &segment{times: all[0].Span, packs: make([]byte, 0, size+12*len(all))}
-	for i := range all {
-		p := &all[i]
-		if i == 0 || p.Of != all[i-1].Of {
-			s.series, s.begins = append(s.series, p.Of), append(s.begins, uint32(len(s.packs)))
+	isFirst := func(i int) bool { return i == 0 || g.places[i].of != g.places[i-1].of }
+	series := 0
+	for i := range g.places {
+		if isFirst(i) {
+			series++
 		}
-		s.packs = binary.LittleEndian.AppendUint64(s.packs, uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
-		s.times, s.packs = s.times.With(p.Span), pack.AppendTo(binary.AppendUvarint(s.packs, uint64(p.Gen)), p.Data)
+	}
+	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), begins: make([]uint32, 0, series+1), packs: make([]byte, 0, len(g.packs))}
+	for i, p := range g.places {
+		if isFirst(i) {
+			s.series, s.begins = append(s.series, p.of), append(s.begins, uint32(len(s.packs)))
+		}
+		s.packs = append(s.packs, g.packs[p.begin:p.end]...)
 	}
 	s.begins = append(s.begins, uint32(len(s.packs)))
 	return s

@@ -26,6 +26,7 @@ func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable
 	w := newRunWriter(e.ctx, e.conn, e.catalog)
 	o := newWindowSplitter(w, last.Series(), layoutOf(extent, last.Retention(), e.runs, time.Now().UnixMicro()))
 	o.unchanged, o.run = unchanged, Run{Gen: int64(last.Last()), Form: e.format.form(), Rollups: by}
+	o.observed = make([]newest, 0, extent.Series)
 	err := memtable.EachResolved(generations, o.resolved)
 	if err == nil {
 		err = o.finish()
