@@ -18,7 +18,7 @@ const (
 	// A small heap that is busy would be collected after every second large answer. So it may grow by the garbage of collectEvery,
 	// up to roomBytesMax more.
 	collectEvery = 2 * time.Second
-	roomBytesMax = 24 << 20
+	roomBytesMax = 16 << 20
 )
 
 // PaceCollector sets the room for garbage after each collection, until ctx ends. It is for a process that has set no GOGC.

@@ -19,8 +19,8 @@ func TestRoomForGarbageFollowsTheLoad(t *testing.T) {
 	}
 	f(32, 10, 2*time.Minute, 30)
 	f(32, 8, time.Second, 50)
-	f(32, 500, time.Second, 105)
-	f(32, 8, 0, 105)
+	f(32, 500, time.Second, 80)
+	f(32, 8, 0, 80)
 	f(4096, 500, time.Second, 30)
 	f(0, 0, 0, 30)
 }
