@@ -33,9 +33,6 @@ func (p privateFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	if err == nil && strings.HasSuffix(name, logSuffix) {
 		f = walFile{f}
 	}
-	if err == nil && strings.HasSuffix(name, tableSuffix) {
-		f = &tableFile{File: f}
-	}
 	return private(name, f, err)
 }
 
@@ -153,6 +150,9 @@ func (o orderedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 		return nil, err
 	}
 	f, err := o.FS.Create(name, category)
+	if err == nil && strings.HasSuffix(name, tableSuffix) {
+		return newTableFile(f), nil
+	}
 	return o.created(name, f, err)
 }
 

@@ -85,9 +85,9 @@ func TestFailedDiskEndsTheStore(t *testing.T) {
 // TestDiskFullCallback frees space in the callback, and the write succeeds.
 func TestDiskFullCallback(t *testing.T) {
 	t.Parallel()
-	var full, told atomic.Bool
+	var full, tableFull, told atomic.Bool
 	o := options(t, errorfs.Wrap(newFS(t), errorfs.InjectorFunc(func(o errorfs.Op) error {
-		if full.Load() && o.Kind == errorfs.OpFileWrite {
+		if o.Kind == errorfs.OpFileWrite && (full.Load() || strings.HasSuffix(o.Path, ".sst") && tableFull.Swap(false)) {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -104,6 +104,14 @@ func TestDiskFullCallback(t *testing.T) {
 	}
 	if err := store.Close(); err != nil {
 		t.Fatalf("close: %v", err)
+	}
+	told.Store(false)
+	tableFull.Store(true)
+	if store, err = raftlog.Open(o); err != nil { // which writes the write-ahead log to a small table
+		t.Fatalf("open: %v", err)
+	}
+	if err := store.Close(); err != nil || !told.Load() {
+		t.Errorf("Close=%v, DiskFull called for a table: %v, want nil and true", err, told.Load())
 	}
 }
 

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"bufio"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -13,62 +14,40 @@ const (
 	tableWriteBytes = 128 << 10
 )
 
-// tableFile is a table that is being written. Unlike with a bufio.Writer a write that failed may be repeated, as it is once a full disk
-// has room again.
+// tableFile is a table that is being written. It must lie above vfs.OnDiskFull, which repeats writes but no syncs.
 type tableFile struct {
 	vfs.File
-	waiting []byte
+	buffer *bufio.Writer
 }
+
+func newTableFile(f vfs.File) tableFile { return tableFile{f, bufio.NewWriterSize(f, tableWriteBytes)} }
 
 // Write implements vfs.File.
-func (f *tableFile) Write(p []byte) (int, error) {
-	if len(f.waiting)+len(p) > tableWriteBytes {
-		if err := f.flush(); err != nil {
-			return 0, err
-		}
-	}
-	if len(p) > tableWriteBytes {
-		return f.File.Write(p)
-	}
-	if f.waiting == nil {
-		f.waiting = make([]byte, 0, tableWriteBytes)
-	}
-	f.waiting = append(f.waiting, p...)
-	return len(p), nil
-}
-
-func (f *tableFile) flush() error {
-	if len(f.waiting) == 0 {
-		return nil
-	}
-	n, err := f.File.Write(f.waiting)
-	f.waiting = f.waiting[:copy(f.waiting, f.waiting[n:])]
-	return err
-}
+func (f tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
 
 // Sync implements vfs.File.
-func (f *tableFile) Sync() error {
-	if err := f.flush(); err != nil {
+func (f tableFile) Sync() error {
+	if err := f.buffer.Flush(); err != nil {
 		return err
 	}
 	return f.File.Sync()
 }
 
 // SyncData implements vfs.File.
-func (f *tableFile) SyncData() error {
-	if err := f.flush(); err != nil {
+func (f tableFile) SyncData() error {
+	if err := f.buffer.Flush(); err != nil {
 		return err
 	}
 	return f.File.SyncData()
 }
 
 // SyncTo implements vfs.File.
-func (f *tableFile) SyncTo(length int64) (fullSync bool, err error) {
-	if err := f.flush(); err != nil {
+func (f tableFile) SyncTo(length int64) (fullSync bool, err error) {
+	if err := f.buffer.Flush(); err != nil {
 		return false, err
 	}
 	return f.File.SyncTo(length)
 }
 
 // Close implements vfs.File.
-func (f *tableFile) Close() error { return errors.Join(f.flush(), f.File.Close()) }
+func (f tableFile) Close() error { return errors.Join(f.buffer.Flush(), f.File.Close()) }
