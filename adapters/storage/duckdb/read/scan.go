@@ -4,7 +4,6 @@ import (
 	"context"
 	"runtime"
 	"slices"
-	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -29,27 +28,10 @@ type decoded struct {
 // scan adds decoded samples. With overlay it merges them in order with those in the memtable.
 func (r *collector) scan(ctx context.Context, in decoded, overlay bool) error {
 	workers := r.workers(samplesIn(in), runtime.GOMAXPROCS(0), in.selections)
-	shares := 1 // of each selection
-	if workers > 1 {
-		shares = max(workers, workers*sharesOfWorker/len(in.selections))
-	}
-	var taken atomic.Int64
-	return r.inBranches(ctx, workers, func(ctx context.Context, _ int, b *aggregate.Builder) error {
-		s := newScanner(r.query, b, overlay)
-		for {
-			next := int(taken.Add(1) - 1)
-			if next >= len(in.selections)*shares {
-				return nil
-			}
-			if err := s.share(ctx, in, next/shares, next%shares, shares); err != nil {
-				return err
-			}
-		}
+	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
+		return newScanner(r.query, b, overlay).share(ctx, in, w, workers)
 	})
 }
-
-// sharesOfWorker is into how many shares the work of each worker is divided at least, so that one that begins late takes fewer.
-const sharesOfWorker = 8
 
 // samplesIn estimates the samples of the selected series: as if all in a block had as many.
 func samplesIn(in decoded) (n int64) {
@@ -82,23 +64,25 @@ func newScanner(q aggregate.Query, b *aggregate.Builder, overlay bool) *scanner 
 	return &scanner{query: q, builder: b, overlay: overlay}
 }
 
-// share adds the n-th of equal shares of the series of the i-th selection.
-func (s *scanner) share(ctx context.Context, in decoded, i, n, of int) error {
-	p := &in.selections[i]
-	columns := cursors(in.samples[i])
-	var hours []cache.Cursor[cache.Hours]
-	if in.hours != nil {
-		hours = cursors(in.hours[i])
-	}
-	for _, id := range share(p.ids, n, of) {
-		err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
-			if c, _ = columns[w].Find(id); c != nil && hours != nil {
-				h, _ = hours[w].Find(id)
+// share adds the n-th of equal shares of the series.
+func (s *scanner) share(ctx context.Context, in decoded, n, of int) error {
+	for i := range in.selections {
+		p := &in.selections[i]
+		columns := cursors(in.samples[i])
+		var hours []cache.Cursor[cache.Hours]
+		if in.hours != nil {
+			hours = cursors(in.hours[i])
+		}
+		for _, id := range share(p.ids, n, of) {
+			err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
+				if c, _ = columns[w].Find(id); c != nil && hours != nil {
+					h, _ = hours[w].Find(id)
+				}
+				return c, h, nil
+			})
+			if err != nil {
+				return err
 			}
-			return c, h, nil
-		})
-		if err != nil {
-			return err
 		}
 	}
 	return nil
