@@ -80,7 +80,7 @@ func TestSizeAtMostBoundsTheLargestNumbers(t *testing.T) {
 	most, data := proto.Uint64(1<<64-1), make([]byte, 1<<20)
 	m := &raftpb.Message{
 		Type: raftpb.MsgForgetLeader.Enum(), To: most, From: most, Term: most, LogTerm: most, Index: most, Commit: most, Vote: most,
-		Reject: proto.Bool(true), RejectHint: most, Context: data,
+		Reject: new(true), RejectHint: most, Context: data,
 	}
 	for range 100 {
 		if b, err := appendMessage(nil, *most, m); err != nil || len(b) > sizeAtMost(m) {
