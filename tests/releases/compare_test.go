@@ -82,7 +82,7 @@ func lasting(value any, failed bool, within string) any {
 	case map[string]any:
 		for name, member := range v {
 			_, text := member.(string)
-			if !failed && (slices.Contains(momentary, name) || name == "errorMessage") ||
+			if !failed && (slices.Contains(momentary, name) || name == "errorMessage" || name == "to" && within == "spans") ||
 				failed && text && (name == "message" || name == "error" || name == "reason" && within == "errors") {
 				v[name] = kindOf(member)
 				continue

@@ -97,6 +97,7 @@ func write(t *testing.T, release string) {
 		if token, err = s.findToken(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+		must(t, fleet.Await(t.Context(), askMax, s.hasReported))
 		if answers[i], err = s.askAll(t.Context(), requests); err != nil {
 			t.Fatal(err)
 		}

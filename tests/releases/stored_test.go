@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +42,9 @@ const (
 
 // expiryMax bounds the wait until a release forgets what has expired.
 const expiryMax = 2 * time.Minute
+
+// revision matches the revision of a dashboard. A restore founds a new cluster, which numbers revisions afresh.
+var revision = regexp.MustCompile(`"revision":\d+`)
 
 // memberEnvironment starts a cluster of one node, which others could join: only such clusters have a key to change.
 var memberEnvironment = []string{"NODE_ID=node-1", "NODE_ROLE=control", "AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "SHARDS=2", "METRIC_SPREAD=2"}
@@ -102,8 +107,9 @@ POST /write?precision=s
 cpu,host=a user=65 1764237600`
 
 // TestStored starts today's program on what each release stored, and restores the release's backup. All that the release
-// answered holds: nothing is lost, nothing deleted comes back, and writes that are sent again count once. With -record it
-// has the release store that instead.
+// answered holds: nothing is lost, nothing deleted comes back, and writes that are sent again count once. Rules,
+// silences and dashboards are there, alerts keep their start times, and no notification is lost or repeated. With
+// -record it has the release store that instead.
 func TestStored(t *testing.T) {
 	if *record != "" {
 		store(t, filepath.Join(versions, *record))
@@ -123,33 +129,42 @@ func TestStored(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
+		monitored := loadMonitoring(t, folder)
 		t.Run(filepath.Base(folder), func(t *testing.T) {
+			t.Parallel()
 			data := filepath.Join(t.TempDir(), "data")
 			must(t, decompress(filepath.Join(folder, storedData), func(r io.Reader) error { return unpack(r, data) }))
-			checkStored(t, data, answered)
+			checkStored(t, data, answered, monitored)
 		})
 		backup := filepath.Join(folder, storedBackup)
 		if _, err := os.Stat(backup); errors.Is(err, os.ErrNotExist) {
 			continue // the release made none
 		}
 		t.Run(filepath.Base(folder)+" backup", func(t *testing.T) {
+			t.Parallel()
 			file, data := filepath.Join(t.TempDir(), "backup.tar"), filepath.Join(t.TempDir(), "data")
 			must(t, decompress(backup, func(r io.Reader) error { return writeFile(file, r) }))
 			restore := exec.CommandContext(t.Context(), nodetest.Binary(), "backup", "restore", file, "--data-dir", data)
 			if out, err := restore.CombinedOutput(); err != nil {
 				t.Fatalf("restore: %v\n%s", err, out)
 			}
-			checkStored(t, data, answered)
+			restored, err := parse(revision.ReplaceAllString(string(text), `"revision":"<number>"`))
+			must(t, err)
+			checkStored(t, data, restored, monitored)
 		})
 	}
 }
 
 // checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the release's
 // forms, and in the newest ones after the upgrade.
-func checkStored(t *testing.T, data string, answered []exchange) {
+func checkStored(t *testing.T, data string, answered []exchange, monitored *monitoring) {
 	t.Helper()
+	hook := startWebhook(t, "")
 	for range 2 {
-		s := startOn(t, data, memberEnvironment...)
+		s := startOn(t, data, hook.environment()...)
+		if monitored != nil {
+			monitored.awaitResumed(t, s, hook)
+		}
 		check := func(when string) {
 			t.Helper()
 			now, err := s.askAll(t.Context(), answered)
@@ -169,6 +184,9 @@ func checkStored(t *testing.T, data string, answered []exchange) {
 			t.Fatalf("stop: %d, %v; its log:\n%s", code, err, s.process.Log())
 		}
 	}
+	if monitored != nil {
+		monitored.checkNotified(t, hook)
+	}
 }
 
 // store has -binary store a little of everything, and keeps what it leaves.
@@ -176,7 +194,8 @@ func store(t *testing.T, folder string) {
 	t.Helper()
 	must(t, os.MkdirAll(folder, 0o700))
 	data := filepath.Join(t.TempDir(), "data")
-	s := startOn(t, data, memberEnvironment...)
+	hook := startWebhook(t, "Undelivered")
+	s := startOn(t, data, hook.environment()...)
 	var kept []string
 	ask := func(request string) {
 		t.Helper()
@@ -196,6 +215,10 @@ func store(t *testing.T, folder string) {
 	for request := range strings.SplitSeq(flushed+"\n\n"+logged, "\n\n") {
 		ask(request)
 	}
+	for _, request := range monitoringWrites {
+		ask(request)
+	}
+	storeMonitoring(t, folder, hook)
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
 	awaitExpiry(t, c)
@@ -237,14 +260,21 @@ func questions(t *testing.T, c *node.Client) []string {
 	var stored struct{ Metrics []string }
 	must(t, c.Get(t.Context(), "/series", &stored, "list", "metrics"))
 	everything := url.QueryEscape(`{__name__=~".+"}`)
+	now := time.Now().UTC().Format(time.RFC3339Nano)
 	all := []string{
-		"/series", "/cluster/retention", "/api/v1/metadata", "/api/v1/query?query=" + everything + url.QueryEscape("[99y]"),
+		"/series", "/cluster/retention", "/api/v1/metadata",
+		"/api/v1/query?time=" + now + "&query=" + everything + url.QueryEscape("[99y]"),
 		"/api/v1/query_exemplars?start=0&end=1764240000&query=" + everything,
 	}
 	for _, name := range stored.Metrics {
-		all = append(all, "/samples?metric="+name, "/aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&metric="+name)
+		selection := "metric=" + name
+		if slices.Contains(ruleResults, name) {
+			selection += "&to=" + now
+		}
+		all = append(all, "/samples?"+selection,
+			"/aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&"+selection)
 	}
-	return all
+	return append(all, monitoringPaths...)
 }
 
 // remoteWrite returns a write of Prometheus with values that are no finite numbers, a native histogram of each kind, an
