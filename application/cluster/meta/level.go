@@ -9,7 +9,7 @@ import (
 
 // supported is the highest format level that this version reads and writes. It is a string, so that `make test-upgrade` can
 // build a version of the next level with the linker's option -X. CONTRIBUTING.md, "A new format", says when to raise it.
-var supported = "3"
+var supported = "4"
 
 const (
 	// LevelSpecialValues is the level from which on logs of shards may have samples whose values are not finite.
