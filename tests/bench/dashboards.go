@@ -50,7 +50,7 @@ func (t *trial) ask(ctx context.Context) error {
 	now := func() time.Time { return t.load.Begin.Add(t.shape.Span() + time.Since(began)) }
 	for _, state := range []string{"in memory", "after a restart"} {
 		if state != "in memory" {
-			if err := onAll(t.systems, func(_ int, s *system) error { return s.stop() }); err != nil {
+			if err := t.stopSystems(); err != nil {
 				return err
 			}
 			t.pace(1) // as the samples come in from now on
@@ -103,7 +103,7 @@ func (t *trial) watch(ctx context.Context) error {
 
 // goOn sends a load to all systems until ctx ends.
 func (t *trial) goOn(ctx context.Context, load *scrape.Load) error {
-	queues := produce(ctx, load, len(t.systems))
+	queues := produce(ctx, source{load.Next, load.Shape.Speed}, len(t.systems))
 	return onAll(t.systems, func(i int, s *system) error {
 		if _, err := consume(ctx, s, queues[i], t.connections); ctx.Err() == nil {
 			return err

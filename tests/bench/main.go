@@ -2,8 +2,8 @@
 // answers, and prints how they compare.
 //
 // Without -shapes it measures a load of hosts that report ten metrics every ten seconds (package workload, engine.go), one
-// node and three. With -shapes it measures what a Prometheus sends (package scrape, shapes.go). docs/performance.md has the
-// results.
+// node and three. With -shapes it measures what a Prometheus sends (package scrape, shapes.go), and
+// queries over a month of it (package month, month.go). docs/performance.md has the results.
 package main
 
 import (
@@ -42,6 +42,9 @@ type options struct {
 	connections  int
 	refreshes    int
 	idle         time.Duration
+	data         string // keeps the data directories of the shape month
+
+	settings []string // of nodes, from -env
 
 	environment, peerFlags []string // further settings of nodes and of VictoriaMetrics
 	memory                 string   // of each system, as Docker has it; empty: no limit
@@ -66,7 +69,7 @@ func main() {
 	flag.IntVar(&o.step, "step", workload.StepUsual, "deviation of the load's random walks, in hundredths")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each question, of which the median counts")
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
-	flag.StringVar(&o.ask, "ask", "", "questions to ask, such as Q1,Q5, or none; empty: all")
+	flag.StringVar(&o.ask, "ask", "", "queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "", "measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
 	flag.Float64Var(&o.speed, "speed", 0, "how many times faster than life the shapes are sent; 0: each as it is made for")
@@ -75,6 +78,12 @@ func main() {
 	flag.IntVar(&o.refreshes, "refreshes", 2, "how often each dashboard is loaded")
 	flag.DurationVar(&o.idle, "idle", 0, "how long the systems rest before the shapes are sent, to say what that takes")
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
+	flag.StringVar(&o.data, "data", "", "keep the data of the shape month in this folder; what is there is not loaded again")
+	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
+	flag.Func("env", "a setting of the nodes, as NAME=value; may be repeated", func(setting string) error {
+		o.settings = append(o.settings, setting)
+		return nil
+	})
 	flag.Parse()
 	// A reader of the output that goes away must not leave servers behind: writing fails then, and ends the run
 	// in order.
@@ -97,6 +106,9 @@ func (o options) check() error {
 	}
 	if o.scale <= 0 || o.speed < 0 || o.span < 0 || o.idle < 0 || o.connections < 1 || o.refreshes < 1 {
 		return errors.New("-scale, -connections and -refreshes must be more than 0, -speed, -span and -idle not less")
+	}
+	if o.memory != "" && o.shapes == "" {
+		return errors.New("-memory needs -shapes")
 	}
 	if o.step < 0 || o.step > stepMax {
 		return fmt.Errorf("-step is %d; expected 0 to %d", o.step, stepMax)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ const (
 
 // chosenShapes returns those that were asked for, scaled.
 func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
-	names := strings.Split(o.shapes, ",")
+	names := slices.DeleteFunc(strings.Split(o.shapes, ","), func(name string) bool { return name == monthShape })
 	for _, s := range scrape.Shapes {
 		if i := slices.Index(names, s.Name); i >= 0 || o.shapes == "all" {
 			chosen = append(chosen, s.Scaled(o.scale))
@@ -50,16 +51,24 @@ func shapeNames() string {
 	for _, s := range scrape.Shapes {
 		names = append(names, s.Name)
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(append(names, monthShape), ", ")
 }
 
 // measureShapes sends each shape to all systems at the same time, and prints in Markdown what it took. A cell has the ratio
 // to VictoriaMetrics, and both figures behind it.
 func measureShapes(ctx context.Context, o options, folder string, out io.Writer) error {
 	shapes, err := o.chosenShapes()
-	if err != nil {
-		return err
+	if err == nil && len(shapes) > 0 {
+		err = measureScraped(ctx, o, shapes, folder, out)
 	}
+	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), monthShape)) {
+		err = measureMonth(ctx, o, folder, out)
+	}
+	return err
+}
+
+// measureScraped is measureShapes for the shapes of package scrape.
+func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folder string, out io.Writer) error {
 	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| bytes a sample and copy \t| with the log \t|")
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	var answers []func() // print what questions took, behind the first table
@@ -71,7 +80,7 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 			shape.Times = max(1, int(o.span/shape.Interval))
 		}
 		t := &trial{options: o, shape: shape, folder: filepath.Join(folder, shape.Name)}
-		if err := errors.Join(t.run(ctx, out), t.stop()); err != nil { //nolint:contextcheck // what was started ends in any case
+		if err := errors.Join(t.run(ctx, out), t.stop(), os.RemoveAll(t.folder)); err != nil { //nolint:contextcheck // what was started ends in any case
 			return fmt.Errorf("%s: %w", shape.Name, err)
 		}
 		answers = append(answers, func() { t.printQuestions(out) })
@@ -93,9 +102,16 @@ type trial struct {
 	asked    []question
 }
 
-// stop ends all systems and removes what they stored.
+// stopSystems ends the systems that run.
+func (t *trial) stopSystems() error {
+	running := t.systems
+	t.systems = nil
+	return onAll(running, func(_ int, s *system) error { return s.stop() })
+}
+
+// stop ends all systems and removes the image of their containers.
 func (t *trial) stop() error {
-	err := errors.Join(onAll(t.systems, func(_ int, s *system) error { return s.stop() }), os.RemoveAll(t.folder))
+	err := onAll(t.systems, func(_ int, s *system) error { return s.stop() })
 	if t.memory != "" {
 		err = errors.Join(err, removeEmptyImage())
 	}
@@ -109,7 +125,7 @@ func compressed(interval time.Duration, speed float64) time.Duration {
 
 func (t *trial) run(ctx context.Context, out io.Writer) error {
 	t.pace(t.shape.Speed)
-	t.memory = t.shape.Memory
+	t.memory = cmp.Or(t.memory, t.shape.Memory)
 	t.starters = slices.DeleteFunc(starters(t.options), func(s starter) bool { return s.name != "peer" && (s.name == "three") != t.shape.Three })
 	if t.shape.Three && t.before != "" {
 		t.starters = append([]starter{{"three-before", startThreeBefore}}, t.starters...)
@@ -126,7 +142,7 @@ func (t *trial) run(ctx context.Context, out io.Writer) error {
 		watching, stop := context.WithCancel(ctx)
 		watched := make(chan error, 1)
 		go func() { watched <- t.watch(watching) }()
-		took, err = sendShape(ctx, t.load, t.systems, t.connections)
+		took, err = sendShape(ctx, source{t.load.Next, t.shape.Speed}, t.systems, t.connections)
 		stop()
 		return errors.Join(err, <-watched)
 	}); err != nil {
@@ -229,8 +245,14 @@ func onAll(systems []*system, do func(i int, s *system) error) error {
 	return errors.Join(errs...)
 }
 
+// source yields the requests of a load.
+type source struct {
+	next  func() scrape.Request // returns one without samples at the end
+	speed float64               // how many times faster than life they are sent
+}
+
 // sendShape sends a load to all systems, waits until they are settled, and returns what it took.
-func sendShape(ctx context.Context, load *scrape.Load, systems []*system, connections int) ([]loaded, error) {
+func sendShape(ctx context.Context, load source, systems []*system, connections int) ([]loaded, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	queues := produce(ctx, load, len(systems))
@@ -253,7 +275,7 @@ func sendShape(ctx context.Context, load *scrape.Load, systems []*system, connec
 }
 
 // produce puts each request into the queue of every system when its time has come, until the load or ctx ends.
-func produce(ctx context.Context, load *scrape.Load, systems int) []chan scrape.Request {
+func produce(ctx context.Context, load source, systems int) []chan scrape.Request {
 	queues := make([]chan scrape.Request, systems)
 	for i := range queues {
 		queues[i] = make(chan scrape.Request, requestsAhead)
@@ -265,8 +287,8 @@ func produce(ctx context.Context, load *scrape.Load, systems int) []chan scrape.
 			}
 		}()
 		began := time.Now()
-		for r := load.Next(); r.Samples > 0; r = load.Next() {
-			if fleet.Pause(ctx, time.Until(began.Add(time.Duration(float64(r.Due)/load.Shape.Speed)))) != nil {
+		for r := load.next(); r.Samples > 0; r = load.next() {
+			if fleet.Pause(ctx, time.Until(began.Add(time.Duration(float64(r.Due)/load.speed)))) != nil {
 				return
 			}
 			for _, queue := range queues {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -82,17 +83,25 @@ func (s *system) disk() (data, all int64, err error) {
 
 // watchLogs looks at the logs once a second, until the function that it returns is called. That returns the most that one has taken.
 func (s *system) watchLogs(ctx context.Context) func() int64 {
+	return watchHighest(ctx, time.Second, func() (most int64) {
+		for _, folder := range s.logs {
+			bytes, _ := diskBytes(folder) // disk reports errors
+			most = max(most, bytes)
+		}
+		return most
+	})
+}
+
+// watchHighest calls read at an interval, until the function that it returns is called. That returns the highest value.
+func watchHighest(ctx context.Context, interval time.Duration, read func() int64) func() int64 {
 	ctx, stop := context.WithCancel(ctx)
 	result := make(chan int64, 1)
 	go func() {
 		var most int64
-		for fleet.Pause(ctx, time.Second) == nil {
-			for _, folder := range s.logs {
-				bytes, _ := diskBytes(folder) // disk reports errors
-				most = max(most, bytes)
-			}
+		for fleet.Pause(ctx, interval) == nil {
+			most = max(most, read())
 		}
-		result <- most
+		result <- max(most, read())
 	}()
 	return func() int64 { stop(); return <-result }
 }
@@ -142,7 +151,7 @@ func (s *system) awaitIdle(ctx context.Context) error {
 // startNode starts one node with its data in folder. It listens where the peer does: IPv6 costs other processor time,
 // notably where Docker filters IPv4.
 func startNode(ctx context.Context, o options, folder string) (*system, error) {
-	p, err := o.launch(ctx, o.binary, folder, append(o.environment, "DATA_DIR="+folder, "PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)), nil)
+	p, err := o.launch(ctx, o.binary, folder, append(slices.Concat(o.environment, o.settings), "DATA_DIR="+folder, "PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +200,7 @@ func startThreeBefore(ctx context.Context, o options, folder string) (*system, e
 func startThree(ctx context.Context, o options, folder string) (*system, error) {
 	f, err := fleet.New(ctx, fleet.Options{
 		Binary: o.binary, Folder: folder, Workers: clusterNodes - 1, Direct: true,
-		Environment: append(o.environment, fmt.Sprintf("SHARDS=%d", shards), "LOG_LEVEL=warn"),
+		Environment: append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards), "LOG_LEVEL=warn"),
 	})
 	if err != nil {
 		return nil, err

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,4 +46,34 @@ func MemoryOf(pid int) (now, peak int64, err error) {
 		return 0, 0, errors.New("no VmHWM in the process's status")
 	}
 	return now, peak, nil
+}
+
+// CPUOfEndedChildren returns the CPU time of the children that a running process has waited for, in steps of 10 ms
+// (Linux only).
+func CPUOfEndedChildren(pid int) (total time.Duration) {
+	const tick, cutime = 10 * time.Millisecond, 13 // the index of cutime after the name; cstime follows
+	content, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(content[bytes.LastIndexByte(content, ')')+1:]))
+	for i := cutime; i <= cutime+1 && i < len(fields); i++ {
+		ticks, _ := strconv.Atoi(fields[i])
+		total += time.Duration(ticks) * tick
+	}
+	return total
+}
+
+// WithChildren returns the ids of running processes and of their children (Linux only).
+func WithChildren(pids []int) []int {
+	all := slices.Clone(pids)
+	for _, pid := range pids {
+		lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+		for _, list := range lists {
+			content, _ := os.ReadFile(list) // The thread may have ended.
+			for field := range strings.FieldsSeq(string(content)) {
+				if child, err := strconv.Atoi(field); err == nil {
+					all = append(all, child)
+				}
+			}
+		}
+	}
+	return all
 }

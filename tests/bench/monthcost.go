@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/node"
+)
+
+const (
+	queryDurationMax = 5 * time.Minute
+	// memoryPoll is how often the memory of a system is read while it runs a query.
+	memoryPoll = 25 * time.Millisecond
+	// afterResponse is how long after a response CPU time still counts for the query: a system may collect garbage, or
+	// start the process for the next statement.
+	afterResponse = 100 * time.Millisecond
+)
+
+// queryCost is what a query took of one system.
+type queryCost struct {
+	first, repeated time.Duration // CPU time of the first run, and the mean of the following ones
+	latency         time.Duration // the median of the following runs
+	memory          int64         // the most resident bytes seen, with those of child processes
+	rejected        string        // the response, if a run was rejected
+	wrong           error
+}
+
+func (c queryCost) valid() bool { return c.rejected == "" && c.wrong == nil }
+
+func (c queryCost) String() string {
+	switch {
+	case c.wrong != nil:
+		return "WRONG: " + c.wrong.Error()
+	case c.rejected != "":
+		return "rejected: " + c.rejected
+	}
+	return fmt.Sprintf("CPU %v at first, then %v", c.first.Round(time.Millisecond), c.repeated.Round(time.Millisecond))
+}
+
+// measureQuery runs a query once and then rounds times more, and verifies every response.
+func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Result, rounds int) (queryCost, error) {
+	client := node.NewClient(s.urls[0], 1).WithTimeout(queryDurationMax)
+	defer client.Close()
+	tolerance := month.Exact
+	if s.peer {
+		tolerance = month.Similar
+	}
+	var cost queryCost
+	var latencies []time.Duration
+	for run := 0; run <= rounds && cost.valid(); run++ {
+		highest := watchHighest(ctx, memoryPoll, s.residentWithChildren)
+		cpu, began := s.cpuWithChildren(), time.Now()
+		response, err := client.Do(ctx, q.Method, q.Path, q.Body, linesHeaders...)
+		latency := time.Since(began)
+		cost.memory = max(cost.memory, highest())
+		if err == nil {
+			err = fleet.Pause(ctx, afterResponse)
+		}
+		if err != nil {
+			return cost, err
+		}
+		if used := s.cpuWithChildren() - cpu; run == 0 {
+			cost.first = used
+		} else {
+			cost.repeated += used / time.Duration(rounds)
+			latencies = append(latencies, latency)
+		}
+		if response.Status != http.StatusOK {
+			cost.rejected = fmt.Sprintf("%d %.200s", response.Status, response.Body)
+			break
+		}
+		got, err := q.Parse(response.Body)
+		if err == nil {
+			err = got.Compare(want, tolerance)
+		}
+		cost.wrong = err
+	}
+	cost.latency = middle(latencies)
+	return cost, nil
+}
+
+// cpuWithChildren is cpu with the CPU time of the processes that run statements in SQL, also of those that have ended.
+func (s *system) cpuWithChildren() (total time.Duration) {
+	for _, pid := range node.WithChildren(s.pids) {
+		total += node.CPUOf(pid) + node.CPUOfEndedChildren(pid)
+	}
+	return total
+}
+
+func (s *system) residentWithChildren() (total int64) {
+	for _, pid := range node.WithChildren(s.pids) {
+		now, _, _ := node.MemoryOf(pid) // A child may have ended.
+		total += now
+	}
+	return total
+}
