@@ -14,6 +14,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -85,6 +87,7 @@ type Config struct {
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
 	PrometheusConfig  string        `env:"PROMETHEUS_CONFIG" expect:"a configuration file of Prometheus" help:"configuration file of Prometheus (prometheus.yml), the same on all nodes; read again when it or a file that it names changes; what is not known here is left out, and /health says so"`
+	EnableFeature     []string      `env:"ENABLE_FEATURE" expect:"a comma list of features" help:"features as Prometheus' --enable-feature names them, the same on all nodes: promql-experimental-functions allows these in queries and rules; the names of features that are always on, such as exemplar-storage, are accepted"`
 	AlertWebhook      secret        `env:"ALERT_WEBHOOK_URL" expect:"http://host/path or https://host/path" help:"address that gets a POST request for each alert that fires and each that has ended, such as a chat service's; the same on all nodes"`
 	AlertTemplate     string        `env:"ALERT_WEBHOOK_TEMPLATE" expect:"a readable file" help:"file with a template, as of Alertmanager, that writes the requests of ALERT_WEBHOOK_URL; read again when it changes; default: JSON in the form of Alertmanager's webhooks"`
 	AlertHeartbeat    secret        `env:"ALERT_HEARTBEAT_URL" expect:"http://host/path or https://host/path" help:"address that gets a GET request each minute while rules are evaluated and notifications go out, for a service that raises the alarm when these stop; the same on all nodes"`
@@ -94,6 +97,7 @@ type Config struct {
 	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with what they ask for; 0: none"`
 
 	retention   metric.RetentionPolicy
+	features    features.Set
 	shardMap    int               // version of the shard map of a cluster that this node founds; 0: the newest
 	disk        duckdb.DiskGauge  // set by tests; nil: the disk of DATA_DIR
 	development bool              // no token was configured
@@ -199,6 +203,10 @@ func complete(c *Config) error {
 	if c.retention, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
 		return wrong("Retention", strconv.Quote(c.Retention))
 	}
+	c.features, err = features.Parse(c.EnableFeature)
+	if err != nil {
+		return err
+	}
 	if c.Storage != storageDuckDB && c.Storage != storageMemory {
 		return wrong("Storage", strconv.Quote(c.Storage))
 	}
@@ -278,6 +286,9 @@ func completeMemoryOf(c *Config, bytes int64) error {
 	}
 	return nil
 }
+
+// promQLOptions returns the options of the engines that evaluate clients' queries and rules.
+func (c Config) promQLOptions() promql.Options { return promql.Options{Parser: c.features.Parser()} }
 
 // cacheBytes returns the limit of the query cache in the form that storage expects: -1 for no cache.
 func (c Config) cacheBytes() int64 {

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/lineprotocol"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/samplejson"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/seriescache"
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -16,7 +17,8 @@ import (
 func importDecoders() commands.Decoders {
 	return commands.Decoders{
 		Rules: func(file string, text []byte) (groups, rules int, err error) {
-			found, err := rulefile.ParseWhole(file, text)
+			// Only the server knows which features it has enabled.
+			found, err := rulefile.ParseWhole(file, text, features.Set{ExperimentalFunctions: true})
 			for _, g := range found {
 				rules += len(g.Rules)
 			}

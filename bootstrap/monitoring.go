@@ -39,8 +39,8 @@ func (m *member) buildMonitoring() error {
 		return err
 	}
 	engine := ruleengine.New(ruleengine.Config{
-		Query: m.queriesOfRules(promql.New(m.queries, true)),
-		Range: promql.New(m.queries, true).Matrix,
+		Query: m.queriesOfRules(promql.New(m.queries, m.node.config.promQLOptions())),
+		Range: promql.New(m.queries, m.node.config.promQLOptions()).Matrix,
 		Histogram: func(values []float64, h *histogram.FloatHistogram) ([]float64, error) {
 			of := writev2.FromFloatHistogram(0, 0, h)
 			return payload.AppendHistogram(values, &of)

@@ -15,6 +15,7 @@ func (n *Node) useRuleFiles(s *setup.Setup) error {
 	before, _ := n.ruleBook.Groups()
 	defaults := rulefile.Defaults{
 		Interval: time.Duration(s.Config.GlobalConfig.EvaluationInterval), QueryOffset: time.Duration(s.Config.GlobalConfig.RuleQueryOffset),
+		Features: n.config.features,
 	}
 	var groups []rule.Group
 	var errs []error
@@ -32,4 +33,9 @@ func (n *Node) useRuleFiles(s *setup.Setup) error {
 	}
 	n.ruleBook.Set("files", groups)
 	return errors.Join(errs...)
+}
+
+// parseRuleFile reads a rule file that was set through the API.
+func (c Config) parseRuleFile(name string, text []byte) ([]rule.Group, error) {
+	return rulefile.ParseWhole(name, text, c.features)
 }

@@ -46,7 +46,7 @@ func (m *member) buildScraper() error {
 		Alone:  func() bool { return len(m.view.State().Nodes()) == 1 },
 		Slots:  func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
 		Now:    func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
-		Recent: recentScrapes(promql.New(m.queries, true), m.clock.Now),
+		Recent: recentScrapes(promql.New(m.queries, promql.Options{}), m.clock.Now),
 		Room: func(cut func()) (scraping.Share, bool) {
 			share, free := n.server.Bodies().Admit(0, cut)
 			return share, free

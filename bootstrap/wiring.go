@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/stream"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
@@ -211,7 +210,7 @@ func (m *member) buildAdministration() {
 		},
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat.Refresh)
-	m.ruleFiles.Keeper = rulefiles.New(m.documents, rulefile.ParseWhole)
+	m.ruleFiles.Keeper = rulefiles.New(m.documents, n.config.parseRuleFile)
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
 	m.monitors = monitor.New(m.nodes, m.members)

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -103,6 +104,8 @@ type Config struct {
 	Logger zerolog.Logger
 	// SlowAfter is the duration from which on a request is logged at level info. Zero logs none for being slow.
 	SlowAfter time.Duration
+	// PromQL configures the engine of Prometheus' query API.
+	PromQL promql.Options
 	// ConnectionsMax bounds the open connections of clients. A new connection beyond it closes the one that was idle
 	// longest. If none is idle, the new one gets 503.
 	ConnectionsMax int

@@ -206,7 +206,7 @@ func TestPrometheusCountsSamples(t *testing.T) {
 			t.Errorf("%s read %d samples, want %d", c.target, got, c.want)
 		}
 	}
-	if _, got, err := promql.New(rg.questions, true).Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
+	if _, got, err := promql.New(rg.questions, promql.Options{}).Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
 		t.Errorf("a rule read %d samples, want 4 (%v)", got, err)
 	}
 }

@@ -97,7 +97,10 @@ func New(config Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.prometheus, err = prometheus.New(prometheus.Config{Bodies: s.bodies, Recorded: observer.SamplesRecorded}); err != nil {
+	s.prometheus, err = prometheus.New(prometheus.Config{
+		Bodies: s.bodies, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
+	})
+	if err != nil {
 		return nil, err
 	}
 	s.alertmanager = &alertmanager.API{Bodies: s.bodies}

@@ -23,6 +23,7 @@ type Config struct {
 	Bodies *admission.Bodies
 	// Recorded is notified of the samples that a write has stored.
 	Recorded func(samples int)
+	PromQL   promql.Options
 }
 
 // Ports are the use cases behind the API.
@@ -59,7 +60,7 @@ func New(config Config) (*API, error) {
 // SetPorts connects the use cases.
 func (a *API) SetPorts(ports Ports) {
 	a.ports = ports
-	a.promql = promql.New(ports.Questions, true)
+	a.promql = promql.New(ports.Questions, a.config.PromQL)
 }
 
 // Routes returns the table of routes. ready makes an endpoint wait for the ports.

@@ -43,10 +43,21 @@ type Engine struct {
 	parser    parser.Parser
 }
 
-// New returns an engine that reads through questions. With sweeps, nodes compute aggregations of their own samples.
-func New(questions inbound.Questions, sweeps bool) *Engine {
-	p := boundedParser{parser.NewParser(parser.Options{})}
-	return &Engine{questions: questions, sweeps: sweeps, parser: p, engine: promql.NewEngine(promql.EngineOpts{
+// Options configure an Engine. The zero Options are the defaults.
+type Options struct {
+	// Parser decides which functions queries may use. Nil allows those that are stable in Prometheus.
+	Parser parser.Parser
+	// DisablePushdown keeps the nodes from computing aggregations of their own samples.
+	DisablePushdown bool
+}
+
+// New returns an engine that reads through questions.
+func New(questions inbound.Questions, o Options) *Engine {
+	if o.Parser == nil {
+		o.Parser = parser.NewParser(parser.Options{})
+	}
+	p := boundedParser{o.Parser}
+	return &Engine{questions: questions, sweeps: !o.DisablePushdown, parser: p, engine: promql.NewEngine(promql.EngineOpts{
 		MaxSamples: rawdata.SamplesMax, Timeout: evaluationMax, EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return subqueryStep.Milliseconds() },
 	})}

@@ -46,8 +46,10 @@ type Engine struct {
 	parser parser.Parser
 }
 
-// New returns an engine.
-func New(c Config) *Engine { return &Engine{config: c, parser: parser.NewParser(parser.Options{})} }
+// New returns an engine. Its parser only analyses expressions that were accepted, so it allows all functions.
+func New(c Config) *Engine {
+	return &Engine{config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true})}
+}
 
 // errTwice refuses results that differ only in what the rule's labels replace.
 var errTwice = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")

@@ -13,9 +13,9 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
@@ -23,6 +23,7 @@ import (
 type Defaults struct {
 	Interval    time.Duration // 0: a minute, as in Prometheus
 	QueryOffset time.Duration
+	Features    features.Set // that expressions may use
 }
 
 // Parse returns the groups of a rule file, in their order. name is what their File is. An error names the file and the line of each mistake.
@@ -30,7 +31,7 @@ func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
 	if d.Interval == 0 {
 		d.Interval = time.Minute
 	}
-	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, parser.NewParser(parser.Options{}), slog.New(slog.DiscardHandler))
+	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, d.Features.Parser(), slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {
 		// The parser decodes a file twice, and then has the same mistake twice, but for the case of a type's name.
 		errs = slices.CompactFunc(errs, func(a, b error) bool { return strings.EqualFold(a.Error(), b.Error()) })
@@ -66,8 +67,8 @@ func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
 
 // ParseWhole is Parse for files that people check or set. It also refuses what Prometheus leaves out with a warning in its log: all
 // documents of YAML but the first.
-func ParseWhole(name string, text []byte) ([]rule.Group, error) {
-	groups, err := Parse(name, text, Defaults{})
+func ParseWhole(name string, text []byte, enabled features.Set) ([]rule.Group, error) {
+	groups, err := Parse(name, text, Defaults{Features: enabled})
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
@@ -61,8 +62,19 @@ func TestNoDocumentIsLeftOut(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "", one: "", "---\n" + one + "---\n": "", one + "---\n# nothing\n": "", one + "---\n" + one: "a.yml: line 4: only the rules before ---",
 	} {
-		if _, err := rulefile.ParseWhole("a.yml", []byte(text)); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
+		if _, err := rulefile.ParseWhole("a.yml", []byte(text), features.Set{}); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+func TestExperimentalFunctions(t *testing.T) {
+	text := []byte("groups: [{name: web, rules: [{record: some, expr: 'limitk(1, up)'}]}]")
+	_, err := rulefile.ParseWhole("a.yml", text, features.Set{})
+	if err == nil || !strings.Contains(err.Error(), "ENABLE_FEATURE=promql-experimental-functions") {
+		t.Errorf("without the feature: %v, want an error that names the option", err)
+	}
+	if _, err := rulefile.ParseWhole("a.yml", text, features.Set{ExperimentalFunctions: true}); err != nil {
+		t.Errorf("with the feature: %v", err)
 	}
 }
