@@ -122,10 +122,11 @@ func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (
 }
 
 // ownRecorder returns what stores samples that the cluster makes itself. They say nothing about whether its clocks are right, so nobody
-// looks at their times.
-func (m *member) ownRecorder() *intake.Filter {
+// looks at their times. more are further checks.
+func (m *member) ownRecorder(more ...intake.Check) *intake.Filter {
 	return intake.New(intake.Config{
-		Next: m.writer, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh,
-		Look: func([]metric.Observation, outbound.Times) {}, Expired: func(int) {}, Checks: []intake.Check{intake.Expired(m.view.Retention)},
+		Next: m.writer, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh,
+		Look: func([]metric.Observation, outbound.Times) {}, Expired: func(int) {},
+		Checks: append([]intake.Check{intake.Expired(m.view.Retention)}, more...),
 	})
 }

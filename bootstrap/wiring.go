@@ -221,7 +221,7 @@ func (m *member) buildAdministration() {
 	})
 	m.witness = retain.NewWitness(retain.WitnessConfig{Clock: n.clock, Times: m.heartbeat.Times})
 	m.intake = intake.New(intake.Config{
-		Next: m.writer, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh, Look: m.witness.Look,
+		Next: m.writer, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh, Look: m.witness.Look,
 		Expired: func(samples int) {
 			n.metrics.Counter(telemetry.SamplesExpired).Add(float64(samples))
 			m.witness.Refused(samples)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -86,7 +87,7 @@ func Run(ctx context.Context, args []string, program Program, stdout, stderr io.
 	if err == nil {
 		return ExitStopped
 	}
-	_, _ = fmt.Fprintln(stderr, "raftmetrics:", err)
+	_, _ = fmt.Fprintln(stderr, "raftmetrics:", show.Escape(err.Error()))
 	if _, found := errors.AsType[FoundError](err); found {
 		return ExitFound
 	}

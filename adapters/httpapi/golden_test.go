@@ -99,7 +99,6 @@ func TestGoldenLatest(t *testing.T) {
 	f("/metrics/cpu_usage?timeout=-1s", plain, nil)
 	f("/metrics/cpu_usage?tag.host=a&tag.host=b", plain, nil)
 	f("/metrics/a%00b", plain, nil)
-	f("/metrics/"+strings.Repeat("x", 256), plain, nil)
 	f("/metrics/", plain, nil)
 	f("/metrics/cpu_usage", metric.Sample{}, fault.New(fault.NotFound, "metric_not_found", "metric cpu_usage has no series; record a sample first"))
 	golden(t, "latest.txt", tr.String())

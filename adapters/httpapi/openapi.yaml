@@ -1131,7 +1131,7 @@ components:
       required: [metric_name, value]
       additionalProperties: false
       properties:
-        metric_name: {type: string, minLength: 1, maxLength: 255}
+        metric_name: {type: string, minLength: 1, maxLength: 4096}
         value: {type: number}
         timestamp: {type: string, format: date-time, description: The time of receipt if left out}
         tags: {$ref: "#/components/schemas/Tags"}

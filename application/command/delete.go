@@ -72,7 +72,7 @@ func DecodeRetain(h Header, body []byte) (metric.Cutoffs, error) {
 		return metric.Cutoffs{}, ErrMalformed
 	}
 	for range rules {
-		rule := metric.CutoffRule{Pattern: r.text(metric.NameBytesMax), Before: metric.Timestamp(r.varint())}
+		rule := metric.CutoffRule{Pattern: r.text(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.varint())}
 		if !validTimestamp(int64(rule.Before), 1) {
 			r.bad = true
 		}

@@ -30,10 +30,14 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 			return inbound.RecordReply{}, err
 		}
 	}
-	if permission.Writes.IsAll() {
-		return r.next.Record(ctx, req)
+	var refused []int
+	var err error
+	switch {
+	case !permission.Writes.IsAll(): // No pattern covers the cluster's state.
+		refused, err = check(permission.Writes, req.Observations)
+	case permission.NoClusterState:
+		refused, err = checkClusterState(req.Observations)
 	}
-	refused, err := check(permission.Writes, req.Observations)
 	switch {
 	case err == nil:
 		return r.next.Record(ctx, req)
@@ -70,4 +74,17 @@ func check(part metric.Part, observations []metric.Observation) (refused []int, 
 	return refused, fault.Newf(fault.Forbidden, "series_not_allowed",
 		"the token may not store %d of %d samples, whose series are not in its pattern: %s; send them with another token, or other tags",
 		len(refused), len(observations), strings.Join(shown, ", ")).WithDetail("series", shown)
+}
+
+// checkClusterState returns the indexes of observations that would write the cluster's state, and the error for them.
+func checkClusterState(observations []metric.Observation) (rejected []int, err error) {
+	for i := range observations {
+		if observations[i].Series().Name().IsClusterState() {
+			rejected = append(rejected, i)
+		}
+	}
+	if len(rejected) == 0 {
+		return nil, nil
+	}
+	return rejected, observations[rejected[0]].Series().Name().CheckWritable()
 }

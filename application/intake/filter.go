@@ -8,6 +8,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -66,6 +67,8 @@ type Config struct {
 	Next inbound.Recorder
 	// Checks are asked in this order. Without Refusals, the first one that refuses samples of a write says why.
 	Checks []Check
+	// View has the format level, which decides about extended series. Nil allows them.
+	View *meta.View
 	// Times returns what this node knows of the time.
 	Times func() outbound.Times
 	// Look is called with the observations of every write, and the time at which it arrives. It must not block.
@@ -78,13 +81,14 @@ type Config struct {
 }
 
 // Filter refuses writes with samples that a check refuses, before any of them is stored. It passes all other writes on.
-type Filter struct {
-	inbound.Recorder // Next, which deletes
-	config           Config
-}
+type Filter struct{ config Config }
 
 // New returns a recorder before c.Next.
-func New(c Config) *Filter { return &Filter{Recorder: c.Next, config: c} }
+func New(c Config) *Filter {
+	f := &Filter{config: c}
+	f.config.Checks = append([]Check{f.extended}, c.Checks...)
+	return f
+}
 
 // refusal is what one check refuses of a write.
 type refusal struct {

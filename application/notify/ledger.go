@@ -18,7 +18,7 @@ import (
 
 const (
 	// LedgerName is the metric that has a series for each alert of which notices were sent: see notice.Progress.
-	LedgerName = "__notices__"
+	LedgerName = metric.NotificationLedgerName
 	fileTag    = "__file__"
 	groupTag   = "__group__"
 	alertTag   = "__alert__"

@@ -145,7 +145,7 @@ func (b *Builder) GroupOf(series metric.Tags) (GroupHandle, error) {
 			b.key = append(b.key, keySeparator...)
 		}
 		value, _ := series.Get(key)
-		b.key = append(b.key, value...)
+		b.key = append(b.key, escapeValue(value)...)
 	}
 	if g, ok := b.groups[string(b.key)]; ok {
 		return GroupHandle{b: b, g: g}, nil
@@ -300,7 +300,30 @@ func (b *Builder) Table() Table {
 	return t
 }
 
-// keySeparator separates values, which have no control characters.
+// keySeparator separates the values in the key of a group.
 const keySeparator = "\x00"
 
-func groupKey(tags []string) string { return strings.Join(tags, keySeparator) }
+// separatorEscapes removes keySeparator from values, and preserves their order.
+var separatorEscapes = strings.NewReplacer("\x00", "\x01\x01", "\x01", "\x01\x02")
+
+func needsEscapes(value string) bool {
+	return strings.IndexByte(value, 0) >= 0 || strings.IndexByte(value, 1) >= 0
+}
+
+func escapeValue(value string) string {
+	if !needsEscapes(value) {
+		return value
+	}
+	return separatorEscapes.Replace(value)
+}
+
+// groupKey returns a key that is unique to the values, and sorts as they do.
+func groupKey(tags []string) string {
+	if slices.ContainsFunc(tags, needsEscapes) {
+		tags = slices.Clone(tags)
+		for i, value := range tags {
+			tags[i] = escapeValue(value)
+		}
+	}
+	return strings.Join(tags, keySeparator)
+}

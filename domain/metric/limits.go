@@ -5,13 +5,13 @@ import "github.com/raftmetrics/raftmetrics/domain/fault"
 // Limits on what a sample may carry. They are part of the documented API.
 const (
 	// NameBytesMax bounds a metric name, in bytes of UTF-8.
-	NameBytesMax = 255
+	NameBytesMax = 4 << 10
 	// TagsMax bounds the number of tags of one series.
-	TagsMax = 64
+	TagsMax = 500
 	// TagKeyBytesMax bounds a tag key, in bytes of UTF-8.
-	TagKeyBytesMax = 255
+	TagKeyBytesMax = 4 << 10
 	// SeriesKeyBytesMax bounds the canonical text of a series, in bytes.
-	SeriesKeyBytesMax = 8 << 10
+	SeriesKeyBytesMax = 128 << 10
 	// BatchSamplesMax bounds the samples of one write.
 	BatchSamplesMax = 100_000
 	// SeriesPerShardMax bounds the series that one shard holds, by default.

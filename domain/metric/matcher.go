@@ -131,7 +131,9 @@ func plainValues(patterns []string) (values []string, ok bool) {
 		return nil, false
 	}
 	values, ok = alternatives(patterns[0])
-	return values, ok && !slices.ContainsFunc(values, func(v string) bool { return v == "" || checkValue("", "", v) != nil })
+	// Nodes of format level 3 accept control characters in patterns, but not in values.
+	needsPattern := func(v string) bool { return checkValue("", "", v) != nil || !isBasicValue(v) }
+	return values, ok && !slices.ContainsFunc(values, needsPattern)
 }
 
 func compilePattern(m Matcher) (compiled, error) {

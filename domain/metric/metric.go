@@ -53,12 +53,20 @@ func checkText(prefix, name, text string, bytesMax int) error {
 	return fault.Field(prefix+name, problem, "1 to "+strconv.Itoa(bytesMax)+" bytes of UTF-8 without control characters")
 }
 
-// breaks are the control characters that values of tags may have, for texts of several lines.
-var breaks = strings.NewReplacer("\t", " ", "\r", " ", "\n", " ")
-
-// checkValue is checkText for the value of a tag.
+// checkValue is checkText for the value of a tag, which may hold control characters.
 func checkValue(prefix, name, value string) error {
-	return checkText(prefix, name, breaks.Replace(value), SeriesKeyBytesMax)
+	var problem string
+	switch {
+	case value == "":
+		problem = "is empty"
+	case len(value) > SeriesKeyBytesMax:
+		problem = "is " + strconv.Itoa(len(value)) + " bytes long"
+	case !utf8.ValidString(value):
+		problem = "holds invalid UTF-8"
+	default:
+		return nil
+	}
+	return fault.Field(prefix+name, problem, "1 to "+strconv.Itoa(SeriesKeyBytesMax)+" bytes of UTF-8")
 }
 
 // isPlain reports whether text is valid UTF-8 without control characters (Unicode category Cc).

@@ -13,6 +13,9 @@ import (
 // RetentionRulesMax bounds the rules of a policy.
 const RetentionRulesMax = 100
 
+// RetentionPatternBytesMax bounds the pattern of a rule.
+const RetentionPatternBytesMax = 255
+
 // RetentionRule says how long samples of the metrics that Pattern names are kept.
 type RetentionRule struct {
 	// Pattern is a metric's name in which * stands for any text and ? for one character.
@@ -93,7 +96,7 @@ func (p RetentionPolicy) Check(field string) error {
 	}
 	keeps := []time.Duration{p.Default}
 	for _, r := range p.Rules {
-		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" || len(r.Pattern) > NameBytesMax {
+		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" || len(r.Pattern) > RetentionPatternBytesMax {
 			return fault.Field(field, "has the pattern "+strconv.Quote(r.Pattern), "a metric's name with * and ? as wildcards")
 		}
 		keeps = append(keeps, r.Keep)

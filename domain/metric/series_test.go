@@ -47,7 +47,8 @@ func TestSeriesLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for length, ok := range map[int]bool{8192 - len(`m{k=""}`): true, 8193 - len(`m{k=""}`): false} {
+	const most = metric.SeriesKeyBytesMax - len(`m{k=""}`)
+	for length, ok := range map[int]bool{most: true, most + 1: false} {
 		tags, err := metric.NewTags([]metric.Tag{{Key: "k", Value: strings.Repeat("v", length)}})
 		if err != nil {
 			t.Fatal(err)

@@ -34,8 +34,7 @@ func (c CheckedTag) Interned(key, value string) CheckedTag {
 type Tags struct{ sorted []CheckedTag }
 
 // NewTags checks, copies and sorts tags. Keys are 1 to TagKeyBytesMax bytes and distinct, values not
-// empty; both are UTF-8 without control characters, except for tabs and line breaks in values. A fault.Invalid names the
-// offending tag.
+// empty; both are UTF-8, and keys have no control characters. A fault.Invalid names the offending tag.
 func NewTags(tags []Tag) (Tags, error) {
 	if len(tags) == 0 {
 		return Tags{}, nil

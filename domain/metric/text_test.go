@@ -24,10 +24,10 @@ func TestNew(t *testing.T) {
 		"cpu":                      true,
 		" ":                        true,
 		"řeka 🐎":                   true,
-		strings.Repeat("x", 255):   true,
+		strings.Repeat("x", 4096):  true,
 		"":                         false,
-		strings.Repeat("x", 256):   false,
-		strings.Repeat("ř", 128):   false, // 256 bytes.
+		strings.Repeat("x", 4097):  false,
+		strings.Repeat("ř", 2049):  false, // 4098 bytes.
 		"a\nb":                     false,
 		"a\x00":                    false,
 		"a\x7f":                    false,
@@ -78,14 +78,14 @@ func TestNewTags(t *testing.T) {
 		t.Errorf("%d tags: %v", metric.TagsMax, err)
 	}
 	for what, bad := range map[string][]metric.Tag{
-		"too many":        many,
-		"twice":           {{Key: "a", Value: "1"}, {Key: "b", Value: "1"}, {Key: "a", Value: "1"}},
-		"empty key":       {{Key: "", Value: "1"}},
-		"empty value":     {{Key: "a", Value: ""}},
-		"control in key":  {{Key: "a\n", Value: "1"}},
-		"control in text": {{Key: "a", Value: "\x01"}},
-		"long key":        {{Key: strings.Repeat("k", 256), Value: "1"}},
-		"long value":      {{Key: "k", Value: strings.Repeat("v", 8193)}},
+		"too many":       many,
+		"twice":          {{Key: "a", Value: "1"}, {Key: "b", Value: "1"}, {Key: "a", Value: "1"}},
+		"empty key":      {{Key: "", Value: "1"}},
+		"empty value":    {{Key: "a", Value: ""}},
+		"control in key": {{Key: "a\n", Value: "1"}},
+		"not UTF-8":      {{Key: "a", Value: "\xff"}},
+		"long key":       {{Key: strings.Repeat("k", metric.TagKeyBytesMax+1), Value: "1"}},
+		"long value":     {{Key: "k", Value: strings.Repeat("v", metric.SeriesKeyBytesMax+1)}},
 	} {
 		_, err := metric.NewTags(bad)
 		wantInvalid(t, what, err)

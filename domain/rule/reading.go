@@ -11,7 +11,7 @@ type Reading struct {
 // Metrics that only evaluations read.
 const (
 	// JournalName has a sample for each evaluation of a group that is done: its value is how many seconds it took.
-	JournalName = "__rules__"
+	JournalName = metric.JournalName
 	// StateName has what a node needs to know of an alert to go on with it.
-	StateName = "__alerts__"
+	StateName = metric.AlertStateName
 )

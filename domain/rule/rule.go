@@ -1,7 +1,11 @@
 // Package rule has groups of recording and alerting rules, their alerts, and what people see of both.
 package rule
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // Group is a group of rules, which are evaluated one after the other as of the same time.
 type Group struct {
@@ -27,6 +31,15 @@ type Rule struct {
 	Annotations   map[string]string
 	For           time.Duration // how long an alert is pending before it fires
 	KeepFiringFor time.Duration // how long it goes on after the expression has selected it for the last time
+}
+
+// RecordedMetric returns the metric that a recording rule writes, or an error if it may not write one of that name.
+func (r *Rule) RecordedMetric() (metric.Metric, error) {
+	name, err := metric.New(r.Record)
+	if err != nil {
+		return metric.Metric{}, err
+	}
+	return name, name.CheckWritable()
 }
 
 // State is the state of an alert, or the worst one of a rule's alerts.

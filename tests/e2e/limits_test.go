@@ -34,7 +34,7 @@ func TestLimitsAreThoseOfHelp(t *testing.T) {
 	f(413, "too_many_samples", "POST", "/metrics", strings.Repeat("{\"metric_name\":\"m\",\"value\":1}\n", 100_001),
 		"Content-Type", "application/x-ndjson")
 	f(413, "too_many_samples", "POST", "/write", strings.Repeat("m value=1\n", 100_001))
-	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"`+strings.Repeat("n", 256)+`","value":1}`)
+	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"`+strings.Repeat("n", 4097)+`","value":1}`)
 	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"m","value":1}`, "Idempotency-Key", strings.Repeat("k", 256))
 
 	f(422, "too_many_windows", "GET", "/aggregate?metric=g&window=1s&from=2026-01-01T00:00:00Z&to=2026-01-02T00:00:00Z", "")

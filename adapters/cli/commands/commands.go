@@ -11,6 +11,7 @@
 package commands
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -143,8 +144,7 @@ func (s *session) print(text []byte, table func() *show.Table) error {
 	case err != nil:
 		return err
 	case form == formJSON:
-		_, err = s.Out.Write(text)
-		return err
+		return s.printRaw(bytes.NewReader(text))
 	case form == formCSV:
 		return table().CSV(s.Out)
 	}

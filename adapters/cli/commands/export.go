@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -51,14 +51,16 @@ func runExport(ctx context.Context, s *session) (err error) {
 	case format == formParquet && cli.IsTerminal(s.Out):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}
-	out := s.Out
+	out := s.rawOutput()
+	defer func() { err = errors.Join(err, out.Close()) }()
+	var samples io.Writer = out
 	if s.Flags["SPREADSHEET"] != "" {
 		if format != formCSV {
 			return fault.Field("--spreadsheet", "is given without -o csv", "both")
 		}
-		sheet := newSheet(s.Out)
+		sheet := newSheet(out)
 		defer func() { err = errors.Join(err, sheet.close()) }()
-		out = sheet
+		samples = sheet
 	}
 	names := s.Arguments
 	if all {
@@ -78,7 +80,7 @@ func runExport(ctx context.Context, s *session) (err error) {
 	for _, name := range names {
 		p.Step("export %s", name)
 		query.Set("metric", name)
-		if err := s.copySamples(ctx, query, p, out); err != nil {
+		if err := s.copySamples(ctx, query, p, samples); err != nil {
 			return err
 		}
 	}
@@ -154,9 +156,7 @@ func copySheet(from *csv.Reader, to *csv.Writer) error {
 			return err
 		}
 		for i := tags; i < len(row); i++ {
-			if row[i] != "" && strings.IndexByte("=+-@\t\r", row[i][0]) >= 0 {
-				row[i] = "'" + row[i]
-			}
+			row[i] = show.SpreadsheetCell(row[i])
 		}
 		if err := to.Write(row); err != nil {
 			return err

@@ -2,12 +2,15 @@ package commands
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 )
 
@@ -30,6 +33,26 @@ func (s *session) warn(warnings []string) {
 	for _, warning := range warnings {
 		s.note("%s", show.Plain(warning))
 	}
+}
+
+// rawOutput returns the writer for responses that are printed as they are. In a terminal it escapes control characters.
+// The caller closes it.
+func (s *session) rawOutput() io.WriteCloser {
+	if cli.IsTerminal(s.Out) {
+		return show.NewEscaper(s.Out)
+	}
+	return nopCloser{s.Out}
+}
+
+type nopCloser struct{ io.Writer }
+
+func (nopCloser) Close() error { return nil }
+
+// printRaw copies a response to rawOutput.
+func (s *session) printRaw(response io.Reader) error {
+	out := s.rawOutput()
+	_, err := io.Copy(out, response)
+	return errors.Join(err, out.Close())
 }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

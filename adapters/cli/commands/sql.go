@@ -45,10 +45,7 @@ func runSQL(ctx context.Context, s *session) error {
 			return err
 		}
 	}
-	use := func(body io.Reader) error {
-		_, err := io.Copy(s.Out, body)
-		return err
-	}
+	use := s.printRaw
 	query := url.Values{"format": {form}}
 	if form == formTable {
 		query.Set("format", formCSV)

@@ -111,7 +111,7 @@ func (s *session) showStatus(h healthAnswer, c clusterAnswer) error {
 		return err
 	}
 	for _, p := range h.Problems {
-		if err := s.say("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"), p.Message); err != nil {
+		if err := s.say("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"), show.Escape(p.Message)); err != nil {
 			return err
 		}
 	}

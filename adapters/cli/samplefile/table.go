@@ -353,15 +353,18 @@ func (t *table) hasValue(cells []string) bool {
 	return slices.ContainsFunc(t.values, func(v valueColumn) bool { return isNumber(strings.TrimSpace(cells[v.at])) })
 }
 
+// keySeparator ends each cell in a key. It does not occur in UTF-8.
+const keySeparator = 0xff
+
 // findKey sets key to the cells that distinguish a row's series.
 func (t *table) findKey(cells []string) {
 	t.key = t.key[:0]
 	for _, at := range t.tags {
-		t.key = append(append(t.key, cells[at]...), 0)
+		t.key = append(append(t.key, cells[at]...), keySeparator)
 	}
 	for _, at := range []int{t.metric, t.field} {
 		if at >= 0 {
-			t.key = append(append(t.key, cells[at]...), 0)
+			t.key = append(append(t.key, cells[at]...), keySeparator)
 		}
 	}
 }

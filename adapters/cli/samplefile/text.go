@@ -92,7 +92,7 @@ func spellingOf(in *bufio.Reader) (s spelling, err error) {
 	case bytes.HasPrefix(head, []byte{0xfe, 0xff}), nul == 0 && len(head) > 1 && head[1] != 0:
 		s.utf16, s.isUTF16 = unicode.BigEndian, true
 		return s, nil
-	case nul >= 0:
+	case nul >= 0 && !endsInQuotes(head[:nul]): // Some exporters pad label values with NUL.
 		return s, invalid("the file is not text: it has a byte 0 at position %d", nul)
 	}
 	var wrong, wide int // the lines of the first character that is not UTF-8, and of the first that is and takes several bytes
@@ -126,6 +126,12 @@ func spellingOf(in *bufio.Reader) (s spelling, err error) {
 	}
 	s.western = wrong > 0
 	return s, nil
+}
+
+// endsInQuotes reports whether the last line of text has an unclosed double quote.
+func endsInQuotes(text []byte) bool {
+	line := text[bytes.LastIndexByte(text, '\n')+1:]
+	return (bytes.Count(line, []byte(`"`))-bytes.Count(line, []byte(`\"`)))%2 == 1
 }
 
 // reader returns a text as UTF-8 without a byte order mark, with lines that end with LF.

@@ -82,5 +82,5 @@ func forPrograms(cell any) string {
 	case time.Duration:
 		return strconv.FormatInt(c.Milliseconds(), 10)
 	}
-	return fmt.Sprint(cell)
+	return csvText(fmt.Sprint(cell))
 }

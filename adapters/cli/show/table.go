@@ -27,7 +27,7 @@ func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 func (t *Table) Text(out io.Writer) error {
 	w := table.NewWriter()
 	w.SetStyle(table.Style{Box: table.BoxStyle{PaddingRight: "  "}})
-	w.AppendHeader(cells(t.Columns, func(c string) any { return strings.ToUpper(strings.ReplaceAll(c, "_", " ")) }))
+	w.AppendHeader(cells(t.Columns, func(c string) any { return Plain(strings.ToUpper(strings.ReplaceAll(c, "_", " "))) }))
 	configs := make([]table.ColumnConfig, len(t.Columns))
 	for i := range t.Columns {
 		configs[i].Number = i + 1
@@ -55,7 +55,7 @@ func (t *Table) Text(out io.Writer) error {
 // CSV writes the table for programs, with whole numbers and times.
 func (t *Table) CSV(out io.Writer) error {
 	w := csv.NewWriter(out)
-	if err := w.Write(t.Columns); err != nil {
+	if err := w.Write(cells(t.Columns, csvText)); err != nil {
 		return err
 	}
 	for _, row := range t.Rows {

@@ -92,7 +92,8 @@ func (c Caller) Permission() (p inbound.Permission, limited bool) {
 		begun := false // changed with the usage's lock
 		p.Admit = func(samples int) error { return c.admit(samples, &begun) }
 	}
-	return p, c.samplesMax > 0 || !c.IsWhole()
+	p.NoClusterState = c.May(Write) && !c.May(Admin)
+	return p, c.samplesMax > 0 || !c.IsWhole() || p.NoClusterState
 }
 
 // endedAt reports whether the token has ended.

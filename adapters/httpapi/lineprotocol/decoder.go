@@ -82,7 +82,7 @@ func (d *Decoder) Reset() {
 // samples is valid. The observations are valid until the next Reset. Decode returns these errors, and errors of r wrapped:
 //   - ErrBadLines, with the number of the first bad line as line, how many there are as bad, and up to ReportedMax LineFaults
 //     as errors. The observations are those of the other lines
-//   - TooLarge, too_many_samples
+//   - TooLarge, too_many_samples or batch_too_large
 func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Skipped, error) {
 	d.options = options
 	if d.chunk == nil {
@@ -119,7 +119,7 @@ func (d *Decoder) lines(text []byte, last bool) (read int, err error) {
 	}
 	for read < len(text) {
 		end, problem := d.point.read(d.cache, text, read, d.options)
-		if errors.Is(problem, metric.ErrTooManySamples) {
+		if errors.Is(problem, metric.ErrTooManySamples) || errors.Is(problem, errKeysTooLarge) {
 			return read, problem
 		}
 		if problem != nil {

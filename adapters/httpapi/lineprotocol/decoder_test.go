@@ -149,7 +149,7 @@ func TestBadLinesAreNamed(t *testing.T) {
 	f("m a=1 noon", 1, "timestamp", "(ns)")
 	f("m a=1 5 6", 1, "has text after its end")
 	f("m a=\"x", 1, "without an end")
-	f(strings.Repeat("n", metric.NameBytesMax)+" a=1", 1, "metric_name", "257 bytes")
+	f(strings.Repeat("n", metric.NameBytesMax)+" a=1", 1, "metric_name", "4098 bytes")
 	f("m a\u0001=1", 1, "control characters")
 	f("m "+strings.Repeat("k", 1000)+"=x", 1, `"x"`)
 	f("m a=1\nbad", 2, "holds no fields")

@@ -88,3 +88,10 @@ func TestGroupsGrowWithoutANewIndexEachTime(t *testing.T) {
 		t.Errorf("the new field is found at %d, %v", at, found)
 	}
 }
+
+func TestLongTagsTimesManyFieldsAreBounded(t *testing.T) {
+	line := "m,note=" + strings.Repeat("x", 100<<10) + string(longLine(10_000)[1:])
+	if _, _, err := newDecoder(t).Decode(strings.NewReader(line), Options{}); !errors.Is(err, errKeysTooLarge) {
+		t.Errorf("err=%v, want %v", err, errKeysTooLarge)
+	}
+}

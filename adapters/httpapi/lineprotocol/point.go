@@ -20,7 +20,8 @@ type point struct {
 	timed       bool
 	innerLines  int // line ends inside strings
 
-	created fieldList // fields that are not in the line's group yet
+	created       fieldList // fields that are not in the line's group yet
+	longKeysBytes int       // of the long series keys that were built for this request
 
 	// These let most lines avoid the shared cache.
 	last       *group            // of the line before
@@ -36,7 +37,14 @@ const (
 	nearBytesMax = 8 << 10
 	// lineFieldsKeptMax bounds the memory that Reset keeps, in fields of a line.
 	lineFieldsKeptMax = 4096
+	// Each field repeats the tags of its line in its series key, so a small request could take gigabytes. Keys above
+	// longKeyBytes may take longKeysBytesMax together, which is more than one write may have.
+	longKeyBytes     = 8 << 10
+	longKeysBytesMax = 64 << 20
 )
+
+var errKeysTooLarge = fault.New(fault.TooLarge, "batch_too_large",
+	"the names and tags of the batch are too large, counted once for each field; send smaller batches")
 
 // fieldValue is one number of a line.
 type fieldValue struct {
@@ -50,7 +58,7 @@ func (p *point) forget() {
 	clear(p.created.fields)
 	clear(p.stringKeys)
 	p.begin()
-	p.last = nil
+	p.last, p.longKeysBytes = nil, 0
 	if cap(p.values) > lineFieldsKeptMax {
 		p.values, p.created.fields = nil, nil
 	}
@@ -272,6 +280,12 @@ func (p *point) create(cache *Cache, key []byte) (metric.Series, error) {
 	made, err := p.last.newField(key)
 	if err != nil {
 		return metric.Series{}, err
+	}
+	if size := len(made.series.Key()); size > longKeyBytes {
+		p.longKeysBytes += size
+	}
+	if p.longKeysBytes > longKeysBytesMax {
+		return metric.Series{}, errKeysTooLarge
 	}
 	p.created.fields = append(p.created.fields, made)
 	if p.created.indexDue() {

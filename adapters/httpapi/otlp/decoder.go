@@ -120,7 +120,7 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 		return nil
 	}
 	series, err := d.series(targetInfo)
-	if err != nil {
+	if err != nil || series.IsExtended() { // The series is the same at every format level.
 		d.shorten()
 		series, err = d.series(targetInfo)
 	}

@@ -192,7 +192,8 @@ func unknownParams(unknown, known []string) error {
 func MetricOf(text string) (metric.Metric, error) {
 	name, err := metric.New(text)
 	if err != nil {
-		return name, fault.Field("metric", "is not a valid name of a metric", "1 to 255 bytes of UTF-8 without control characters")
+		return name, fault.Field("metric", "is not a valid name of a metric",
+			"1 to "+strconv.Itoa(metric.NameBytesMax)+" bytes of UTF-8 without control characters")
 	}
 	return name, nil
 }

@@ -38,6 +38,10 @@ const (
 	microsPerMilli = 1000
 	// observationsKeptMax bounds the memory that Reset keeps, in samples: targets answer with tens of thousands, again and again.
 	observationsKeptMax = metric.BatchSamplesMax
+	// A write may have 16 MiB of series keys. A batch has no room from keyBytesFull on, and is recorded at keyBytesMax.
+	// The difference leaves room for the metadata of the last sample.
+	keyBytesFull = 14 << 20
+	keyBytesMax  = 15 << 20
 )
 
 // Batch collects readings and records them, in parts if they are many. It is for one goroutine, and can be used again
@@ -54,6 +58,7 @@ type Batch struct {
 	units        []int32 // by reading: what Of said
 	unit         int32
 	special      bool
+	keyBytes     int // of the series, counted once for adjacent observations
 	lastExemplar place
 	announced    map[string]struct{} // metadata in the batch, as known.metadata has it
 	spelled      *spelling           // the last one that Spelled has found
@@ -96,11 +101,16 @@ func (b *Batch) Reset() {
 func (b *Batch) empty() {
 	clear(b.observations)
 	b.observations, b.owners, b.kinds, b.units = b.observations[:0], b.owners[:0], b.kinds[:0], b.units[:0]
-	b.special, b.announced = false, nil
+	b.special, b.announced, b.keyBytes = false, nil, 0
 }
 
 // Room returns how many values fit into the batch before it is recorded.
-func (b *Batch) Room() int { return metric.BatchSamplesMax - len(b.observations) }
+func (b *Batch) Room() int {
+	if b.keyBytes >= keyBytesFull {
+		return 0
+	}
+	return metric.BatchSamplesMax - len(b.observations)
+}
 
 // Stored returns the number of readings that were stored.
 func (b *Batch) Stored() Counts { return b.stored }
@@ -176,7 +186,7 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error
 		b.Refuse(kind, errCrowded)
 		return nil
 	}
-	if len(b.observations)+len(b.values) > metric.BatchSamplesMax {
+	if len(b.observations)+len(b.values) > metric.BatchSamplesMax || b.keyBytes >= keyBytesMax {
 		if err := b.Flush(); err != nil {
 			return err
 		}
@@ -186,6 +196,9 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error
 		first = at*microsPerMilli + int64(beyond)
 	}
 	before := len(b.observations)
+	if before == 0 || b.observations[before-1].Series() != series {
+		b.keyBytes += len(series.Key())
+	}
 	for i, value := range b.values {
 		o, err := metric.NewReadingAt(series, metric.Timestamp(first+int64(i)), value)
 		if err != nil {

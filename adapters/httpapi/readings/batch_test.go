@@ -2,6 +2,8 @@ package readings_test
 
 import (
 	"errors"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,5 +118,33 @@ func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
 	refused, why := rg.Refused()
 	if found < 100 || found != rg.Stored()[readings.Exemplar] || found+refused[readings.Exemplar] != many || why == nil {
 		t.Errorf("%d exemplars are found, %d were stored, %d refused: %v", found, rg.Stored()[readings.Exemplar], refused[readings.Exemplar], why)
+	}
+}
+
+func TestLongLabelsAreRecordedInSeveralWrites(t *testing.T) {
+	const count, writeBytesMax = 600, 16 << 20
+	rg := newRig(t)
+	rg.Begin(time.Now(), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+		size := 0
+		for _, o := range req.Observations {
+			size += len(o.Series().Key())
+		}
+		if size > writeBytesMax {
+			t.Errorf("a write has %d bytes of keys", size)
+		}
+		return inbound.RecordReply{}, nil
+	})
+	long := readings.AppendLabel(nil, "note", strings.Repeat("x", 64<<10))
+	for i := range count {
+		series, err := rg.NewSeries(readings.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := rg.Number(series, 1, 1, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := rg.Flush(); err != nil || rg.Stored()[readings.Number] != count {
+		t.Errorf("stored %v, %v, want %d", rg.Stored(), err, count)
 	}
 }

@@ -127,7 +127,7 @@ func TestOneBadSampleCostsOneSample(t *testing.T) {
 		{Labels: labels("job", "a"), Samples: good, Exemplars: []prompb.Exemplar{{}}},
 		{Labels: labels("__name__", "a", "x", "1", "x", "2"), Samples: good},
 		{Labels: labels("__name__", "a", "__name__", "b"), Samples: good},
-		{Labels: labels("__name__", "a", "x", "\x00"), Samples: good},
+		{Labels: labels("__name__", "a", "x\x00", "y"), Samples: good},
 		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Timestamp: math.MaxInt64}, {Timestamp: math.MinInt64}, {Value: 2, Timestamp: 1000}}},
 		{Labels: labels("__name__", "h"), Histograms: []prompb.Histogram{prompb.FromIntHistogram(1000, &bad)}},
 	}}))

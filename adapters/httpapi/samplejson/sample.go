@@ -5,6 +5,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"strconv"
 )
 
 // member identifies a member of a sample's JSON object, as a bit.
@@ -203,7 +204,7 @@ func (s *scanner) readTags(f *fields) error {
 func (d *Decoder) finish(f *fields) (problem, err error) {
 	switch {
 	case f.seen&memberName == 0:
-		return fault.Field("metric_name", "is missing", "a string of 1 to 255 bytes"), nil
+		return fault.Field("metric_name", "is missing", "a string of 1 to "+strconv.Itoa(metric.NameBytesMax)+" bytes"), nil
 	case f.seen&memberValue == 0:
 		return fault.Field("value", "is missing", "a finite number"), nil
 	}

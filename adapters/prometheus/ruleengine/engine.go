@@ -60,7 +60,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 	if err != nil {
 		return nil, err
 	}
-	name, err := metric.New(r.Record)
+	name, err := r.RecordedMetric()
 	if err != nil {
 		return nil, err
 	}

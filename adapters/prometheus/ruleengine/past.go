@@ -55,7 +55,7 @@ func (e *Engine) Behind(r *rule.Rule) (time.Duration, error) {
 
 // Recorded implements outbound.PastRules.
 func (e *Engine) Recorded(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.Course) error) error {
-	name, err := metric.New(r.Record)
+	name, err := r.RecordedMetric()
 	if err != nil {
 		return err
 	}

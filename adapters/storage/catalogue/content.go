@@ -22,6 +22,9 @@ type entry struct {
 	set    uint32 // index of its tags in content.sets
 }
 
+// A set and its length must fit into one piece of content.sets, or this does not compile.
+const _ = uint(pieceLen - 1 - metric.TagsMax)
+
 // partsUsual is the number of tags that fit on the stack.
 const partsUsual = 8
 

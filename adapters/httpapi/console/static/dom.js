@@ -9,8 +9,16 @@ export function el(tag, properties = {}, ...children) {
     if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
     else element.setAttribute(name, value === true ? "" : value);
   }
-  element.append(...children.flat().filter((c) => c !== null && c !== undefined && c !== false));
+  const shown = children.flat().filter((c) => c !== null && c !== undefined && c !== false);
+  element.append(...shown.map((c) => (typeof c === "string" ? escapeControls(c) : c)));
   return element;
+}
+
+// escapeControls writes control characters as \uXXXX, as PromQL and JSON spell them: otherwise they are invisible, or
+// reorder the text around them. Tabs and line breaks stay.
+export function escapeControls(text) {
+  const escape = (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(/(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/gu, escape);
 }
 
 // options makes the choices of a select: [value, label] pairs, or texts that are both.

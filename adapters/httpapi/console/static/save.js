@@ -1,6 +1,6 @@
 // Saves what a chart shows as a file of comma separated values.
 
-import { el } from "./dom.js";
+import { el, escapeControls } from "./dom.js";
 
 // saveButton saves what data() returns: lines of a chart, or rows of an answer to SQL.
 export function saveButton(data, title) {
@@ -31,6 +31,6 @@ const line = (cells) => `${cells.map(cell).join(",")}\r\n`;
 function cell(value) {
   if (value === null || value === undefined) return "";
   if (typeof value === "number") return String(value);
-  const text = (typeof value === "object" ? JSON.stringify(value) : String(value)).replace(/^[=+\-@\t\r]/, "'$&");
+  const text = escapeControls((typeof value === "object" ? JSON.stringify(value) : String(value)).replace(/^[=+\-@\t\r]/, "'$&"));
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,0 +1,55 @@
+package intake
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// allowsExtended reports whether all nodes can read extended series (see metric.Series.IsExtended).
+func (f *Filter) allowsExtended() bool {
+	return f.config.View == nil || f.config.View.State().FormatLevel() >= meta.LevelExtendedSeries
+}
+
+// extended is the Check for extended series. Its error is Invalid, as on older nodes, so that agents do not retry.
+func (f *Filter) extended(outbound.Times) Rule {
+	if f.allowsExtended() {
+		return Rule{}
+	}
+	var last metric.Series
+	isExtended := false
+	return Rule{
+		Refuses: func(_ metric.Timestamp, series metric.Series) bool {
+			if series != last {
+				last, isExtended = series, series.IsExtended()
+			}
+			return isExtended
+		},
+		Why: func(r Refused) error { return errExtended("tags", "of a series of "+r.show()[0].Metric+" need") },
+	}
+}
+
+func errExtended(field, subject string) error {
+	return fault.Field(field, subject+" format level 4",
+		metric.BasicLimits+"; or send POST /cluster/upgrade once all nodes run this version")
+}
+
+// Delete implements inbound.Recorder. It rejects a name that older nodes could not decode.
+func (f *Filter) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	if req.Metric.IsExtended() && !f.allowsExtended() {
+		return inbound.DeleteReply{}, errExtended("metric_name", "needs")
+	}
+	return f.config.Next.Delete(ctx, req)
+}
+
+// ClusterState rejects samples of the metrics that hold the cluster's monitoring state.
+func ClusterState(outbound.Times) Rule {
+	return Rule{
+		Refuses: func(_ metric.Timestamp, series metric.Series) bool { return series.Name().IsClusterState() },
+		Why:     func(r Refused) error { return r.Observations[r.Indexes[0]].Series().Name().CheckWritable() },
+	}
+}

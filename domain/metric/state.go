@@ -1,0 +1,34 @@
+package metric
+
+import "github.com/raftmetrics/raftmetrics/domain/fault"
+
+// The metrics in which the cluster keeps its monitoring state. Whoever writes to them can mute alerts.
+const (
+	// JournalName has a sample for each finished evaluation of a rule group. The value is its duration in seconds.
+	JournalName = "__rules__"
+	// AlertStateName has what a node needs to know of an alert after a failover.
+	AlertStateName = "__alerts__"
+	// NotificationLedgerName has the progress of each alert's notifications.
+	NotificationLedgerName = "__notices__"
+	// ScrapeLogName has a sample for each scrape that the cluster has performed itself.
+	ScrapeLogName = "__scrapes__"
+)
+
+// IsClusterState reports whether the metric holds monitoring state of the cluster.
+func (n Metric) IsClusterState() bool {
+	switch n.text {
+	case JournalName, AlertStateName, NotificationLedgerName, ScrapeLogName:
+		return true
+	default:
+		return false
+	}
+}
+
+// CheckWritable returns Forbidden (series_not_allowed) if the metric holds monitoring state of the cluster.
+func (n Metric) CheckWritable() error {
+	if !n.IsClusterState() {
+		return nil
+	}
+	return fault.Newf(fault.Forbidden, "series_not_allowed",
+		"the metric %s holds the cluster's own state, which only a token with the scope admin may import; use another name", n)
+}
