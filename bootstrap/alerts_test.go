@@ -55,7 +55,10 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsSlowDisk": {
 		`raftmetrics_replication_log_sync_seconds_bucket{le="5"}`: 1e6, `raftmetrics_replication_log_sync_seconds_bucket{le="+Inf"}`: 1e6,
 	},
-	"RaftMetricsElections": {`raftmetrics_shard_term{shard="0"}`: 1e6},
+	"RaftMetricsLinkDown":             {`raftmetrics_links_down`: 2},
+	"RaftMetricsMonitoringDiffers":    {`raftmetrics_monitoring_config_differs`: 1},
+	"RaftMetricsMonitoringUnassigned": {`raftmetrics_monitoring_unassigned_tasks`: 5},
+	"RaftMetricsElections":            {`raftmetrics_shard_term{shard="0"}`: 1e6},
 }
 
 // TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires while all is well, and each one does

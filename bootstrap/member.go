@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/cluster/reach"
 	"github.com/raftmetrics/raftmetrics/application/confine"
 	"github.com/raftmetrics/raftmetrics/application/health"
@@ -73,6 +74,7 @@ type member struct {
 	leadership  *clustermember.Leadership
 	balancer    *lead.Balancer
 	locator     *reach.Locator
+	owners      *owners.Tracker
 	heartbeat   *clustermember.Heartbeat
 	clock       *clustermember.Clock
 	recruiter   *join.Recruiter
@@ -146,6 +148,7 @@ func (m *member) showMetrics() {
 	m.showCluster()
 	m.showLimits()
 	m.showMonitoring()
+	m.showOwnership()
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.retentionBehind().Seconds() })
 	m.storage.showMetrics(t)
@@ -223,6 +226,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"heartbeat", m.heartbeat.Run},
 		{"balancer", m.balancer.Run},
 		{"locator", m.locator.Run},
+		{"ownership", m.owners.Run},
 		{"retention", m.keeper.Run},
 		{"series", m.cleaner.Run},
 		{"recruiter", m.recruiter.Run},

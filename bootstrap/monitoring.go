@@ -48,7 +48,7 @@ func (m *member) buildMonitoring() error {
 		Surroundings: m.surroundings,
 	})
 	mon.evaluator = rules.New(rules.Config{
-		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Shard: m.replication.Shard,
+		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
 		Recorder: m.ownRecorder(), Questions: m.queries, Notifier: mon.notifying.notifier, Clock: m.clock, Timer: m.node.clock,
 		Timed: func() bool { _, known := m.heartbeat.ClusterTime(); return known }, Report: m.problem,
 		Evaluated: m.countEvaluation,
@@ -103,7 +103,8 @@ func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (
 			scraping = true
 			started = append(started, startTask(ctx, "scraping", m.scraper.Run, fail))
 		}
-		if !evaluating && (len(all) > 0 || m.node.setup != nil || m.node.webhook != nil) {
+		configured := m.node.setup != nil || m.node.webhook != nil || m.monitoring.notifying.pulse != nil
+		if !evaluating && (len(all) > 0 || configured) {
 			evaluating = true
 			started = append(started,
 				startTask(ctx, "alertmanagers", m.runManagers, fail),

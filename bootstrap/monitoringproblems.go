@@ -1,7 +1,6 @@
 package bootstrap
 
 import (
-	"context"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
@@ -13,8 +12,8 @@ import (
 const (
 	// behindAfter is how long the evaluation of rules may take to catch up, as after a takeover.
 	behindAfter = 30 * time.Second
-	// setupAfter is how long it may take to give all nodes the same files.
-	setupAfter = 2 * time.Minute
+	// setupAfter is how long it may take to give all nodes the same files and options.
+	setupAfter = 30 * time.Second
 	// downAfter is how long a target may take to start again.
 	downAfter = time.Minute
 )
@@ -37,15 +36,6 @@ func (m *member) findRulesFailing() string {
 
 func (m *member) findTargetsDown() string {
 	return health.TargetsDown(m.ownTargets().Active)
-}
-
-// findSetupsDiffer finds something on the leader of the meta group only, as findMixedVersions does.
-func (m *member) findSetupsDiffer() string {
-	reports, err := m.balancer.Reports(context.Background())
-	if err != nil {
-		return ""
-	}
-	return health.SetupsDiffer(reports)
 }
 
 // showMonitoring adds the metrics of rules and targets. Call it once.

@@ -44,23 +44,24 @@ type Node struct {
 	metrics   *telemetry.Telemetry
 	keyring   *link.Keyring
 	// adoptionKey is what this node shares with others before they are in one cluster.
-	adoptionKey []byte
-	links       *link.Server
-	listener    net.Listener
-	health      *health.Reporter
-	server      *httpapi.Server
-	tokens      *access.Tokens
-	certificate *https.Certificate // for clients, nil for plain HTTP
-	files       []*watchedFiles
-	setup       *setup.Source // nil without PROMETHEUS_CONFIG
-	ruleBook    *rules.Book
-	webhook     *webhook.Webhook // nil without ALERT_WEBHOOK_URL
-	logFailed   chan error       // gets the error after which the node must end
-	dismissed   chan struct{}    // gets a value when the cluster has removed the node
-	newcomer    *join.Newcomer
-	member      atomic.Pointer[member] // nil until the node has opened its data
-	reloads     reloads
-	journal     *running.Journal
+	adoptionKey    []byte
+	links          *link.Server
+	listener       net.Listener
+	health         *health.Reporter
+	server         *httpapi.Server
+	tokens         *access.Tokens
+	certificate    *https.Certificate // for clients, nil for plain HTTP
+	files          []*watchedFiles
+	setup          *setup.Source // nil without PROMETHEUS_CONFIG
+	ruleBook       *rules.Book
+	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
+	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
+	logFailed      chan error             // gets the error after which the node must end
+	dismissed      chan struct{}          // gets a value when the cluster has removed the node
+	newcomer       *join.Newcomer
+	member         atomic.Pointer[member] // nil until the node has opened its data
+	reloads        reloads
+	journal        *running.Journal
 }
 
 // NewNode checks that the configuration matches the data directory, and binds the address. Run serves it, and opens

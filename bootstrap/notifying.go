@@ -1,18 +1,21 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/alertmanagers"
 	"github.com/raftmetrics/raftmetrics/adapters/webhook"
+	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
@@ -63,8 +66,14 @@ func (n *Node) buildWebhook() (err error) {
 		return err
 	}
 	failed := n.watch(&watchedFiles{
-		options: []string{"ALERT_WEBHOOK_TEMPLATE"}, paths: []string{template},
-		use: func(contents [][]byte) error { return n.webhook.UseTemplate(string(contents[0])) },
+		options: []string{optionTemplate}, paths: []string{template},
+		use: func(contents [][]byte) error {
+			if err := n.webhook.UseTemplate(string(contents[0])); err != nil {
+				return err
+			}
+			n.templateDigest.Store(new(digestOf(string(contents[0]))))
+			return nil
+		},
 	})
 	if failed != nil {
 		n.logger.Error().Err(failed).Str("options", "ALERT_WEBHOOK_TEMPLATE").Msg("a file cannot be used; no notification is sent until it is mended")
@@ -79,15 +88,17 @@ func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
 	c := notify.Config{
 		Alertmanagers: &n.managers, Ledger: &notify.Ledger{Recorder: m.ownRecorder(), Questions: m.queries, Clock: m.clock},
 		Leads: func(k rule.Key) bool {
-			home, ok := rules.Home(shards, k)
-			status, here := m.replication.Shard(home)
-			return ok && here && status.Leader
+			task, ok := rules.AlertingTask(shards, k)
+			return ok && m.owners.Owns(task)
 		},
 		Removed:  func() func(rule.Key) bool { return m.removedGroups(book) },
 		Complete: func(labels map[string]string) (map[string]string, bool) { return labels, true },
 		Silenced: m.silences.Mute,
 		Source:   func(expression string) string { return m.node.externalURL() + graphPath(expression) },
 		Clock:    m.clock, Timer: m.node.clock, Times: m.heartbeat.Times, Report: m.problem,
+	}
+	if m.node.config.role() != cluster.Embedded {
+		c.Handover = owners.Handover
 	}
 	if w := m.node.webhook; w != nil {
 		c.Webhook = w
@@ -104,35 +115,36 @@ func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
 			return nil, err
 		}
 		n.pulse = notify.NewPulse(notify.PulseConfig{
-			Leads:  func() bool { status, here := m.replication.Shard(0); return here && status.Leader },
-			Groups: m.monitors.Groups, Delivering: n.notifier.Delivering, Beat: to.Call, Clock: m.node.clock, Timer: m.node.clock, Report: m.problem,
+			Leads:  func() bool { return m.owners.Owns(ownership.Task{Kind: ownership.Heartbeat}) },
+			Groups: m.monitors.Groups, Delivering: m.delivering, Beat: to.Call, Clock: m.node.clock, Timer: m.node.clock, Report: m.problem,
 		})
 	}
 	return n, nil
 }
 
+// delivering returns why some alert would not be raised or delivered, or nil.
+func (m *member) delivering(ctx context.Context) error {
+	if unassigned := m.findUnassigned(); unassigned != "" {
+		return errors.New(unassigned)
+	}
+	return m.monitoring.notifying.notifier.Delivering(ctx)
+}
+
 // notificationsPort implements inbound.Notifications.
 type notificationsPort struct {
 	*silences
-	member *member
+	*owners.Tracker
 }
 
 type silences = notify.Silences
-
-// TryNotifying implements inbound.Notifications.
-func (p notificationsPort) TryNotifying(ctx context.Context) ([]notice.Answer, error) {
-	if p.member.monitoring == nil {
-		return nil, notify.ErrNoReceiver
-	}
-	return p.member.monitoring.notifying.notifier.TryNotifying(ctx)
-}
 
 // graphPath returns the path of a page that shows an expression, as Prometheus forms it.
 func graphPath(expression string) string {
 	return "/graph?g0.expr=" + url.QueryEscape(expression) + "&g0.tab=1"
 }
 
-// removedGroups returns what knows whether a group of alerting rules was removed, or nil while this node may not know all groups.
+// removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
+// node may not know all of its own groups.
 func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
 	if len(m.node.refusedFiles()) > 0 {
 		return nil
@@ -144,7 +156,12 @@ func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
 			there[g.Key()] = there[g.Key()] || r.Alert != ""
 		}
 	}
-	return func(k rule.Key) bool { return !there[k] }
+	view, shards := m.owners.View(), m.view.State().Blueprint().Shards
+	return func(k rule.Key) bool {
+		task, _ := rules.AlertingTask(shards, k)
+		// Files that are set over the API are the same on all nodes, also on those that are down.
+		return !there[k] && (strings.HasPrefix(k.File, rule.FileOfAPI("")) || view.Removed(task))
+	}
 }
 
 // runManagers sends to the Alertmanagers of PROMETHEUS_CONFIG until ctx ends.
@@ -160,6 +177,7 @@ func (m *member) runManagers(ctx context.Context) error {
 // runPulse calls ALERT_HEARTBEAT_URL until ctx ends.
 func (m *member) runPulse(ctx context.Context) error {
 	if p := m.monitoring.notifying.pulse; p != nil {
+		m.owners.Offer(ownership.Heartbeat, []uint64{0})
 		return p.Run(ctx)
 	}
 	<-ctx.Done()
@@ -176,5 +194,6 @@ func (m *member) findUnnotified() string {
 	for _, f := range failing {
 		reasons = append(reasons, f.Err)
 	}
-	return health.NotificationsFail(append(reasons, m.monitoring.notifying.notifier.Trouble()))
+	own := health.NotificationsFail(append(reasons, m.monitoring.notifying.notifier.Trouble()))
+	return cmp.Or(own, health.Undeliverable(m.owners.View()))
 }

@@ -3,8 +3,11 @@ package bootstrap
 import (
 	"context"
 	"io"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/running"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -89,7 +92,28 @@ func (m *member) ownRules() rule.Report {
 		return rule.Report{}
 	}
 	sending := m.monitoring.notifying
-	return rule.Report{Groups: m.monitoring.evaluator.Local(), Alertmanagers: sending.managers.Addresses(), Unsent: sending.notifier.Unsent()}
+	report := rule.Report{Groups: m.monitoring.evaluator.Local(), Alertmanagers: sending.managers.Addresses()}
+	// Failures do not count once other nodes have taken over the alerting rules.
+	others := m.owners.View().Delivering(ownership.Alertmanagers, ownership.Working)
+	if len(others) == 0 || slices.ContainsFunc(report.Groups, evaluatesAlerts) {
+		report.Unsent = sending.notifier.Unsent()
+	}
+	return report
+}
+
+// evaluatesAlerts reports whether the group has alerting rules and is evaluated by the node that reports it.
+func evaluatesAlerts(g rule.GroupStatus) bool {
+	return g.Node != "" && slices.ContainsFunc(g.Group.Rules, func(r rule.Rule) bool { return r.Alert != "" })
+}
+
+// Ownership implements outbound.Node.
+func (o ownNode) Ownership(_ context.Context, known []uint64) ([]ownership.Relayed, error) {
+	return o.member.owners.Reports(known), nil
+}
+
+// TestAlert implements outbound.Node.
+func (o ownNode) TestAlert(ctx context.Context) ([]notice.Answer, error) {
+	return o.member.monitoring.notifying.notifier.TryNotifying(ctx)
 }
 
 // Targets implements outbound.Node.

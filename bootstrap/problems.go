@@ -47,6 +47,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "under_replicated", After: clusterAfter, Find: n.ofMember((*member).findUnderReplicated)},
 		{Code: "copies_made", Notice: true, After: clusterAfter, Find: n.ofMember((*member).findCopying)},
 		{Code: "nodes_silent", After: clusterAfter, Find: n.ofMember((*member).findSilent)},
+		{Code: "link_down", After: clusterAfter, Find: n.ofMember((*member).findLinksDown)},
 		{Code: "clock_offset", After: clusterAfter, Find: n.ofMember((*member).findClockOffset)},
 		{Code: "samples_ahead", Notice: true, Find: n.findAhead()},
 		{Code: "clock_jumped", After: clusterAfter, Find: n.ofMember((*member).findClockJump)},
@@ -65,6 +66,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "rules_failing", After: clusterAfter, Find: n.ofMember((*member).findRulesFailing)},
 		{Code: "targets_down", After: downAfter, Notice: true, Find: n.ofMember((*member).findTargetsDown)},
 		{Code: "prometheus_differs", After: setupAfter, Find: n.ofMember((*member).findSetupsDiffer)},
+		{Code: "receivers_differ", After: setupAfter, Find: n.ofMember((*member).findReceiversDiffer)},
+		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.ofMember((*member).findUnassigned)},
+		{Code: "notifications_rerouted", After: notifyAfter, Notice: true, Find: n.ofMember((*member).findRerouted)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: n.ofMember((*member).findMixedVersions)},
 	}

@@ -22,7 +22,7 @@ func (n *Node) watchPrometheus() {
 		return
 	}
 	n.setup = setup.NewSource(n.config.PrometheusConfig, n.slogger())
-	w := &watchedFiles{options: []string{"PROMETHEUS_CONFIG"}, paths: []string{n.config.PrometheusConfig}, more: n.setup.Named}
+	w := &watchedFiles{options: []string{optionPrometheus}, paths: []string{n.config.PrometheusConfig}, more: n.setup.Named}
 	w.use = func(contents [][]byte) error {
 		if err := n.setup.Use(contents[0], w.named, contents[1:]); err != nil {
 			return err

@@ -24,8 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// buildScraper builds what scrapes the targets of PROMETHEUS_CONFIG, and the nodes. Each target is scraped by the node that leads the shard
-// to which its hash belongs.
+// buildScraper builds what scrapes the targets of PROMETHEUS_CONFIG, and the nodes.
 func (m *member) buildScraper() error {
 	n := m.node
 	if m.targets = n.setup; m.targets == nil {
@@ -37,17 +36,13 @@ func (m *member) buildScraper() error {
 	if err != nil {
 		return err
 	}
-	shards := m.view.State().Blueprint().Shards
 	m.scraper = scraping.New(scraping.Config{
 		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Commit: storage.CommitAll, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
-		Owns: func(hash uint64) bool {
-			status, here := m.replication.Shard(shards.OfKey(hash))
-			return here && status.Leader
-		},
-		Alone:  func() bool { return len(m.view.State().Nodes()) == 1 },
-		Slots:  func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
-		Now:    func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
-		Recent: recentScrapes(promql.New(m.queries, promql.Options{}), m.clock.Now),
+		Ownership: m.owners,
+		Alone:     func() bool { return len(m.view.State().Nodes()) == 1 },
+		Slots:     func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
+		Now:       func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
+		Recent:    recentScrapes(promql.New(m.queries, promql.Options{}), m.clock.Now),
 		Room: func(cut func()) (scraping.Share, bool) {
 			share, free := n.server.Bodies().Admit(0, cut)
 			return share, free

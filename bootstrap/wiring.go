@@ -26,6 +26,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/cluster/reach"
 	"github.com/raftmetrics/raftmetrics/application/confine"
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
@@ -177,7 +178,11 @@ func (m *member) buildCluster() {
 	n := m.node
 	self := n.self()
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, m.problem)
-	m.leadership = clustermember.NewLeadership(m.view, m.replication, n.clock.Beat(), m.problem)
+	m.owners = owners.New(owners.Config{
+		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication, Local: localMonitoring{m},
+		Clock: n.clock, Timer: n.clock.Beat(),
+	})
+	m.leadership = clustermember.NewLeadership(m.view, m.replication, m.owners, n.clock.Beat(), m.problem)
 	m.heartbeat = clustermember.NewHeartbeat(clustermember.HeartbeatConfig{
 		Self: clustermember.Identity{
 			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(), Address: self.Address(),
@@ -280,7 +285,7 @@ func (m *member) saveRetentionTime() error {
 func (m *member) ports() httpapi.Ports {
 	a := confine.NewAdministration(confine.Administered{
 		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles},
-		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m}, Targets: m.monitors,
+		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})
 	return httpapi.Ports{
 		Recorder: confine.NewRecorder(m.node.metrics.Recorder(m.intake)), Questions: m.questions, Statements: m.analysis,

@@ -126,6 +126,21 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot scrape {{ $value }} of its targets; raftmetrics targets says which"}
+      - alert: RaftMetricsMonitoringUnassigned
+        expr: max by (job) (raftmetrics_monitoring_unassigned_tasks) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "no node can serve {{ $value }} targets or rule groups; GET /health says why"}
+      - alert: RaftMetricsMonitoringDiffers
+        expr: max by (job) (raftmetrics_monitoring_config_differs) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "nodes differ in PROMETHEUS_CONFIG or their receivers; GET /health names them"}
+      - alert: RaftMetricsLinkDown
+        expr: raftmetrics_links_down > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is cut off from {{ $value }} nodes that are up; GET /health names them"}
       - alert: RaftMetricsMixedVersions
         expr: count(count by (version) (raftmetrics_build_info)) > 1
         for: 1d

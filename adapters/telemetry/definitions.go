@@ -72,6 +72,10 @@ const (
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
 	Targets            Metric = "raftmetrics_targets"
 
+	LinksDown            Metric = "raftmetrics_links_down"
+	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
+	MonitoringDiffers    Metric = "raftmetrics_monitoring_config_differs"
+
 	DiskFreeBytes     Metric = "raftmetrics_disk_free_bytes"
 	DiskReservedBytes Metric = "raftmetrics_disk_reserved_bytes"
 	DataBytes         Metric = "raftmetrics_data_bytes"
@@ -169,6 +173,10 @@ var definitions = map[Metric]definition{
 
 	RulesMissing: {gauge, "Evaluations that are due, of the groups of rules that this node evaluates.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
+
+	LinksDown:            {gauge, "Nodes that are up and from which this node is cut off.", nil, nil},
+	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
+	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},
 
 	DiskFreeBytes:     {gauge, "Free bytes on the disk of the data directory.", nil, nil},
 	DiskReservedBytes: {gauge, "Bytes of the disk that must stay free: with less, writes are refused.", nil, nil},

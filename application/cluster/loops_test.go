@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/states"
 )
 
 // runRounds lets a loop of n take its first round and two more, then ends it and waits for it.
@@ -261,7 +262,7 @@ func handsOver(t *testing.T, losses int) (*deafHeirs, *paperGroup, *member.Leade
 	c.leader = n.replicas[group]
 	w.elect(c)
 	deaf := &deafHeirs{paperNode: n, group: group, losses: losses}
-	leadership := member.NewLeadership(n.view, deaf, deaf, func(action string, err error) { t.Errorf("%s: %v", action, err) })
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, func(action string, err error) { t.Errorf("%s: %v", action, err) })
 	leadership.TransferAll(t.Context())
 	return deaf, c, leadership
 }
@@ -311,7 +312,7 @@ func TestWishNotGrantedIsNotRepeatedSoon(t *testing.T) {
 	w.elect(c)
 	deaf := &deafHeirs{paperNode: n, group: group, losses: 1}
 	told := 0
-	leadership := member.NewLeadership(n.view, deaf, deaf, func(string, error) { told++ })
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, func(string, error) { told++ })
 	rounds := 0
 	for ; rounds < 100 && c.leader != preferred.ID; rounds++ {
 		leadership.Round(t.Context())

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/states"
 )
 
 // world is a simulated cluster: the real use cases of every node over a simulated network, consensus and clock. In each
@@ -140,7 +141,7 @@ func (n *paperNode) begin(founding []byte, state *cluster.State) {
 	report := func(action string, err error) { n.problems = append(n.problems, action+": "+err.Error()) }
 	self := member.Identity{Node: n.node().ID(), Incarnation: n.incarnation, Role: n.role, Address: n.name}
 	n.replicaSync = member.NewReplicaSync(self.Node, n.view, n, n, n, report)
-	n.leadership = member.NewLeadership(n.view, n, n, report)
+	n.leadership = member.NewLeadership(n.view, n, states.Cuts{}, n, report)
 	n.balancer = lead.NewBalancer(n.view, n, n, n, lead.RepairAfterDefault, report)
 	n.locator = reach.New(reach.Config{
 		Self: self.Node, View: n.view, Prober: n, Peers: n, Leader: n.balancer, Clock: n, Timer: n, LogError: report,

@@ -2,12 +2,9 @@ package health
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // behindLeast is how many evaluations of a group must be due before it is behind: one may be running.
@@ -62,30 +59,6 @@ func TargetsDown(targets []target.Status) string {
 		return ""
 	}
 	return "targets cannot be scraped: " + first(down)
-}
-
-// SetupsDiffer judges the digests of PROMETHEUS_CONFIG that nodes report. Any node may have to evaluate any rule.
-func SetupsDiffer(reports []outbound.HeardReport) string {
-	nodes := map[string][]string{} // by digest
-	for _, r := range reports {
-		if r.Version != "" { // it has reported
-			nodes[r.Setup] = append(nodes[r.Setup], r.Node.String())
-		}
-	}
-	if len(nodes) < 2 {
-		return ""
-	}
-	var parts []string
-	for digest, names := range nodes {
-		slices.Sort(names)
-		part := strings.Join(names, ", ")
-		if digest == "" {
-			part += " without any"
-		}
-		parts = append(parts, part)
-	}
-	slices.Sort(parts)
-	return "nodes have different files of PROMETHEUS_CONFIG: " + strings.Join(parts, "; ") + "; give all the same, for any of them may have to evaluate a rule or scrape a target"
 }
 
 // first returns the first of several things, and how many others there are.

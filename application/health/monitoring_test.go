@@ -4,10 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // TestProblemsOfMonitoring has what is well, and then what is not: each text names the first of it.
@@ -37,17 +35,4 @@ func TestProblemsOfMonitoring(t *testing.T) {
 	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "", "many-to-many", "x", "y")}), "High (g in f.yml): many-to-many, and 2 others")
 	f(TargetsDown([]target.Status{{Health: target.Up}, {Health: target.Unknown}}))
 	f(TargetsDown([]target.Status{{Health: target.Down, URL: "http://db", Job: "j", Error: "refused"}}), "http://db (j): refused")
-
-	reports := make([]outbound.HeardReport, 4)
-	for i, name := range []string{"a", "b", "c", "silent"} {
-		id, err := cluster.NewNodeID(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		reports[i] = outbound.HeardReport{Node: id, Version: "v1", Setup: "x"}
-	}
-	reports[3].Version, reports[3].Setup = "", ""
-	f(SetupsDiffer(reports))
-	reports[1].Setup, reports[2].Setup = "", "y"
-	f(SetupsDiffer(reports), "a; b without any; c;")
 }

@@ -50,7 +50,7 @@ func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notice.Noti
 	defer n.mu.Unlock()
 	d := n.mu.desks[group]
 	if d == nil {
-		d = &desk{group: group, alerts: map[string]*item{}}
+		d = &desk{group: group, alerts: map[string]*item{}, retry: n.c.Clock.Monotonic() + n.c.Handover}
 		n.mu.desks[group] = d
 	}
 	d.at = at

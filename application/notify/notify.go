@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -31,6 +32,9 @@ type Config struct {
 	Ledger        *Ledger          // of the webhook
 	// Leads reports whether this node evaluates a group, also one that was removed.
 	Leads func(rule.Key) bool
+	// Handover is how long the webhook gets nothing about a group that this node has just taken over. Meanwhile the
+	// previous owner records what it has sent.
+	Handover time.Duration
 	// Removed returns a function that reports whether a group of alerting rules was removed, or nil while that is not certain.
 	Removed func() func(rule.Key) bool
 	// Complete returns the labels that receivers see, or false if nobody is to get the alert.
@@ -49,9 +53,10 @@ type Config struct {
 
 // Notifier sends notices of alerts. It is safe for concurrent use. Run must run, on every node.
 type Notifier struct {
-	c    Config
-	wake chan struct{}
-	mu   struct {
+	c        Config
+	wake     chan struct{}
+	delivery [ownership.Receivers]deliveryState
+	mu       struct {
 		sync.Mutex
 		sent    map[rule.Key]map[string]time.Time // when Alertmanagers got an alert last, by group and identity
 		desks   map[rule.Key]*desk                // by group
@@ -64,6 +69,9 @@ type Notifier struct {
 // New returns a notifier.
 func New(c Config) *Notifier {
 	n := &Notifier{c: c, wake: make(chan struct{}, 1)}
+	if c.Webhook != nil {
+		n.c.Webhook = observedWebhook{next: c.Webhook, state: &n.delivery[ownership.Webhook], clock: c.Clock}
+	}
 	n.mu.sent, n.mu.desks = map[rule.Key]map[string]time.Time{}, map[rule.Key]*desk{}
 	return n
 }

@@ -13,9 +13,9 @@ const trialLasts = time.Minute
 
 // ErrNoReceiver is the error when nobody would get to know of alerts.
 var ErrNoReceiver = fault.New(fault.Conflict, "no_receiver",
-	"this node sends alerts to nobody: set ALERT_WEBHOOK_URL, or name Alertmanagers in PROMETHEUS_CONFIG")
+	"alerts are sent to nobody: set ALERT_WEBHOOK_URL, or name Alertmanagers in PROMETHEUS_CONFIG")
 
-// TryNotifying implements inbound.Notifications.
+// TryNotifying sends a test alert from this node, as outbound.Node.TestAlert describes.
 func (n *Notifier) TryNotifying(ctx context.Context) ([]notice.Answer, error) {
 	now := n.c.Clock.Now().UTC().Truncate(time.Millisecond)
 	identity := map[string]string{"alertname": "TestAlert", "severity": "none"}

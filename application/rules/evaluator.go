@@ -1,7 +1,7 @@
 // Package rules evaluates each group of rules on one node of the cluster at a time.
 //
 // The end of each evaluation is a sample of the metric rule.JournalName, at the time of the evaluation. The node that leads the
-// shard of that series evaluates the group. So ownership moves with Raft's leadership, and what was evaluated last is a
+// shard of that series evaluates the group if it can (outbound.Ownership), and what was evaluated last is a
 // linearizable read. If two nodes evaluate a group for a moment, they store the same samples at the same times.
 package rules
 
@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// lookInterval is how often a node looks whether it leads the shard of a group.
+	// lookInterval is how often a node checks whether it owns a group.
 	lookInterval = 250 * time.Millisecond
 	// retryMost bounds the time between two tries of an evaluation that fails.
 	retryMost = 2 * time.Second
@@ -25,7 +25,7 @@ const (
 	behindMax = 24 * time.Hour
 	// concurrentMax bounds the rules that a node evaluates at once.
 	concurrentMax = 4
-	// stepMax bounds the time until a node looks again whether it leads the shard. What it has evaluated by then is not lost.
+	// stepMax bounds the time until a node checks again whether it owns the group. What it has evaluated by then is not lost.
 	stepMax = time.Minute
 	// slowMax is how far a group may be behind whose evaluations take longer than its interval. paceLength is over how many of them
 	// that is averaged.
@@ -41,7 +41,7 @@ type Config struct {
 	Book      *Book
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
-	Shard     func(shard.ID) (outbound.ShardStatus, bool) // of outbound.Replication
+	Ownership outbound.Ownership
 	Recorder  inbound.Recorder
 	Questions inbound.Questions
 	Notifier  outbound.Notifier
@@ -55,7 +55,7 @@ type Config struct {
 	Report func(action string, err error)
 }
 
-// Evaluator evaluates the groups whose shards this node leads. Run it on every node.
+// Evaluator evaluates the groups that this node owns. Run it on every node.
 type Evaluator struct {
 	config Config
 	turns  chan struct{} // of rules that are evaluated
@@ -79,7 +79,9 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	defer wg.Wait()
 	for {
 		groups, changed := e.config.Book.Groups()
-		for _, f := range e.adopt(groups) {
+		added := e.adopt(groups)
+		e.offer(groups)
+		for _, f := range added {
 			wg.Go(func() { f.run(ctx) })
 		}
 		select {

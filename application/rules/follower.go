@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// follower evaluates one group whenever this node leads its shard.
+// follower evaluates one group whenever this node owns it.
 type follower struct {
 	*Evaluator
 	key rule.Key
@@ -123,7 +123,7 @@ func (f *follower) change(next *plan) {
 
 // step does what is due, and returns how long nothing will be.
 func (f *follower) step(ctx context.Context) (wait time.Duration, err error) {
-	if status, here := f.config.Shard(f.home); !here || !status.Leader {
+	if !f.owns() {
 		if f.state != nil || f.now != nil {
 			f.state, f.now, f.owed, f.early, f.parting, f.leftOut = nil, nil, nil, early{}, nil, 0
 			f.show(nil)

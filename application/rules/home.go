@@ -1,15 +1,45 @@
 package rules
 
 import (
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Home returns the shard whose leader evaluates a group, or false if the group cannot have one.
-func Home(shards shard.Map, k rule.Key) (shard.ID, bool) {
+// AlertingTask returns the task of a group that has or had alerting rules, or false if its name cannot be stored.
+func AlertingTask(shards shard.Map, k rule.Key) (ownership.Task, bool) {
 	journal, err := journalOf(k)
 	if err != nil {
-		return 0, false
+		return ownership.Task{}, false
 	}
-	return shards.Of(journal), true
+	return ownership.Task{Kind: ownership.AlertingGroup, ID: ownership.ID(k.String()), Shard: shards.Of(journal)}, true
+}
+
+func kindOf(g *rule.Group) ownership.Kind {
+	if alerting(g) {
+		return ownership.AlertingGroup
+	}
+	return ownership.RecordingGroup
+}
+
+// offer publishes which groups this node can evaluate.
+func (e *Evaluator) offer(groups []rule.Group) {
+	var ids [ownership.Kinds][]uint64
+	for i := range groups {
+		kind := kindOf(&groups[i])
+		ids[kind] = append(ids[kind], ownership.ID(groups[i].Key().String()))
+	}
+	for _, kind := range []ownership.Kind{ownership.RecordingGroup, ownership.AlertingGroup} {
+		e.config.Ownership.Offer(kind, ids[kind])
+	}
+}
+
+// owns reports whether this node is to work on the group. The last owner of a removed group writes its stale markers
+// even if another node still has the group: they are left out for series that have newer samples.
+func (f *follower) owns() bool {
+	if f.plan == nil {
+		return true
+	}
+	task := ownership.Task{Kind: kindOf(&f.plan.group), ID: ownership.ID(f.key.String()), Shard: f.home}
+	return f.config.Ownership.Owns(task)
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // world is the storage of a cluster, linearizable, and its nodes.
@@ -129,11 +129,14 @@ func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.Del
 	})
 }
 
-// Shard is that of outbound.Replication.
-func (n *node) Shard(id shard.ID) (outbound.ShardStatus, bool) {
+// Offer implements outbound.Ownership.
+func (n *node) Offer(ownership.Kind, []uint64) {}
+
+// Owns implements outbound.Ownership.
+func (n *node) Owns(ownership.Task) bool {
 	n.Lock()
 	defer n.Unlock()
-	return outbound.ShardStatus{Shard: id, Leader: n.leads}, true
+	return n.leads
 }
 
 // Now implements outbound.Clock.
@@ -254,7 +257,7 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Book: book, Engine: engine{n}, Shards: shards, Shard: n.Shard, Recorder: n, Questions: n, Notifier: n, Clock: n, Timer: n,
+			Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Questions: n, Notifier: n, Clock: n, Timer: n,
 			Timed: func() bool { return true }, Report: func(string, error) {},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })

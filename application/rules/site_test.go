@@ -65,7 +65,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			n := &node{world: w, began: time.Now()}
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
-				Node: name, Book: s.book, Engine: switched{s}, Shards: shards, Shard: n.Shard, Recorder: guarded{n, s}, Questions: guarded{n, s},
+				Node: name, Book: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Questions: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Timed: func() bool { return true }, Report: func(string, error) {},
 			})
 			s.evaluators = append(s.evaluators, e)

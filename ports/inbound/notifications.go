@@ -9,8 +9,8 @@ import (
 
 // Notifications are what people get to know of alerts, and what they do not want to know for a while.
 type Notifications interface {
-	// TryNotifying sends an alert for a test to every receiver, and returns what each answered. It returns Conflict (no_receiver) if
-	// there is none.
+	// TryNotifying sends a test alert to every receiver, from a node that would send a real one, and returns their
+	// responses. It returns Conflict (no_receiver) if there is none.
 	TryNotifying(ctx context.Context) ([]notice.Answer, error)
 	// Silences returns all silences, those in force first. Expired ones are kept for some days.
 	Silences(ctx context.Context) ([]silence.Silence, error)

@@ -8,6 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
@@ -68,6 +70,12 @@ type Node interface {
 	Targets(ctx context.Context) (target.Report, error)
 	// Metrics returns the node's own metrics in Prometheus' text format.
 	Metrics(ctx context.Context) ([]byte, error)
+	// Ownership returns the node's own report and the newest ones that it has of other members. An inventory whose
+	// digest is in known comes without its IDs. A node whose version has no reports yields one that is marked Legacy.
+	Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error)
+	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
+	// Conflict (no_receiver) if the node has none.
+	TestAlert(ctx context.Context) ([]notice.Answer, error)
 }
 
 // ShardQuerier reads given shards. One node of the cluster offers it to the others for its own replicas, and the

@@ -51,3 +51,9 @@ func (Clock) Monotonic() time.Duration { return time.Duration(time.Now().UnixNan
 
 // After implements outbound.Timer.
 func (Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+// Cuts has the number of cut links of each node, by name.
+type Cuts map[string]int
+
+// Cuts implements member.Links.
+func (c Cuts) Cuts(id cluster.NodeID) int { return c[id.String()] }

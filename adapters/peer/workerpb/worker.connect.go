@@ -66,6 +66,10 @@ const (
 	WorkerTargetsProcedure = "/raftmetrics.worker.v1.Worker/Targets"
 	// WorkerMetricsProcedure is the fully-qualified name of the Worker's Metrics RPC.
 	WorkerMetricsProcedure = "/raftmetrics.worker.v1.Worker/Metrics"
+	// WorkerOwnershipProcedure is the fully-qualified name of the Worker's Ownership RPC.
+	WorkerOwnershipProcedure = "/raftmetrics.worker.v1.Worker/Ownership"
+	// WorkerTestAlertProcedure is the fully-qualified name of the Worker's TestAlert RPC.
+	WorkerTestAlertProcedure = "/raftmetrics.worker.v1.Worker/TestAlert"
 )
 
 // WorkerClient is a client for the raftmetrics.worker.v1.Worker service.
@@ -103,6 +107,10 @@ type WorkerClient interface {
 	Targets(context.Context, *TargetsRequest) (*TargetsResponse, error)
 	// Metrics returns the called node's own metrics in Prometheus' text format. One of release 03c388b does not implement it.
 	Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error)
+	// Ownership returns the called node's ownership report and those it has collected. Release 078e8c6 lacks it.
+	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
+	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
+	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
 }
 
 // NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. By default, it
@@ -212,6 +220,18 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("Metrics")),
 			connect.WithClientOptions(opts...),
 		),
+		ownership: connect.NewClient[OwnershipRequest, OwnershipResponse](
+			httpClient,
+			baseURL+WorkerOwnershipProcedure,
+			connect.WithSchema(workerMethods.ByName("Ownership")),
+			connect.WithClientOptions(opts...),
+		),
+		testAlert: connect.NewClient[TestAlertRequest, TestAlertResponse](
+			httpClient,
+			baseURL+WorkerTestAlertProcedure,
+			connect.WithSchema(workerMethods.ByName("TestAlert")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -233,6 +253,8 @@ type workerClient struct {
 	rules       *connect.Client[RulesRequest, RulesResponse]
 	targets     *connect.Client[TargetsRequest, TargetsResponse]
 	metrics     *connect.Client[MetricsRequest, MetricsResponse]
+	ownership   *connect.Client[OwnershipRequest, OwnershipResponse]
+	testAlert   *connect.Client[TestAlertRequest, TestAlertResponse]
 }
 
 // Partials calls raftmetrics.worker.v1.Worker.Partials.
@@ -375,6 +397,24 @@ func (c *workerClient) Metrics(ctx context.Context, req *MetricsRequest) (*Metri
 	return nil, err
 }
 
+// Ownership calls raftmetrics.worker.v1.Worker.Ownership.
+func (c *workerClient) Ownership(ctx context.Context, req *OwnershipRequest) (*OwnershipResponse, error) {
+	response, err := c.ownership.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// TestAlert calls raftmetrics.worker.v1.Worker.TestAlert.
+func (c *workerClient) TestAlert(ctx context.Context, req *TestAlertRequest) (*TestAlertResponse, error) {
+	response, err := c.testAlert.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // WorkerHandler is an implementation of the raftmetrics.worker.v1.Worker service.
 type WorkerHandler interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
@@ -410,6 +450,10 @@ type WorkerHandler interface {
 	Targets(context.Context, *TargetsRequest) (*TargetsResponse, error)
 	// Metrics returns the called node's own metrics in Prometheus' text format. One of release 03c388b does not implement it.
 	Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error)
+	// Ownership returns the called node's ownership report and those it has collected. Release 078e8c6 lacks it.
+	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
+	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
+	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
 }
 
 // NewWorkerHandler builds an HTTP handler from the service implementation. It returns the path on
@@ -515,6 +559,18 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("Metrics")),
 		connect.WithHandlerOptions(opts...),
 	)
+	workerOwnershipHandler := connect.NewUnaryHandlerSimple(
+		WorkerOwnershipProcedure,
+		svc.Ownership,
+		connect.WithSchema(workerMethods.ByName("Ownership")),
+		connect.WithHandlerOptions(opts...),
+	)
+	workerTestAlertHandler := connect.NewUnaryHandlerSimple(
+		WorkerTestAlertProcedure,
+		svc.TestAlert,
+		connect.WithSchema(workerMethods.ByName("TestAlert")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/raftmetrics.worker.v1.Worker/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case WorkerPartialsProcedure:
@@ -549,6 +605,10 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerTargetsHandler.ServeHTTP(w, r)
 		case WorkerMetricsProcedure:
 			workerMetricsHandler.ServeHTTP(w, r)
+		case WorkerOwnershipProcedure:
+			workerOwnershipHandler.ServeHTTP(w, r)
+		case WorkerTestAlertProcedure:
+			workerTestAlertHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -620,4 +680,12 @@ func (UnimplementedWorkerHandler) Targets(context.Context, *TargetsRequest) (*Ta
 
 func (UnimplementedWorkerHandler) Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Metrics is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Ownership is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.TestAlert is not implemented"))
 }

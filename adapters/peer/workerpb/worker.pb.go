@@ -4171,6 +4171,387 @@ func (x *DroppedTarget) GetDiscovered() map[string]string {
 	return nil
 }
 
+type OwnershipRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Known         []uint64               `protobuf:"fixed64,1,rep,packed,name=known,proto3" json:"known,omitempty"` // digests of the inventories that the caller has
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OwnershipRequest) Reset() {
+	*x = OwnershipRequest{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwnershipRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwnershipRequest) ProtoMessage() {}
+
+func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
+func (*OwnershipRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *OwnershipRequest) GetKnown() []uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
+type OwnershipResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reports       []*OwnershipReport     `protobuf:"bytes,1,rep,name=reports,proto3" json:"reports,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OwnershipResponse) Reset() {
+	*x = OwnershipResponse{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwnershipResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwnershipResponse) ProtoMessage() {}
+
+func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
+func (*OwnershipResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *OwnershipResponse) GetReports() []*OwnershipReport {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+// OwnershipReport is ownership.Relayed.
+type OwnershipReport struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Node            string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Current         bool                   `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
+	Legacy          bool                   `protobuf:"varint,3,opt,name=legacy,proto3" json:"legacy,omitempty"`
+	Delivery        []uint32               `protobuf:"varint,4,rep,packed,name=delivery,proto3" json:"delivery,omitempty"` // ownership.Delivery, indexed by ownership.Receiver
+	Settings        map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Rejected        bool                   `protobuf:"varint,6,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	InventoryDigest uint64                 `protobuf:"fixed64,7,opt,name=inventory_digest,json=inventoryDigest,proto3" json:"inventory_digest,omitempty"`
+	Inventory       []*TaskIDs             `protobuf:"bytes,8,rep,name=inventory,proto3" json:"inventory,omitempty"`                                                                     // indexed by ownership.Kind; without IDs if the caller knows the digest
+	Leads           map[uint32]uint64      `protobuf:"bytes,9,rep,name=leads,proto3" json:"leads,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // terms by shard
+	Cut             []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *OwnershipReport) Reset() {
+	*x = OwnershipReport{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwnershipReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwnershipReport) ProtoMessage() {}
+
+func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
+func (*OwnershipReport) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *OwnershipReport) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *OwnershipReport) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+func (x *OwnershipReport) GetLegacy() bool {
+	if x != nil {
+		return x.Legacy
+	}
+	return false
+}
+
+func (x *OwnershipReport) GetDelivery() []uint32 {
+	if x != nil {
+		return x.Delivery
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetRejected() bool {
+	if x != nil {
+		return x.Rejected
+	}
+	return false
+}
+
+func (x *OwnershipReport) GetInventoryDigest() uint64 {
+	if x != nil {
+		return x.InventoryDigest
+	}
+	return 0
+}
+
+func (x *OwnershipReport) GetInventory() []*TaskIDs {
+	if x != nil {
+		return x.Inventory
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetLeads() map[uint32]uint64 {
+	if x != nil {
+		return x.Leads
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetCut() []string {
+	if x != nil {
+		return x.Cut
+	}
+	return nil
+}
+
+type TaskIDs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           []uint64               `protobuf:"fixed64,1,rep,packed,name=ids,proto3" json:"ids,omitempty"` // ascending
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskIDs) Reset() {
+	*x = TaskIDs{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskIDs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskIDs) ProtoMessage() {}
+
+func (x *TaskIDs) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
+func (*TaskIDs) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *TaskIDs) GetIds() []uint64 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+type TestAlertRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestAlertRequest) Reset() {
+	*x = TestAlertRequest{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestAlertRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestAlertRequest) ProtoMessage() {}
+
+func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
+func (*TestAlertRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{62}
+}
+
+type TestAlertResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Results       []*TestAlertResult     `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestAlertResponse) Reset() {
+	*x = TestAlertResponse{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestAlertResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestAlertResponse) ProtoMessage() {}
+
+func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
+func (*TestAlertResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *TestAlertResponse) GetResults() []*TestAlertResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type TestAlertResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Receiver      string                 `protobuf:"bytes,1,opt,name=receiver,proto3" json:"receiver,omitempty"`
+	Failure       *Fault                 `protobuf:"bytes,2,opt,name=failure,proto3" json:"failure,omitempty"` // absent: the receiver accepted the alert
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestAlertResult) Reset() {
+	*x = TestAlertResult{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestAlertResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestAlertResult) ProtoMessage() {}
+
+func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
+func (*TestAlertResult) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *TestAlertResult) GetReceiver() string {
+	if x != nil {
+		return x.Receiver
+	}
+	return ""
+}
+
+func (x *TestAlertResult) GetFailure() *Fault {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
 type MetricsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4179,7 +4560,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4191,7 +4572,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4204,7 +4585,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 type MetricsResponse struct {
@@ -4216,7 +4597,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4609,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4622,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -4626,14 +5007,45 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"discovered\x1a=\n" +
 	"\x0fDiscoveredEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"(\n" +
+	"\x10OwnershipRequest\x12\x14\n" +
+	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
+	"\x11OwnershipResponse\x12@\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x9c\x04\n" +
+	"\x0fOwnershipReport\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
+	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
+	"\x06legacy\x18\x03 \x01(\bR\x06legacy\x12\x1a\n" +
+	"\bdelivery\x18\x04 \x03(\rR\bdelivery\x12P\n" +
+	"\bsettings\x18\x05 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.SettingsEntryR\bsettings\x12\x1a\n" +
+	"\brejected\x18\x06 \x01(\bR\brejected\x12)\n" +
+	"\x10inventory_digest\x18\a \x01(\x06R\x0finventoryDigest\x12<\n" +
+	"\tinventory\x18\b \x03(\v2\x1e.raftmetrics.worker.v1.TaskIDsR\tinventory\x12G\n" +
+	"\x05leads\x18\t \x03(\v21.raftmetrics.worker.v1.OwnershipReport.LeadsEntryR\x05leads\x12\x10\n" +
+	"\x03cut\x18\n" +
+	" \x03(\tR\x03cut\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"LeadsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x1b\n" +
+	"\aTaskIDs\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\x06R\x03ids\"\x12\n" +
+	"\x10TestAlertRequest\"U\n" +
+	"\x11TestAlertResponse\x12@\n" +
+	"\aresults\x18\x01 \x03(\v2&.raftmetrics.worker.v1.TestAlertResultR\aresults\"e\n" +
+	"\x0fTestAlertResult\x12\x1a\n" +
+	"\breceiver\x18\x01 \x01(\tR\breceiver\x126\n" +
+	"\afailure\x18\x02 \x01(\v2\x1c.raftmetrics.worker.v1.FaultR\afailure\"\x10\n" +
 	"\x0eMetricsRequest\"%\n" +
 	"\x0fMetricsResponse\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\fR\x04text*S\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\xa7\v\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\xe7\f\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
 	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12R\n" +
@@ -4651,7 +5063,9 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\bEndQuery\x12&.raftmetrics.worker.v1.EndQueryRequest\x1a'.raftmetrics.worker.v1.EndQueryResponse\x12R\n" +
 	"\x05Rules\x12#.raftmetrics.worker.v1.RulesRequest\x1a$.raftmetrics.worker.v1.RulesResponse\x12X\n" +
 	"\aTargets\x12%.raftmetrics.worker.v1.TargetsRequest\x1a&.raftmetrics.worker.v1.TargetsResponse\x12X\n" +
-	"\aMetrics\x12%.raftmetrics.worker.v1.MetricsRequest\x1a&.raftmetrics.worker.v1.MetricsResponseB;Z9github.com/raftmetrics/raftmetrics/adapters/peer/workerpbb\x06proto3"
+	"\aMetrics\x12%.raftmetrics.worker.v1.MetricsRequest\x1a&.raftmetrics.worker.v1.MetricsResponse\x12^\n" +
+	"\tOwnership\x12'.raftmetrics.worker.v1.OwnershipRequest\x1a(.raftmetrics.worker.v1.OwnershipResponse\x12^\n" +
+	"\tTestAlert\x12'.raftmetrics.worker.v1.TestAlertRequest\x1a(.raftmetrics.worker.v1.TestAlertResponseB;Z9github.com/raftmetrics/raftmetrics/adapters/peer/workerpbb\x06proto3"
 
 var (
 	file_adapters_peer_workerpb_worker_proto_rawDescOnce sync.Once
@@ -4666,7 +5080,7 @@ func file_adapters_peer_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_peer_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_peer_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_adapters_peer_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_adapters_peer_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),               // 1: raftmetrics.worker.v1.Fault
@@ -4727,16 +5141,25 @@ var file_adapters_peer_workerpb_worker_proto_goTypes = []any{
 	(*TargetsResponse)(nil),     // 56: raftmetrics.worker.v1.TargetsResponse
 	(*Target)(nil),              // 57: raftmetrics.worker.v1.Target
 	(*DroppedTarget)(nil),       // 58: raftmetrics.worker.v1.DroppedTarget
-	(*MetricsRequest)(nil),      // 59: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),     // 60: raftmetrics.worker.v1.MetricsResponse
-	nil,                         // 61: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                         // 62: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                         // 63: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                         // 64: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                         // 65: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                         // 66: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                         // 67: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                         // 68: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	(*OwnershipRequest)(nil),    // 59: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),   // 60: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),     // 61: raftmetrics.worker.v1.OwnershipReport
+	(*TaskIDs)(nil),             // 62: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),    // 63: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),   // 64: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),     // 65: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),      // 66: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),     // 67: raftmetrics.worker.v1.MetricsResponse
+	nil,                         // 68: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                         // 69: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                         // 70: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                         // 71: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                         // 72: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                         // 73: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                         // 74: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                         // 75: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                         // 76: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                         // 77: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
 }
 var file_adapters_peer_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -4776,54 +5199,64 @@ var file_adapters_peer_workerpb_worker_proto_depIdxs = []int32{
 	47, // 34: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
 	52, // 35: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
 	53, // 36: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	61, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	62, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	68, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	69, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
 	54, // 39: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	63, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	64, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	70, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	71, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
 	57, // 42: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
 	58, // 43: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	65, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	66, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	67, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	68, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	8,  // 48: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	13, // 49: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	17, // 50: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	24, // 51: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	22, // 52: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	28, // 53: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	33, // 54: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	35, // 55: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	38, // 56: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	40, // 57: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	42, // 58: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	44, // 59: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	48, // 60: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	50, // 61: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	55, // 62: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	59, // 63: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	9,  // 64: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	14, // 65: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	19, // 66: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	25, // 67: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	23, // 68: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	32, // 69: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	34, // 70: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	36, // 71: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	39, // 72: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	41, // 73: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	43, // 74: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	45, // 75: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	49, // 76: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	51, // 77: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	56, // 78: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	60, // 79: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	64, // [64:80] is the sub-list for method output_type
-	48, // [48:64] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	72, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	73, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	74, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	75, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	61, // 48: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	76, // 49: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	62, // 50: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	77, // 51: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	65, // 52: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 53: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	8,  // 54: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	13, // 55: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	17, // 56: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	24, // 57: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	22, // 58: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	28, // 59: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	33, // 60: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	35, // 61: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	38, // 62: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	40, // 63: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	42, // 64: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	44, // 65: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	48, // 66: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	50, // 67: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	55, // 68: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	66, // 69: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	59, // 70: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	63, // 71: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	9,  // 72: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	14, // 73: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	19, // 74: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	25, // 75: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	23, // 76: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	32, // 77: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	34, // 78: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	36, // 79: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	39, // 80: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	41, // 81: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	43, // 82: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	45, // 83: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	49, // 84: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	51, // 85: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	56, // 86: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	67, // 87: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	60, // 88: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	64, // 89: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	72, // [72:90] is the sub-list for method output_type
+	54, // [54:72] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_adapters_peer_workerpb_worker_proto_init() }
@@ -4839,7 +5272,7 @@ func file_adapters_peer_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_peer_workerpb_worker_proto_rawDesc), len(file_adapters_peer_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   68,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

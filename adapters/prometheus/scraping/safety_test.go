@@ -31,7 +31,7 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 	}
 	s := scraping.New(scraping.Config{
 		Node: "one", Setup: source, Appender: newShelf().inSlot, Logger: slog.New(slog.DiscardHandler),
-		Owns: func(uint64) bool { return true }, Now: func() (time.Time, bool) { return time.Now(), true },
+		Now:    func() (time.Time, bool) { return time.Now(), true },
 		Recent: func(context.Context) (map[string]time.Time, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
 		Room:   func(func()) (scraping.Share, bool) { return small{}, true },
 	})

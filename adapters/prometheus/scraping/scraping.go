@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/finder"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
@@ -38,8 +39,8 @@ const (
 type Config struct {
 	Node  string
 	Setup *setup.Source
-	// Owns reports, at once, whether this node scrapes the targets with a hash.
-	Owns func(hash uint64) bool
+	// Ownership says which targets this node scrapes. nil: all.
+	Ownership outbound.Ownership
 	// Alone reports, at once, whether there is no other node that could take a target over. nil: there may be one.
 	Alone func() bool
 	// Now returns the cluster's time, or false while it is unknown.
@@ -198,6 +199,7 @@ func (s *Scraper) find(groups map[string][]*targetgroup.Group) {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
 		findTargets(j, groups[name], s.found, &report, s.c.Logger)
 	}
+	s.offer()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.report = report

@@ -7,8 +7,27 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
+
+// offer publishes which targets this node can scrape.
+func (s *Scraper) offer() {
+	if s.c.Ownership == nil {
+		return
+	}
+	hashes := make([]uint64, 0, len(s.found))
+	for _, f := range s.found {
+		if f.job.failure == nil {
+			hashes = append(hashes, f.hash)
+		}
+	}
+	s.c.Ownership.Offer(ownership.Target, hashes)
+}
+
+func (s *Scraper) owns(f *found) bool {
+	return s.c.Ownership == nil || s.c.Ownership.Owns(ownership.Task{Kind: ownership.Target, ID: f.hash})
+}
 
 // share begins to scrape what this node owns from now on, and ends what it owns no more.
 func (s *Scraper) share(ctx, store context.Context) {
@@ -19,7 +38,7 @@ func (s *Scraper) share(ctx, store context.Context) {
 	former := map[string]*loop{} // of targets that this node scrapes further, in another way
 	for key, o := range s.loops {
 		f := s.found[key]
-		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.c.Owns(f.hash) {
+		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.owns(f) {
 			continue
 		}
 		o.stop()
@@ -28,7 +47,7 @@ func (s *Scraper) share(ctx, store context.Context) {
 		switch {
 		case f == nil:
 			s.running.Go(func() { <-o.ended; o.end(ctx) })
-		case s.c.Owns(f.hash):
+		case s.owns(f):
 			former[key] = o.loop
 		}
 	}
@@ -37,7 +56,7 @@ func (s *Scraper) share(ctx, store context.Context) {
 	}
 	var fresh []*found
 	for key, f := range s.found {
-		if s.loops[key] == nil && s.c.Owns(f.hash) {
+		if s.loops[key] == nil && s.owns(f) {
 			fresh = append(fresh, f)
 		}
 	}

@@ -48,7 +48,7 @@ func TestTakeover(t *testing.T) {
 			to, slots := newShelf(), make(chan target.Slot, 10)
 			s := scraping.New(scraping.Config{
 				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scraping.Share, bool) { return room{}, true },
-				Owns: func(uint64) bool { return true }, Now: func() (time.Time, bool) { return now, true },
+				Now:   func() (time.Time, bool) { return now, true },
 				Alone: func() bool { return c.alone }, Slots: func() bool { return !c.noSlots },
 				Appender: func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -20,6 +21,8 @@ const (
 	// transferRoundsMin is how many rounds this node leads a settled Raft group before it transfers it to the preferred
 	// leader: 10 s. A node that stops transfers its Raft groups first and must not get them back at once.
 	transferRoundsMin = 20
+	// handoverRounds is how many rounds pass between two attempts to hand a Raft group to a better connected node.
+	handoverRounds = 4
 	// changeMax bounds one change of a configuration.
 	changeMax = 10 * time.Second
 	// transferMax bounds one transfer of leadership. That is a few round trips, but less than the election timeout: the
@@ -29,15 +32,24 @@ const (
 	transferRetryWait = 50 * time.Millisecond
 )
 
+// Links shows which nodes cannot reach each other.
+type Links interface {
+	// Cuts returns the number of live nodes from which a node is cut off. It must not block.
+	Cuts(id cluster.NodeID) int
+}
+
 // Leadership changes the configuration of the Raft groups that this node leads, step by step, until it matches their
 // placement. Then it transfers leadership to the preferred replica. The decisions are cluster.NextStep,
-// PreferredLeader and PreferredMetaLeader.
+// PreferredLeader and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
+// better connected, so that every node can write again.
 type Leadership struct {
 	view     *meta.View
 	control  outbound.GroupController
+	links    Links
 	timer    outbound.Timer
 	logError meta.ErrorLogger
 	rounds   map[cluster.RaftGroup]int // consecutive rounds in which this node led the settled Raft group; only Round uses it
+	backoff  map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
 	stopping chan struct{}             // closed when TransferAll has ended
 	mu       struct {
 		sync.Mutex
@@ -46,8 +58,13 @@ type Leadership struct {
 }
 
 // NewLeadership returns a Leadership that begins with Run.
-func NewLeadership(view *meta.View, control outbound.GroupController, timer outbound.Timer, logError meta.ErrorLogger) *Leadership {
-	l := &Leadership{view: view, control: control, timer: timer, logError: logError, rounds: map[cluster.RaftGroup]int{}, stopping: make(chan struct{})}
+func NewLeadership(
+	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer, logError meta.ErrorLogger,
+) *Leadership {
+	l := &Leadership{
+		view: view, control: control, links: links, timer: timer, logError: logError,
+		rounds: map[cluster.RaftGroup]int{}, backoff: map[cluster.RaftGroup]int{}, stopping: make(chan struct{}),
+	}
 	l.mu.settled = map[cluster.RaftGroup]uint64{}
 	return l
 }
@@ -118,9 +135,18 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 	configuration, leads := l.control.Configuration(group)
 	if !leads {
 		delete(l.rounds, group)
+		delete(l.backoff, group)
 		l.setSettled(group, 0)
 		return
 	}
+	if step, due := l.handoverStep(state, group, configuration); due && l.backoff[group] == 0 {
+		l.backoff[group] = handoverRounds
+		if err := l.change(ctx, group, step); err != nil && ctx.Err() == nil {
+			l.logError(fmt.Sprintf("hand %s to a better connected node", group), err)
+		}
+		return
+	}
+	l.backoff[group] = max(l.backoff[group]-1, 0)
 	step := cluster.NextStep(p, configuration)
 	switch step.Kind {
 	case cluster.StepWait:
@@ -129,7 +155,7 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 	case cluster.StepSettled:
 		l.setSettled(group, p.Epoch)
 		l.rounds[group]++
-		step = transferStep(state, group, configuration)
+		step = l.transferStep(state, group, configuration)
 		if step.Kind != cluster.StepTransfer || l.rounds[group] < transferRoundsMin {
 			return
 		}
@@ -154,33 +180,61 @@ func (l *Leadership) change(ctx context.Context, group cluster.RaftGroup, step c
 	return l.control.Change(ctx, group, step)
 }
 
-// transferStep returns the transfer to the preferred leader, or the zero Step if there is nothing to transfer. Only
-// voters that are active and caught up can lead. A control node keeps the meta group.
-func transferStep(state *cluster.State, group cluster.RaftGroup, c cluster.Configuration) cluster.Step {
-	canLead := map[cluster.ReplicaID]bool{}
-	for _, m := range c.Members {
-		canLead[m.ID] = !m.Learner && m.Active && m.CaughtUp
-	}
-	p := state.Placement(group)
-	alive := func(node cluster.NodeID) bool {
-		r, on := p.On(node)
-		return on && canLead[r.ID]
-	}
+// transferStep returns the transfer to the preferred leader, or the zero Step if there is nothing to transfer. A
+// control node keeps the meta group.
+func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup, c cluster.Configuration) cluster.Step {
+	eligible := l.eligible(state.Placement(group), c)
+	preferred, ok := state.PreferredMetaLeader(eligible)
 	if group.Meta {
-		if id, known := p.Locate(c.Leader); known {
-			if node, _ := state.Node(id); node.Role() != cluster.Worker {
-				return cluster.Step{}
-			}
+		id, known := state.Meta().Locate(c.Leader)
+		if node, _ := state.Node(id); known && node.Role() != cluster.Worker {
+			return cluster.Step{}
 		}
-	}
-	preferred, ok := state.PreferredMetaLeader(alive)
-	if !group.Meta {
-		preferred, ok = state.PreferredLeader(group.Shard, alive)
+	} else {
+		preferred, ok = state.PreferredLeader(group.Shard, eligible)
 	}
 	if !ok || preferred.ID == c.Leader {
 		return cluster.Step{}
 	}
 	return cluster.Step{Kind: cluster.StepTransfer, Replica: preferred.ID}
+}
+
+// handoverStep returns the transfer to a replica that reaches more nodes than the leader, if there is one. It does not
+// wait until the placement has settled: the cut may be what keeps it from settling.
+func (l *Leadership) handoverStep(
+	state *cluster.State, group cluster.RaftGroup, c cluster.Configuration,
+) (_ cluster.Step, due bool) {
+	p := state.Placement(group)
+	leader, _ := p.Locate(c.Leader)
+	cuts := l.links.Cuts(leader)
+	if cuts == 0 {
+		return cluster.Step{}, false
+	}
+	eligible := l.eligible(p, c)
+	better := slices.DeleteFunc(slices.Clone(p.Replicas), func(r cluster.Replica) bool {
+		return !eligible(r.Node) || l.links.Cuts(r.Node) >= cuts
+	})
+	if len(better) == 0 {
+		return cluster.Step{}, false
+	}
+	return cluster.Step{Kind: cluster.StepTransfer, Replica: better[int(group.Shard)%len(better)].ID}, true
+}
+
+// eligible returns a predicate for the nodes that may lead: of the voters that are active and caught up, those with the
+// fewest cut links.
+func (l *Leadership) eligible(p cluster.Placement, c cluster.Configuration) func(cluster.NodeID) bool {
+	cuts, fewest := map[cluster.NodeID]int{}, math.MaxInt
+	for _, r := range p.Replicas {
+		canLead := func(m cluster.Member) bool { return m.ID == r.ID && !m.Learner && m.Active && m.CaughtUp }
+		if slices.ContainsFunc(c.Members, canLead) {
+			cuts[r.Node] = l.links.Cuts(r.Node)
+			fewest = min(fewest, cuts[r.Node])
+		}
+	}
+	return func(node cluster.NodeID) bool {
+		n, canLead := cuts[node]
+		return canLead && n == fewest
+	}
 }
 
 // setSettled records the epoch of the placement that the Raft group has reached. 0 removes the record.

@@ -23,7 +23,8 @@ func leadership(t *testing.T, configuration cluster.Configuration) (*member.Lead
 	control.EXPECT().Configuration(cluster.MetaGroup()).Return(cluster.Configuration{}, false).AnyTimes()
 	control.EXPECT().Configuration(cluster.ShardGroup(0)).Return(configuration, true).AnyTimes()
 	failures := &[]error{}
-	return member.NewLeadership(meta.NewView(states.New(t, "a", "b", "c")), control, states.Clock{}, func(_ string, err error) {
+	view := meta.NewView(states.New(t, "a", "b", "c"))
+	return member.NewLeadership(view, control, states.Cuts{}, states.Clock{}, func(_ string, err error) {
 		*failures = append(*failures, err)
 	}), control, failures
 }
@@ -73,4 +74,37 @@ func TestTransferAllEndsWithItsContext(t *testing.T) {
 			t.Errorf("ended after %v, tried %v, failures %v; want 1 s, both others, one failure", took, tried, *failures)
 		}
 	})
+}
+
+// TestCutOffLeaderHandsOver lets each node in turn lead a shard while the link between a and b is down.
+func TestCutOffLeaderHandsOver(t *testing.T) {
+	state := states.New(t, "a", "b", "c")
+	replica := func(name string) cluster.ReplicaID {
+		r, _ := state.Shard(0).On(states.ID(t, name))
+		return r.ID
+	}
+	f := func(leader string, cuts states.Cuts, rounds int, want ...string) {
+		t.Helper()
+		configuration := cluster.Configuration{Leader: replica(leader)}
+		for _, r := range state.Shard(0).Replicas {
+			configuration.Members = append(configuration.Members, cluster.Member{ID: r.ID, CaughtUp: true, Active: true})
+		}
+		control := outboundmock.NewMockGroupController(gomock.NewController(t))
+		control.EXPECT().Configuration(cluster.MetaGroup()).Return(cluster.Configuration{}, false).AnyTimes()
+		control.EXPECT().Configuration(cluster.ShardGroup(0)).Return(configuration, true).AnyTimes()
+		for _, to := range want {
+			step := cluster.Step{Kind: cluster.StepTransfer, Replica: replica(to)}
+			control.EXPECT().Change(gomock.Any(), cluster.ShardGroup(0), step)
+		}
+		l := member.NewLeadership(meta.NewView(state), control, cuts, states.Clock{}, nil)
+		for range rounds {
+			l.Round(t.Context())
+		}
+	}
+	cut := states.Cuts{"a": 1, "b": 1}
+	f("a", cut, 1, "c")      // immediately
+	f("b", cut, 6, "c", "c") // and again if it still leads
+	f("c", cut, 50)          // the preferred leader does not get it back
+	f("c", nil, 20, "a")     // until the link is restored
+	f("a", states.Cuts{"a": 1, "b": 1, "c": 1}, 50)
 }

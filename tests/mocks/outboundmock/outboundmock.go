@@ -19,6 +19,8 @@ import (
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	consistency "github.com/raftmetrics/raftmetrics/domain/consistency"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
+	notice "github.com/raftmetrics/raftmetrics/domain/notice"
+	ownership "github.com/raftmetrics/raftmetrics/domain/ownership"
 	rangefunc "github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	rawdata "github.com/raftmetrics/raftmetrics/domain/rawdata"
 	rule "github.com/raftmetrics/raftmetrics/domain/rule"
@@ -926,6 +928,45 @@ func (c *MockNodeMetricsCall) DoAndReturn(f func(context.Context) ([]byte, error
 	return c
 }
 
+// Ownership mocks base method.
+func (m *MockNode) Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Ownership", ctx, known)
+	ret0, _ := ret[0].([]ownership.Relayed)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Ownership indicates an expected call of Ownership.
+func (mr *MockNodeMockRecorder) Ownership(ctx, known any) *MockNodeOwnershipCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Ownership", reflect.TypeOf((*MockNode)(nil).Ownership), ctx, known)
+	return &MockNodeOwnershipCall{Call: call}
+}
+
+// MockNodeOwnershipCall wrap *gomock.Call
+type MockNodeOwnershipCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeOwnershipCall) Return(arg0 []ownership.Relayed, arg1 error) *MockNodeOwnershipCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeOwnershipCall) Do(f func(context.Context, []uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeOwnershipCall) DoAndReturn(f func(context.Context, []uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Partials mocks base method.
 func (m *MockNode) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error) {
 	m.ctrl.T.Helper()
@@ -1425,6 +1466,45 @@ func (c *MockNodeTargetsCall) Do(f func(context.Context) (target.Report, error))
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockNodeTargetsCall) DoAndReturn(f func(context.Context) (target.Report, error)) *MockNodeTargetsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// TestAlert mocks base method.
+func (m *MockNode) TestAlert(ctx context.Context) ([]notice.Answer, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "TestAlert", ctx)
+	ret0, _ := ret[0].([]notice.Answer)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// TestAlert indicates an expected call of TestAlert.
+func (mr *MockNodeMockRecorder) TestAlert(ctx any) *MockNodeTestAlertCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "TestAlert", reflect.TypeOf((*MockNode)(nil).TestAlert), ctx)
+	return &MockNodeTestAlertCall{Call: call}
+}
+
+// MockNodeTestAlertCall wrap *gomock.Call
+type MockNodeTestAlertCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeTestAlertCall) Return(arg0 []notice.Answer, arg1 error) *MockNodeTestAlertCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeTestAlertCall) Do(f func(context.Context) ([]notice.Answer, error)) *MockNodeTestAlertCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeTestAlertCall) DoAndReturn(f func(context.Context) ([]notice.Answer, error)) *MockNodeTestAlertCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

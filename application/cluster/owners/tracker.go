@@ -1,0 +1,162 @@
+// Package owners tracks which targets and rule groups a node owns.
+//
+// Tracker polls every other member once a second for its ownership.Report and for the reports that it has collected.
+// So two nodes whose link is down still know of each other through a third, and neither counts the other as dead. The
+// decisions are in domain/ownership; application/cluster/DESIGN.md gives the reasons.
+package owners
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var _ outbound.Ownership = (*Tracker)(nil)
+
+const (
+	// pollInterval is the time between two polls of a peer, and pollTimeout bounds one.
+	pollInterval = time.Second
+	pollTimeout  = 2 * time.Second
+	// Handover is how long the previous owner of a task may take to learn of the change and finish what it has begun.
+	Handover = 3 * time.Second
+)
+
+// Local is this node's monitoring configuration.
+type Local interface {
+	// Status returns its current state. It must not block.
+	Status() ownership.Status
+}
+
+// Replicas is the part of outbound.Replication that shows who leads.
+type Replicas interface {
+	Shard(id shard.ID) (outbound.ShardStatus, bool)
+	Shards() []outbound.ShardStatus
+}
+
+// Config is what a Tracker needs.
+type Config struct {
+	Self     cluster.NodeID
+	Cluster  *meta.View
+	Peers    outbound.Peers
+	Replicas Replicas
+	Local    Local
+	Clock    outbound.Clock
+	Timer    outbound.Timer
+}
+
+// Tracker keeps an up-to-date ownership.View. It is safe for concurrent use.
+type Tracker struct {
+	c      Config
+	shards shard.Map
+	view   atomic.Pointer[ownership.View]
+	mu     struct {
+		sync.Mutex
+		own      ownership.Report
+		peers    map[cluster.NodeID]*peer
+		followed map[cluster.NodeID]bool // the nodes that this node's replicas follow
+	}
+}
+
+// New returns a tracker that knows only its own node until Run has polled the others.
+func New(c Config) *Tracker {
+	t := &Tracker{c: c, shards: c.Cluster.State().Blueprint().Shards}
+	t.mu.own.Node = c.Self
+	t.mu.peers = map[cluster.NodeID]*peer{}
+	t.update(func() {})
+	return t
+}
+
+// View returns the current view.
+func (t *Tracker) View() *ownership.View { return t.view.Load() }
+
+// Cuts returns the number of live nodes from which a node is cut off.
+func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
+
+// Offer implements outbound.Ownership.
+func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
+	t.update(func() { t.mu.own.Inventory = t.mu.own.Inventory.With(kind, ids) })
+}
+
+// Owns implements outbound.Ownership.
+func (t *Tracker) Owns(task ownership.Task) bool {
+	view := t.View()
+	return view.Owner(task, t.leader(view, task.Home(t.shards))) == t.c.Self
+}
+
+// Senders returns the nodes through which an alert would go out, the preferred one first.
+func (t *Tracker) Senders() []cluster.NodeID {
+	view := t.View()
+	return view.Senders(t.leader(view, 0))
+}
+
+// leader returns the leader of a shard, or the zero ID. The local replica learns of a failover before any report does.
+func (t *Tracker) leader(view *ownership.View, id shard.ID) cluster.NodeID {
+	status, _ := t.c.Replicas.Shard(id)
+	if leader, known := t.followed(status); known {
+		return leader
+	}
+	if leader := view.Leader(id); leader != t.c.Self {
+		return leader
+	}
+	return cluster.NodeID{}
+}
+
+// followed returns the leader that a local replica knows. A learner does not notice when its leader is gone.
+func (t *Tracker) followed(s outbound.ShardStatus) (_ cluster.NodeID, known bool) {
+	switch {
+	case s.Leader:
+		return t.c.Self, true
+	case !s.Serving || s.Learner:
+		return cluster.NodeID{}, false
+	}
+	return t.c.Cluster.State().Shard(s.Shard).Locate(cluster.ReplicaID(s.LeaderReplica))
+}
+
+// Run refreshes this node's report and polls the other members until ctx ends. A peer that hangs delays no other.
+func (t *Tracker) Run(ctx context.Context) error {
+	var polls sync.WaitGroup
+	defer polls.Wait()
+	for {
+		t.refresh()
+		for id, p := range t.startPolls() {
+			polls.Go(func() { t.poll(ctx, id, p) })
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-t.c.Timer.After(pollInterval):
+		}
+	}
+}
+
+// refresh reads the state of this node.
+func (t *Tracker) refresh() {
+	status := t.c.Local.Status()
+	leads, followed := map[shard.ID]uint64{}, map[cluster.NodeID]bool{}
+	for _, s := range t.c.Replicas.Shards() {
+		if s.Leader {
+			leads[s.Shard] = s.Term
+		}
+		if leader, known := t.followed(s); known {
+			followed[leader] = true
+		}
+	}
+	t.update(func() { t.mu.own.Status, t.mu.own.Leads, t.mu.followed = status, leads, followed })
+}
+
+// update makes a change with the lock held, and publishes the resulting view.
+func (t *Tracker) update(change func()) {
+	members, now := t.c.Cluster.State().Nodes(), t.c.Clock.Monotonic()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change()
+	t.setMembers(members)
+	t.view.Store(ownership.NewView(t.collect(members, now)))
+}

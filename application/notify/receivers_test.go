@@ -1,0 +1,57 @@
+package notify_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+)
+
+func TestWebhookDelivery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		expect := func(when string, want ownership.Delivery) {
+			t.Helper()
+			if got := w.node.Delivery(); got != [ownership.Receivers]ownership.Delivery{ownership.Webhook: want} {
+				t.Errorf("%s: Delivery = %v, want %v for the webhook only", when, got, want)
+			}
+		}
+		expect("at the start", ownership.Working)
+		w.webhook.failWith(func(int) error { return fault.New(fault.Exhausted, "test", "too many requests") })
+		w.fire("a")
+		w.evaluate(2)
+		expect("when rate-limited", ownership.Working)
+		w.webhook.failWith(func(int) error { return errDown })
+		w.evaluate(360)
+		expect("while retrying", ownership.Failing)
+		w.webhook.failWith(nil)
+		w.evaluate(61)
+		expect("after a success", ownership.Working)
+
+		w.webhook.failWith(func(int) error { return errDown })
+		w.fire("b")
+		w.evaluate(2)
+		w.kill()
+		w.wait(9 * time.Minute)
+		expect("after losing the group", ownership.Failing)
+		w.wait(2 * time.Minute)
+		expect("much later", ownership.Working)
+	})
+}
+
+func TestAlertmanagerDelivery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		managers := &broken{failing: 2}
+		n := notify.New(notify.Config{Alertmanagers: managers, Clock: clock{time.Now()}})
+		for i, want := range []ownership.Delivery{ownership.Working, ownership.Failing, ownership.Working} {
+			if got := n.Delivery()[ownership.Alertmanagers]; got != want {
+				t.Errorf("step %d: Delivery = %v, want %v", i, got, want)
+			}
+			time.Sleep(5 * time.Second)
+			managers.failing = 2 - i
+		}
+	})
+}

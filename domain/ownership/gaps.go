@@ -1,0 +1,92 @@
+package ownership
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+)
+
+// Cause is why no node can do a task.
+type Cause uint8
+
+// The causes.
+const (
+	NodeDown   Cause = iota // only nodes that are down have the task
+	NodeCutOff              // the nodes that have it cannot reach the leaders of all shards
+	NoReceiver              // the nodes that have it lack a receiver that another node has
+	Causes                  // the number of causes
+)
+
+// Gap is the configured work that no node can do for one cause.
+type Gap struct {
+	Cause Cause
+	Tasks [Kinds]int
+	Nodes []cluster.NodeID // that have these tasks
+}
+
+// Gaps returns the configured work that no node can do, with at most one entry for each cause.
+func (v *View) Gaps() []Gap {
+	var gaps [Causes]Gap
+	counted := map[Task]bool{}
+	add := func(r *Report) {
+		for kind, ids := range r.Inventory.IDs {
+			for _, id := range ids {
+				t := Task{Kind: Kind(kind), ID: id}
+				cause, undone := v.whyUndone(t)
+				if !undone {
+					continue
+				}
+				g := &gaps[cause]
+				if !counted[t] {
+					counted[t] = true
+					g.Tasks[kind]++
+				}
+				if !slices.Contains(g.Nodes, r.Node) {
+					g.Cause, g.Nodes = cause, append(g.Nodes, r.Node)
+				}
+			}
+		}
+	}
+	for i := range v.Down {
+		add(&v.Down[i])
+	}
+	for i := range v.nodes {
+		if n := &v.nodes[i]; n.blocked || v.lacksReceiver(n) { // any other node can do all of its tasks
+			add(n.Report)
+		}
+	}
+	return slices.DeleteFunc(gaps[:], func(g Gap) bool { return len(g.Nodes) == 0 })
+}
+
+// whyUndone returns why even the best candidate cannot do a task.
+func (v *View) whyUndone(t Task) (_ Cause, undone bool) {
+	best := v.best(t, cluster.NodeID{}, func(n *node) bool { return n.Inventory.Has(t) })
+	switch {
+	case best == nil:
+		return NodeDown, true
+	case t.Kind == AlertingGroup && v.lacksReceiver(best):
+		return NoReceiver, true
+	}
+	return NodeCutOff, best.blocked
+}
+
+// lacksReceiver reports whether another member has a kind of receiver that the node does not have.
+func (v *View) lacksReceiver(n *node) bool {
+	for receiver, delivery := range n.Delivery {
+		has := func(r Report) bool { return r.Delivery[receiver] != Unconfigured }
+		if delivery == Unconfigured && (slices.ContainsFunc(v.Live, has) || slices.ContainsFunc(v.Down, has)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Delivering returns the live nodes whose delivery to a kind of receiver is in this state.
+func (v *View) Delivering(receiver Receiver, state Delivery) (nodes []cluster.NodeID) {
+	for _, r := range v.Live {
+		if r.Delivery[receiver] == state {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}

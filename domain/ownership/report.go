@@ -1,0 +1,75 @@
+package ownership
+
+import (
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// Receiver is a kind of receiver of notifications. Nodes exchange its values.
+type Receiver uint8
+
+// The kinds of receivers.
+const (
+	Webhook Receiver = iota
+	Alertmanagers
+	Receivers // the number of kinds
+)
+
+// String returns the name of the receiver in messages.
+func (r Receiver) String() string { return [Receivers]string{"the webhook", "an Alertmanager"}[r] }
+
+// Delivery says whether a node can deliver notifications to a kind of receiver. Nodes exchange its values.
+type Delivery uint8
+
+// The states of delivery.
+const (
+	Unconfigured Delivery = iota
+	Working               // or not tried recently
+	Failing
+)
+
+// Status is the state of a node's monitoring configuration.
+type Status struct {
+	Delivery [Receivers]Delivery
+	// Settings has a digest of each option that should be equal on all nodes, by its name. Unset options are missing.
+	Settings map[string]string
+	// Rejected says that a configuration file is invalid, so the node works with an older version or without it.
+	Rejected bool
+}
+
+// Report is what a node publishes about its ability to own tasks. It is immutable.
+type Report struct {
+	Node cluster.NodeID
+	// Legacy marks a node of release 078e8c6 or earlier, which reports nothing and owns the tasks of the shards it leads.
+	Legacy bool
+	Status
+	Inventory Inventory
+	// Leads has the Raft term of each shard that the node leads.
+	Leads map[shard.ID]uint64
+	// Cut lists the nodes to which this node has no working link although they are up.
+	Cut []cluster.NodeID
+}
+
+// Exclusive returns the report without the tasks and receivers that one of the others has.
+//
+// It is applied again and again to the last report of a node that is down. What remains is the work that was lost with
+// the node. A task that live nodes had and then dropped was removed on purpose, and does not come back.
+func (r Report) Exclusive(others []Report) Report {
+	for i := range others {
+		r.Inventory = r.Inventory.without(&others[i].Inventory)
+		for receiver, delivery := range others[i].Delivery {
+			if delivery != Unconfigured {
+				r.Delivery[receiver] = Unconfigured
+			}
+		}
+	}
+	return r
+}
+
+// Relayed is a report as one node passes it to another.
+type Relayed struct {
+	Report
+	// Current says that the report is the sender's own, or that the sender reaches its node. Otherwise it is the last
+	// one that the sender knows.
+	Current bool
+}

@@ -1,0 +1,191 @@
+package ownership
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// Reports is what a node knows about the members of its cluster.
+type Reports struct {
+	// Live has the reports of the nodes that are up, including the node's own.
+	Live []Report
+	// Down has the Exclusive part of the last report of each node that is down.
+	Down []Report
+	// Unknown is the number of members of which there is no report.
+	Unknown int
+}
+
+// View answers questions about ownership for one set of reports. It is immutable.
+type View struct {
+	Reports
+	nodes   []node // parallel to Live
+	links   []Link
+	leaders map[shard.ID]cluster.NodeID
+}
+
+// Link is a pair of nodes, in the order of their names.
+type Link [2]cluster.NodeID
+
+// node is a live node with what follows from all reports.
+type node struct {
+	*Report
+	seed    uint64 // for rendezvous hashing
+	cuts    int    // its links that are down
+	blocked bool   // it is cut off from the leader of a shard, so some of its writes fail
+}
+
+// NewView returns the view of these reports, which must not be modified afterwards.
+func NewView(reports Reports) *View {
+	v := &View{Reports: reports, leaders: map[shard.ID]cluster.NodeID{}}
+	terms := map[shard.ID]uint64{}
+	for i := range v.Live {
+		r := &v.Live[i]
+		v.nodes = append(v.nodes, node{Report: r, seed: ID(r.Node.String())})
+		for id, term := range r.Leads {
+			if term >= terms[id] {
+				v.leaders[id], terms[id] = r.Node, term
+			}
+		}
+	}
+	for i := range v.nodes {
+		for k := range i {
+			v.addLinkIfCut(&v.nodes[k], &v.nodes[i])
+		}
+	}
+	return v
+}
+
+// addLinkIfCut counts a link against both of its ends if one of them reports it.
+func (v *View) addLinkIfCut(a, b *node) {
+	if !slices.Contains(a.Cut, b.Node) && !slices.Contains(b.Cut, a.Node) {
+		return
+	}
+	if a.Node.String() > b.Node.String() {
+		a, b = b, a
+	}
+	v.links = append(v.links, Link{a.Node, b.Node})
+	a.cuts++
+	b.cuts++
+	a.blocked = a.blocked || len(b.Leads) > 0
+	b.blocked = b.blocked || len(a.Leads) > 0
+}
+
+// Leader returns the live node that reports to lead a shard, or the zero ID.
+func (v *View) Leader(id shard.ID) cluster.NodeID { return v.leaders[id] }
+
+// CutLinks returns the links between live nodes that are down. The caller must not modify the slice.
+func (v *View) CutLinks() []Link { return v.links }
+
+// Cuts returns the number of live nodes from which a node is cut off.
+func (v *View) Cuts(id cluster.NodeID) int {
+	if n := v.find(id); n != nil {
+		return n.cuts
+	}
+	return 0
+}
+
+func (v *View) find(id cluster.NodeID) *node {
+	for i := range v.nodes {
+		if v.nodes[i].Node == id {
+			return &v.nodes[i]
+		}
+	}
+	return nil
+}
+
+// Owner returns the node that does a task, given the leader of the task's shard.
+//
+// The candidates are the live nodes that have the task. If none has it, all are candidates, since one of them must
+// resolve the alerts of a removed group. The candidate with the fewest handicaps wins. Among equals that is the leader,
+// or else the first in an order that depends on the task, which spreads the tasks evenly.
+//
+// Without a leader there is no owner, so a node that has lost its quorum does nothing. A leader that sends no report
+// keeps its tasks: a legacy node does them whatever the others decide.
+func (v *View) Owner(t Task, leader cluster.NodeID) cluster.NodeID {
+	if n := v.find(leader); n == nil || n.Legacy {
+		return leader
+	}
+	best := v.best(t, leader, func(n *node) bool { return n.Inventory.Has(t) })
+	if best == nil {
+		best = v.best(t, leader, func(*node) bool { return true })
+	}
+	return best.Node
+}
+
+// best returns the preferred one of the nodes that are eligible, or nil.
+func (v *View) best(t Task, leader cluster.NodeID, eligible func(*node) bool) (best *node) {
+	for i := range v.nodes {
+		n := &v.nodes[i]
+		if !n.Legacy && eligible(n) && (best == nil || compare(t, leader, n, best) < 0) {
+			best = n
+		}
+	}
+	return best
+}
+
+// compare orders two candidates for a task; the better one is less.
+func compare(t Task, leader cluster.NodeID, a, b *node) int {
+	// A missing receiver weighs most: it lasts, whereas a blocked node works again once the leaders have moved.
+	return cmp.Or(
+		cmp.Compare(a.receivers(t, Unconfigured), b.receivers(t, Unconfigured)),
+		falseFirst(a.blocked, b.blocked),
+		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
+		falseFirst(a.Rejected, b.Rejected),
+		cmp.Compare(a.cuts, b.cuts),
+		falseFirst(a.Node != leader, b.Node != leader),
+		cmp.Compare(mix(t.ID^a.seed), mix(t.ID^b.seed)),
+	)
+}
+
+// receivers counts the kinds of receivers that a task needs and that are in this state on the node.
+func (n *node) receivers(t Task, state Delivery) (count int) {
+	for _, delivery := range n.Delivery {
+		if t.Kind == AlertingGroup && delivery == state {
+			count++
+		}
+	}
+	return count
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// mix is the finalizer of SplitMix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// Senders returns the nodes through which an alert would go out, in the order in which they would take it over: those
+// that have alerting rules, or all if none has any.
+func (v *View) Senders(leader cluster.NodeID) []cluster.NodeID {
+	hasRules := func(r Report) bool { return len(r.Inventory.IDs[AlertingGroup]) > 0 }
+	anyRules := slices.ContainsFunc(v.Live, hasRules)
+	nodes := slices.DeleteFunc(slices.Clone(v.nodes), func(n node) bool {
+		return n.Legacy || anyRules && !hasRules(*n.Report)
+	})
+	slices.SortFunc(nodes, func(a, b node) int { return compare(Task{Kind: AlertingGroup}, leader, &a, &b) })
+	ids := make([]cluster.NodeID, len(nodes))
+	for i, n := range nodes {
+		ids[i] = n.Node
+	}
+	return ids
+}
+
+// Removed reports whether it is certain that no member has a task. It is not while a member's configuration is unknown
+// or invalid.
+func (v *View) Removed(t Task) bool {
+	mayHave := func(r Report) bool { return r.Legacy || r.Rejected || r.Inventory.Has(t) }
+	return v.Unknown == 0 && !slices.ContainsFunc(v.Live, mayHave) && !slices.ContainsFunc(v.Down, mayHave)
+}
