@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/otlp"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -40,6 +41,7 @@ var errArgument = fault.Field("field", "is over its limit", "less")
 var writeLimits = []limit{
 	{"a body, as sent and decompressed", byteSize(admission.BodyBytesMax), admission.ErrBodyTooLarge},
 	{"a body of Prometheus or OpenTelemetry", byteSize(admission.AgentBodyBytesMax), admission.ErrAgentBodyTooLarge},
+	{"bytes of a native histogram or an exemplar, as remote write encodes it", payload.BytesMax, payload.ErrTooLarge},
 	{"samples of one write", metric.BatchSamplesMax, metric.ErrTooManySamples},
 	{"metric names and tags of one write", byteSize(ingest.KeyBytesMax), ingest.ErrTooLarge},
 	{"symbols of a remote write", remotewrite.SymbolsMax, remotewrite.ErrTooManySymbols},

@@ -142,7 +142,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
 		Limits: outbound.SeriesLimits{Shard: n.config.SeriesPerShard, Metric: n.config.SeriesPerMetric},
-		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{},
+		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, View: m.view,
 		Special: func() bool { return m.view.State().FormatLevel() >= meta.LevelSpecialValues },
 		OwnKeys: func() bool { return m.view.State().FormatLevel() >= meta.LevelOwnKeys },
 		Heard:   func() bool { return m.heartbeat.HasLeader() },
@@ -288,7 +288,8 @@ func (m *member) ports() httpapi.Ports {
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})
 	return httpapi.Ports{
-		Recorder: confine.NewRecorder(m.node.metrics.Recorder(m.intake)), Questions: m.questions, Statements: m.analysis,
+		Recorder:  confine.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
+		Questions: m.questions, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 	}
 }

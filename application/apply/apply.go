@@ -28,8 +28,8 @@ import (
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
-	// Reader pins the content at marks, reads the slots of late scrapes, and counts the samples of deletions while CountsDeleted
-	// reports that all members read such outcomes. Without scrapes it may be nil: then marks are ignored and nothing is counted.
+	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions while CountsDeleted
+	// reports that all members read such outcomes. Without those it may be nil: then marks are ignored and nothing is counted.
 	Reader        outbound.ShardReader
 	CountsDeleted func() bool    // nil: never
 	Timer         outbound.Timer // nil: a read of a slot that fails is not tried again

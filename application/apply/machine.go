@@ -208,6 +208,12 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 			return command.Outcome{}, err
 		}
 	}
+	if columns.KeepValues {
+		columns, err = m.dropCoveringMarkers(ctx, columns)
+		if err != nil {
+			return command.Outcome{}, err
+		}
+	}
 	outcome, err := m.append(ctx, columns)
 	if err == nil && outcome.Verdict == command.Applied {
 		m.ledger.applied(identity)

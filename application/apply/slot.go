@@ -12,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -55,27 +54,35 @@ func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint
 			hidden = append(hidden, s)
 		}
 	}
+	rangeOf := func(outbound.SeriesSample) (aggregate.TimeRange, error) {
+		return aggregate.NewTimeRange(&slot.From, new(slot.Until-1))
+	}
 	for some := range slices.Chunk(hidden, rawdata.SelectorsMax) {
 		// Whether there are too many samples to look at is the same on all replicas. Then those of the scrape are stored.
-		if err := m.readSlot(ctx, slot, some, taken); err != nil && !errors.Is(err, rawdata.ErrTooMany) {
+		err := m.eachValue(ctx, some, rangeOf, func(s outbound.SeriesSample) { taken[s.Key] = s })
+		if err != nil && !errors.Is(err, rawdata.ErrTooMany) {
 			return nil, fmt.Errorf("read the slot of a scrape: %w", err)
 		}
 	}
 	return taken, nil
 }
 
-// readSlot adds to taken what storage has of some series in the slot.
-func (m *machine) readSlot(ctx context.Context, slot target.Slot, series []outbound.SeriesSample, taken map[uint32]outbound.SeriesSample) error {
-	span, err := aggregate.NewTimeRange(&slot.From, new(slot.Until-1))
-	if err != nil {
-		return err
-	}
+// eachValue calls use for the stored samples of some series, each in its own range and in order, except stale markers.
+func (m *machine) eachValue(ctx context.Context, series []outbound.SeriesSample,
+	rangeOf func(outbound.SeriesSample) (aggregate.TimeRange, error), use func(outbound.SeriesSample),
+) error {
 	selectors := make([]rawdata.Selector, len(series))
 	for i, s := range series {
-		selectors[i] = rawdata.Selector{Metric: s.Series.Name(), Range: span}
-		if selectors[i].Matchers, err = metric.NewMatchers(s.Series.Tags().All()); err != nil {
+		tags := s.Series.Tags().All()
+		matchers, err := metric.NewMatchers(tags[:min(len(tags), metric.MatchersMax)])
+		if err != nil {
 			return err
 		}
+		span, err := rangeOf(s)
+		if err != nil {
+			return err
+		}
+		selectors[i] = rawdata.Selector{Metric: s.Series.Name(), Matchers: matchers, Range: span}
 	}
 	q, err := rawdata.NewQuery(selectors...)
 	if err != nil {
@@ -94,7 +101,7 @@ func (m *machine) readSlot(ctx context.Context, slot target.Slot, series []outbo
 			for n, value := range c.Values() {
 				if !metric.IsStale(value) {
 					s.At, s.Value = metric.Timestamp(c.At(n)), value
-					taken[s.Key] = s
+					use(s)
 				}
 			}
 		}

@@ -120,6 +120,9 @@ func TestSlots(t *testing.T) {
 	}
 	f(func(*outbound.Columns) {}, nil)
 	f(func(c *outbound.Columns) { c.Slot.Succeeded, c.Limits.Shard = false, 7 }, nil)
+	f(func(c *outbound.Columns) { c.KeepValues = true }, nil)
+	f(func(c *outbound.Columns) { c.KeepValues, c.Slot = true, target.Slot{} }, nil)
+	f(func(c *outbound.Columns) { c.KeepValues, c.Slot, c.Replace = true, target.Slot{}, false }, command.ErrMalformed)
 	f(func(c *outbound.Columns) { c.Replace = false }, command.ErrMalformed)
 	f(func(c *outbound.Columns) { c.Slot.At = c.Slot.From - 1 }, command.ErrMalformed)
 	f(func(c *outbound.Columns) { c.Slot.Until = c.Slot.At }, command.ErrMalformed)

@@ -41,6 +41,10 @@ const (
 	flagLimits                // outbound.Columns.Limits follow
 	flagAlso                  // only with an Opening, which has Also; since format level 3
 	flagSlot                  // outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3
+
+	// flagKeepValues is outbound.Columns.KeepValues, since format level 4. It comes with flagReplace and without an
+	// Opening, so it can share a bit.
+	flagKeepValues = flagWhole
 )
 
 // The head of a run. Its low bits are the encoding of the values.
@@ -58,7 +62,7 @@ const (
 func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
 	f.begin(Write)
 	if identity.IsNone() {
-		f.data = append(f.data, flagsOf(columns))
+		f.data = append(f.data, flagsOf(columns)|flag(columns.KeepValues, flagKeepValues))
 	} else {
 		f.data = append(f.data, flagIdentity|flagsOf(columns))
 		f.data = binary.AppendUvarint(f.data, uint64(identity.Home))
@@ -219,9 +223,13 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	return opening, !r.bad
 }
 
-// origin reads what stands before the series of a Write, and sets Replace, Slot and Limits of c.
+// origin reads what stands before the series of a Write, and sets Replace, KeepValues, Slot and Limits of c.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
 	flags := r.byte()
+	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace
+	if c.KeepValues {
+		flags &^= flagKeepValues
+	}
 	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace || flags&flagIdentity != 0 && flags&flagOpening != 0 ||
 		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
 		r.bad = true

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -44,6 +45,8 @@ type Options struct {
 	Clock     outbound.Clock
 	Timer     outbound.Timer
 	Entropy   outbound.Entropy
+	// View has the format level, from 4 on which stale markers replace no value. With nil they do.
+	View *meta.View
 	// Special reports whether all members read logs with special values; nil: yes.
 	Special func() bool
 	// OwnKeys reports whether all members read logs in which callers have keys of their own; nil: yes.
@@ -115,6 +118,8 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	c, _ := r.calls.Get().(*call)
 	c.write.reset(req, received, keys)
 	c.write.limits = r.options.Limits
+	c.write.keepValues = req.Special && req.Replace && req.Idempotency == nil &&
+		r.options.View != nil && r.options.View.State().FormatLevel() >= meta.LevelKeepValues
 	reply, err := c.run(ctx)
 	r.recycle(c)
 	return reply, err

@@ -277,6 +277,7 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	w.makeStores(len(parts))
 	for i := range parts {
 		parts[i].columns.Replace, parts[i].columns.Slot, parts[i].columns.Limits = w.request.Replace, w.request.Slot, w.limits
+		parts[i].columns.KeepValues = w.keepValues
 		w.stores[i].reset(w, parts[i].shard, len(parts[i].columns.Values))
 		w.stores[i].part = uint32(i)
 		if i == 0 || w.settled {

@@ -17,16 +17,17 @@ type Write struct {
 	// Owner is for the driver; the gateway does not use it.
 	Owner any
 
-	request  inbound.RecordRequest
-	deletion *outbound.Deletion // set instead of request
-	received metric.Timestamp
-	limits   outbound.SeriesLimits // of the shards, for new series
-	key      command.KeyID
-	also     command.KeyID    // see command.Opening
-	identity command.Identity // of a key that a Begin has opened
-	timed    bool             // all observations of a write with a key have timestamps
-	settled  bool             // received does not matter, or is that of the first attempt for certain
-	begun    bool             // the first part is stored, and settled received
+	request    inbound.RecordRequest
+	deletion   *outbound.Deletion // set instead of request
+	received   metric.Timestamp
+	limits     outbound.SeriesLimits // of the shards, for new series
+	keepValues bool                  // see outbound.Columns
+	key        command.KeyID
+	also       command.KeyID    // see command.Opening
+	identity   command.Identity // of a key that a Begin has opened
+	timed      bool             // all observations of a write with a key have timestamps
+	settled    bool             // received does not matter, or is that of the first attempt for certain
+	begun      bool             // the first part is stored, and settled received
 
 	stage    stage
 	control  Task // the claim

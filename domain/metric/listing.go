@@ -28,7 +28,7 @@ const (
 )
 
 // Listing asks which series, names, tag keys or tag values there are among the series that have
-// samples, of the metrics that it Covers and by Matchers and Since. Build it with NewListing.
+// samples, of the metrics that it Covers and by Matchers, Since and Before. Build it with NewListing.
 type Listing struct {
 	kind     ListingKind
 	metric   Metric
@@ -36,6 +36,7 @@ type Listing struct {
 	matchers Matchers
 	key      string
 	since    Timestamp
+	before   Timestamp
 	limit    int
 }
 
@@ -48,7 +49,10 @@ type ListingSpec struct {
 	Key      string // for ListTagValues
 	// Since leaves out series whose newest sample is older; 0: none.
 	Since Timestamp
-	Limit int // 0: ListingDefault
+	// Before leaves out series whose oldest sample is not older; 0: none. Samples that were deleted or have expired may
+	// still count, and nodes of release 078e8c6 ignore it.
+	Before Timestamp
+	Limit  int // 0: ListingDefault
 }
 
 // NewListing checks spec.
@@ -67,6 +71,9 @@ func NewListing(spec ListingSpec) (Listing, error) {
 	if _, err := NewTimestamp(int64(spec.Since)); err != nil {
 		return Listing{}, err
 	}
+	if _, err := NewTimestamp(int64(spec.Before)); err != nil {
+		return Listing{}, err
+	}
 	if spec.Limit == 0 {
 		spec.Limit = ListingDefault
 	}
@@ -74,7 +81,8 @@ func NewListing(spec ListingSpec) (Listing, error) {
 		return Listing{}, fault.Field("limit", "is "+strconv.Itoa(spec.Limit), "1 to "+strconv.Itoa(ListingMax))
 	}
 	return Listing{
-		kind: spec.Kind, metric: spec.Metric, names: spec.Names, matchers: spec.Matchers, key: spec.Key, since: spec.Since, limit: spec.Limit,
+		kind: spec.Kind, metric: spec.Metric, names: spec.Names, matchers: spec.Matchers, key: spec.Key,
+		since: spec.Since, before: spec.Before, limit: spec.Limit,
 	}, nil
 }
 
@@ -118,6 +126,9 @@ func (l Listing) Key() string { return l.key }
 
 // Since returns the time before which series must not have ended; 0 for any.
 func (l Listing) Since() Timestamp { return l.since }
+
+// Before returns the time before which series must have begun; 0 for any.
+func (l Listing) Before() Timestamp { return l.before }
 
 // Holds reports whether series whose newest sample is at newest are looked at.
 func (l Listing) Holds(newest Timestamp) bool { return l.since == 0 || newest >= l.since }

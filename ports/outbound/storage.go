@@ -58,6 +58,9 @@ type Columns struct {
 	// Replace makes each sample replace all earlier samples in the log with the same series and timestamp,
 	// including earlier ones in these columns. Influx and Prometheus promise this to their clients.
 	Replace bool
+	// KeepValues is the exception to Replace that a stale marker replaces no value. The state machine drops such
+	// markers; storage ignores it.
+	KeepValues bool
 	// Slot is that of the scrape which the samples are from, if any. It comes with Replace. The state machine leaves out what the
 	// slot has already; storage ignores it.
 	Slot target.Slot

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -365,6 +366,47 @@ func testListings(t env) {
 	check()
 	s.delete(0, outbound.Deletion{Metric: nameOf(t, "mem"), Range: aggregate.Everything()}, true)
 	parts[0] = slices.DeleteFunc(parts[0], func(x sample) bool { return x.series.Name() == nameOf(t, "mem") })
+	check()
+}
+
+// testListingsBefore lists series that begin on different days, of a metric with an index and of others, as their
+// samples move from memory to runs and are merged.
+func testListingsBefore(t env) {
+	const day = 24 * 3600_000_000
+	s := start(t, Options{}, 1)
+	var all []sample
+	check := func() {
+		t.Helper()
+		for _, before := range []metric.Timestamp{day, 3*day + 5, 3*day + 6, 8*day + 40, 9 * day, 20 * day} {
+			for _, spec := range []metric.ListingSpec{
+				{Kind: metric.ListSeries, Since: 2 * day},
+				{Kind: metric.ListSeries, Matchers: matchersOf(t, metric.Tag{Key: "host", Value: "5"})},
+				{Kind: metric.ListMetrics},
+				{Kind: metric.ListTagKeys},
+				{Kind: metric.ListTagValues, Key: "host", Metric: nameOf(t, "cpu"), Limit: 40},
+			} {
+				spec.Before = before
+				s.checkList(spec, all, 0)
+			}
+		}
+	}
+	for round := range int64(2) { // The first sample of each series, and one that is later than all of these.
+		var added []sample
+		for host := range int64(70) {
+			first := (1+host/2%8)*day + host
+			own := fmt.Sprintf(`m%d{host="%d",key%d="x"}`, first/day, host, first/day)
+			for _, key := range []string{fmt.Sprintf(`cpu{host="%d"}`, host), own} {
+				added = append(added, sample{seriesOf(t, key), first + round*10*day, 1})
+			}
+		}
+		s.append(0, added...)
+		all = append(all, added...)
+		check()
+		s.cut(0, uint64(round+1))
+		s.flush(0, uint64(round+1))
+		check()
+	}
+	s.merge(0, true)
 	check()
 }
 

@@ -78,6 +78,7 @@ func Run(t *testing.T, f Factory) {
 		{"Snapshots carry what is forgotten", testForgottenSnapshot},
 		{"Queries during deletions and replacements", testForgetConcurrency},
 		{"Listings", testListings},
+		{"Listings with an end", testListingsBefore},
 		{"Richer questions", testQuestions},
 		{"Steps that lead into a range", testLeads},
 		{"Windows before a range", testPrevious},

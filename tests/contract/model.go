@@ -130,14 +130,20 @@ func digestOf(samples []sample) [32]byte {
 // list answers l over samples.
 func list(l metric.Listing, samples []sample) []string {
 	var all []string
-	newest := map[string]int64{}
+	newest, begun := map[string]int64{}, map[string]bool{}
 	for _, s := range samples {
+		if l.Before() == 0 || s.at < int64(l.Before()) {
+			begun[s.series.Key()] = true
+		}
 		if at, known := newest[s.series.Key()]; !known || s.at > at {
 			newest[s.series.Key()] = s.at
 		}
 	}
 	for _, s := range samples {
 		if !l.Covers(s.series.Name()) || !l.Matchers().Match(s.series.Tags()) || !l.Holds(metric.Timestamp(newest[s.series.Key()])) {
+			continue
+		}
+		if !begun[s.series.Key()] {
 			continue
 		}
 		switch l.Kind() {

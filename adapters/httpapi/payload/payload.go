@@ -24,6 +24,12 @@ const (
 	MetricTag       = metric.AboutTag
 )
 
+// BytesMax bounds an encoded native histogram, exemplar or metadata.
+const BytesMax = metric.PayloadBytesMax - 1
+
+// ErrTooLarge has the kind and code of the error for more than BytesMax.
+var ErrTooLarge = fault.New(fault.Invalid, "payload_too_large", "a histogram, exemplar or metadata is too large")
+
 // The first byte of a payload says what follows.
 const (
 	// payloadHistogram: the message Histogram of remote write 2.0, without its time.
@@ -40,6 +46,9 @@ const (
 // AppendHistogram appends the stored values of a histogram, for consecutive microseconds from its own time on. Its buckets
 // are merged where they are finer than Prometheus has them.
 func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) {
+	if metric.IsStale(h.Sum) { // As a plain marker it cannot replace the parts of another histogram.
+		return append(values, metric.StaleMarker), nil
+	}
 	timeless := *h
 	timeless.Timestamp = 0
 	var err error
@@ -72,7 +81,8 @@ func tooFine(schema int32) bool {
 // AppendValue appends the stored values of a number whose counter began at start, in milliseconds; 0 is unknown.
 func AppendValue(values []float64, number float64, start int64) []float64 {
 	number = metric.Canonical(number)
-	if values = append(values, number); start == 0 {
+	values = append(values, number)
+	if start == 0 || metric.IsStale(number) {
 		return values
 	}
 	data := binary.LittleEndian.AppendUint64([]byte{payloadStart}, math.Float64bits(number))
@@ -102,9 +112,9 @@ func appendMessage(values []float64, kind byte, message marshaler) ([]float64, e
 	if err != nil {
 		return values, fault.Wrap(err, fault.Invalid, "invalid_message", "a histogram, exemplar or metadata cannot be encoded")
 	}
-	if len(data) >= metric.PayloadBytesMax {
-		return values, fault.Newf(fault.Invalid, "payload_too_large",
-			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter texts", len(data), metric.PayloadBytesMax-1)
+	if len(data) > BytesMax {
+		return values, fault.Newf(fault.Invalid, ErrTooLarge.Code(),
+			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter texts", len(data), BytesMax)
 	}
 	return metric.AppendPayload(values, append([]byte{kind}, data...)), nil
 }

@@ -48,11 +48,11 @@ func (a *API) exemplars(x *response.Exchange, r *http.Request, _ map[string]stri
 	if err != nil {
 		return err
 	}
-	from, err := instant(p, "start", metric.TimestampMin.Time())
+	from, err := bound(p, "start", metric.TimestampMin.Time())
 	if err != nil {
 		return err
 	}
-	to, err := instant(p, "end", metric.TimestampMax.Time())
+	to, err := bound(p, "end", metric.TimestampMax.Time())
 	if err != nil {
 		return err
 	}

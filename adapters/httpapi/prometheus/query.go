@@ -46,13 +46,16 @@ func asked(form url.Values) string {
 	return known.Encode()
 }
 
+// secondsMax bounds a time in seconds since 1970. Greater numbers are mostly milliseconds by mistake.
+const secondsMax = 1e11
+
 // instant returns the time in parameter name: seconds since 1970, or RFC 3339.
 func instant(p params.Params, name string, missing time.Time) (time.Time, error) {
 	text, given := p.Get(name)
 	if !given {
 		return missing, nil
 	}
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > -1e11 && seconds < 1e11 {
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > -secondsMax && seconds < secondsMax {
 		return time.UnixMilli(int64(math.Round(seconds * 1000))).UTC(), nil
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
@@ -60,6 +63,26 @@ func instant(p params.Params, name string, missing time.Time) (time.Time, error)
 		return at, fault.Field(name, "is "+strconv.Quote(text), "seconds since 1970 or a time such as 2025-11-27T10:30:00Z")
 	}
 	return at, nil
+}
+
+// The earliest and the latest time of Prometheus' API, which its clients send for "no bound".
+const (
+	earliestTime = "-292273086-05-16T16:47:06Z"
+	latestTime   = "292277025-08-18T07:12:54.999999999Z"
+)
+
+// bound is instant for the start or end of a listing, which may lie beyond the times that samples can have.
+func bound(p params.Params, name string, missing time.Time) (time.Time, error) {
+	first, last := metric.TimestampMin.Time(), metric.TimestampMax.Time()
+	text, _ := p.Get(name)
+	seconds, _ := strconv.ParseFloat(text, 64) // Other texts give 0.
+	switch {
+	case text == earliestTime || seconds < float64(first.Unix()):
+		return first.Add(time.Microsecond), nil // The zero time would be no bound.
+	case text == latestTime || seconds >= secondsMax:
+		return last, nil
+	}
+	return instant(p, name, missing)
 }
 
 // most returns the limit in parameter name. It is 0 if there is none, which clients of Prometheus also say as 0 or -1.
@@ -157,15 +180,16 @@ func (a *API) names(p params.Params) (n promql.Names, err error) {
 	if n.Limit, err = most(p, "limit"); err != nil {
 		return n, err
 	}
-	if n.Start, err = instant(p, "start", time.Time{}); err != nil {
+	if n.Start, err = bound(p, "start", time.Time{}); err != nil {
 		return n, err
 	}
+	// An end that cannot be read is no bound, because earlier releases accepted any.
+	n.End, _ = bound(p, "end", time.Time{})
 	n.Requirement, err = p.Requirement()
 	return n, err
 }
 
-// list answers with items. It leaves out series that ended before start. It ignores end: which series began later is
-// known only to files.
+// list answers with items. It leaves out series that ended before start or began after end.
 func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) error, write func(*response.Text, []string)) (err error) {
 	p, err := a.formParams(x, r)
 	if err != nil {

@@ -100,7 +100,7 @@ func tagMatcher(m *labels.Matcher) metric.Matcher {
 	default:
 		t.Op = metric.MatchNotPattern
 	}
-	return t
+	return withoutUnstorable(t, m)
 }
 
 // list returns the listed items: at most limit, or all that one listing may have if that is 0.
@@ -108,7 +108,7 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inb
 	if spec.Limit <= 0 || spec.Limit > metric.ListingMax {
 		spec.Limit = metric.ListingMax
 	}
-	spec.Since = q.since
+	spec.Since, spec.Before = q.since, q.before
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return listed, err

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -17,11 +18,11 @@ import (
 )
 
 // Names lists names and values of labels, and series. Each selector is one of Selector; without any, all series count.
-// Series in which queries from Start on find nothing do not; the zero Start is before all. At most limit items are
-// returned, or metric.ListingMax if that is 0.
+// Series in which queries from Start on find nothing do not, nor do those that began after End; the zero time is no
+// bound. At most limit items are returned, or metric.ListingMax if that is 0.
 type Names struct {
 	Selectors   [][]*labels.Matcher
-	Start       time.Time
+	Start, End  time.Time
 	Limit       int
 	Requirement consistency.Requirement
 }
@@ -31,7 +32,11 @@ func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error
 	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys, Limit: n.Limit})
 		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool { return key == payload.MetricTag })
-		if len(listed.Items) > 0 {
+		selected := listed
+		if err == nil && len(listed.Items) == 0 { // The selected series may have no tags.
+			selected, err = q.metricNames(ctx, matchers)
+		}
+		if len(selected.Items) > 0 {
 			listed.Items = append(listed.Items, model.MetricNameLabel)
 		}
 		return listed, err
@@ -61,9 +66,10 @@ func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
 func (e *Engine) each(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
 	q := &querier{queryable: &queryable{questions: e.questions, need: n.Requirement}}
 	if !n.Start.IsZero() {
-		if q.since, err = metric.TimestampOf(n.Start.Add(-lookbackDefault)); err != nil {
-			return all, err
-		}
+		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
+	}
+	if !n.End.IsZero() {
+		q.before = cmp.Or(micros(n.End.UnixMilli()+1, 0), 1) // Zero would be no bound.
 	}
 	if len(n.Selectors) == 0 {
 		n.Selectors = [][]*labels.Matcher{nil}

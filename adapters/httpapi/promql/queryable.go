@@ -63,6 +63,7 @@ type querier struct {
 	*queryable
 	from, to millis
 	since    metric.Timestamp // of listings: series without newer samples are left out
+	before   metric.Timestamp // of listings: series without older samples are left out
 	mu       sync.Mutex       // the engine may read sets concurrently
 	wanted   []*seriesSet
 	held     *held

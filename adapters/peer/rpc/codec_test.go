@@ -242,7 +242,7 @@ func TestListingRoundTrip(t *testing.T) {
 		{Kind: metric.ListSeries},
 		{Kind: metric.ListMetrics, Limit: 3},
 		{Kind: metric.ListTagKeys, Names: names},
-		{Kind: metric.ListTagValues, Key: "host", Metric: testName(t), Matchers: matchers, Since: -7},
+		{Kind: metric.ListTagValues, Key: "host", Metric: testName(t), Matchers: matchers, Since: -7, Before: 9},
 	} {
 		want, err := metric.NewListing(spec)
 		if err != nil {
@@ -250,6 +250,7 @@ func TestListingRoundTrip(t *testing.T) {
 		}
 		got, err := decodeListing(encodeListing(want))
 		if err != nil || got.Kind() != want.Kind() || got.Key() != want.Key() || got.Limit() != want.Limit() || got.Since() != want.Since() ||
+			got.Before() != want.Before() ||
 			got.Metric() != want.Metric() || !cmp.Equal(got.Matchers().List(), want.Matchers().List()) || !cmp.Equal(got.Names().List(), want.Names().List()) {
 			t.Errorf("listing=%+v, %v, want %+v", got, err, want)
 		}

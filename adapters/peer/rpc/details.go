@@ -294,7 +294,7 @@ func decodeNarrowing(m *workerpb.Narrowing, tagsPerCell int) (aggregate.Narrowin
 func encodeListing(l metric.Listing) *workerpb.ListSeriesRequest {
 	m := &workerpb.ListSeriesRequest{
 		Kind: uint32(l.Kind()), Matchers: encodeMatchers(l.Matchers()), Key: l.Key(), Limit: uint32(l.Limit()),
-		Since: int64(l.Since()), Names: encodeMatchers(l.Names()),
+		Since: int64(l.Since()), Before: int64(l.Before()), Names: encodeMatchers(l.Names()),
 	}
 	if !l.Metric().IsZero() {
 		m.Metric = l.Metric().String()
@@ -305,7 +305,7 @@ func encodeListing(l metric.Listing) *workerpb.ListSeriesRequest {
 func decodeListing(m *workerpb.ListSeriesRequest) (metric.Listing, error) {
 	spec := metric.ListingSpec{
 		Kind: metric.ListingKind(min(m.GetKind(), math.MaxUint8)), Key: m.GetKey(), Limit: int(m.GetLimit()),
-		Since: metric.Timestamp(m.GetSince()),
+		Since: metric.Timestamp(m.GetSince()), Before: metric.Timestamp(m.GetBefore()),
 	}
 	var err error
 	if text := m.GetMetric(); text != "" {

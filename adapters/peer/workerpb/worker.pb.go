@@ -1654,8 +1654,9 @@ type ListSeriesRequest struct {
 	Matchers      []*Matcher             `protobuf:"bytes,4,rep,name=matchers,proto3" json:"matchers,omitempty"`
 	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	Since         int64                  `protobuf:"zigzag64,7,opt,name=since,proto3" json:"since,omitempty"` // microseconds since 1970; 0: any
-	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`    // of metrics; from format level 3 on
+	Since         int64                  `protobuf:"zigzag64,7,opt,name=since,proto3" json:"since,omitempty"`   // microseconds since 1970; 0: any
+	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`      // of metrics; from format level 3 on
+	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"` // microseconds since 1970; 0: any. Nodes of release 078e8c6 ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1744,6 +1745,13 @@ func (x *ListSeriesRequest) GetNames() []*Matcher {
 		return x.Names
 	}
 	return nil
+}
+
+func (x *ListSeriesRequest) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
 }
 
 type ListSeriesResponse struct {
@@ -4771,7 +4779,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"SweepGroup\x12\x12\n" +
 	"\x04tags\x18\x01 \x03(\tR\x04tags\x12\x18\n" +
-	"\acolumns\x18\x02 \x01(\fR\acolumns\"\xa0\x02\n" +
+	"\acolumns\x18\x02 \x01(\fR\acolumns\"\xb8\x02\n" +
 	"\x11ListSeriesRequest\x12/\n" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\rR\x04kind\x12\x16\n" +
@@ -4780,7 +4788,8 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x14\n" +
 	"\x05since\x18\a \x01(\x12R\x05since\x124\n" +
-	"\x05names\x18\b \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\x05names\"*\n" +
+	"\x05names\x18\b \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\x05names\x12\x16\n" +
+	"\x06before\x18\t \x01(\x12R\x06before\"*\n" +
 	"\x12ListSeriesResponse\x12\x14\n" +
 	"\x05items\x18\x01 \x03(\tR\x05items\"\x94\x01\n" +
 	"\rLatestRequest\x12/\n" +

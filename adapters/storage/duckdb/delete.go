@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -34,22 +33,12 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 }
 
 // planRemoval prepares a deletion. Series that lose their newest sample get the next older one from the file.
-func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion) (*memtable.Removal, error) {
-	for range attemptsMax {
-		then := r.guard.current()
-		plan := r.table.PlanRemoval(d)
-		err := s.lookUpLeft(ctx, r, plan)
-		if err == nil && r.guard.unchanged(then) {
-			return plan, nil
-		}
-		if err != nil && !errors.Is(err, errReplaced) {
-			return nil, err
-		}
-	}
-	release := r.guard.hold()
-	defer release()
-	plan := r.table.PlanRemoval(d)
-	return plan, s.lookUpLeft(ctx, r, plan)
+func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion) (plan *memtable.Removal, err error) {
+	err = r.readUnchanged(func() error {
+		plan = r.table.PlanRemoval(d)
+		return s.lookUpLeft(ctx, r, plan)
+	})
+	return plan, err
 }
 
 // lookUpLeft passes the newest remaining rows of the unsettled series to plan.

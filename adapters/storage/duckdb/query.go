@@ -99,9 +99,9 @@ func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metri
 	return memtable.LatestOf(ctx, shards, s.usableTable, s, name, matchers)
 }
 
-// ListSeries implements outbound.ShardReader. The series are in memory.
+// ListSeries implements outbound.ShardReader. The series are in memory; only Before may need the files.
 func (s *Store) ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error) {
-	return memtable.ListOf(ctx, shards, s.usableTable, l)
+	return memtable.ListOf(ctx, shards, s.usableTable, history{s}, l)
 }
 
 // usableTable returns the memtable of an open shard that is not known to be corrupt.

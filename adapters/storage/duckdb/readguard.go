@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -100,3 +101,20 @@ func tryUntil(ctx context.Context, try func() bool) bool {
 
 // bump makes running reads start again after a change that was made under another lock.
 func (w *readGuard) bump() { w.sequence.Add(2) }
+
+// readUnchanged calls read until no rows were removed from the file meanwhile. The last attempt delays such commits.
+func (r *replica) readUnchanged(read func() error) error {
+	for range attemptsMax {
+		then := r.guard.current()
+		err := read()
+		if err == nil && r.guard.unchanged(then) {
+			return nil
+		}
+		if err != nil && !errors.Is(err, errReplaced) {
+			return err
+		}
+	}
+	release := r.guard.hold()
+	defer release()
+	return read()
+}

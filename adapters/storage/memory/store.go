@@ -367,7 +367,7 @@ func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metri
 
 // ListSeries implements outbound.ShardReader.
 func (s *Store) ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error) {
-	return memtable.ListOf(ctx, shards, s.table, l)
+	return memtable.ListOf(ctx, shards, s.table, nil, l)
 }
 
 // table returns an open shard's table.

@@ -11,7 +11,9 @@ import (
 )
 
 // ListOf implements outbound.ShardReader for adapters. open returns a shard's table, or an error if it cannot be read.
-func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table, error), l metric.Listing) ([]string, error) {
+// history is nil if the tables keep all samples.
+func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table, error), history History, l metric.Listing,
+) ([]string, error) {
 	if l.IsRanking() {
 		return rankOf(shards, open, l)
 	}
@@ -21,7 +23,12 @@ func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table,
 		if err != nil {
 			return nil, err
 		}
-		if err := table.list(ctx, l, items); err != nil {
+		lister := lister{table: table, listing: l, items: items}
+		err = lister.list(ctx)
+		if err == nil {
+			err = lister.addUndecided(ctx, id, history)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("list shard %d: %w", id, err)
 		}
 	}
@@ -61,13 +68,13 @@ const (
 	goneShare = 8
 )
 
-func (t *Table) list(ctx context.Context, l metric.Listing, items *items) error {
-	lister := lister{table: t, listing: l, items: items}
+func (r *lister) list(ctx context.Context) error {
+	t, l := r.table, r.listing
 	switch {
 	case l.Kind() == metric.ListMetrics && l.Matchers().IsZero():
-		return lister.addMetrics(ctx)
+		return r.addMetrics(ctx)
 	case l.Metric().IsZero() && !l.Matchers().IsZero():
-		if done, err := lister.addTagged(ctx); done || err != nil {
+		if done, err := r.addTagged(ctx); done || err != nil {
 			return err
 		}
 	}
@@ -88,17 +95,17 @@ func (t *Table) list(ctx context.Context, l metric.Listing, items *items) error 
 				return fmt.Errorf("list series: %w", err)
 			}
 			if len(few) >= seriesPerLock {
-				lister.add(list, few)
+				r.add(list, few)
 				few = few[:0]
 			}
 			continue
 		}
-		if err := lister.addMetric(ctx, name); err != nil {
+		if err := r.addMetric(ctx, name); err != nil {
 			return err
 		}
 	}
 	if len(few) > 0 {
-		lister.add(list, few)
+		r.add(list, few)
 	}
 	return nil
 }
@@ -108,10 +115,11 @@ const fewSeries = 63
 
 // lister adds what a listing asks for of series with samples.
 type lister struct {
-	table   *Table
-	listing metric.Listing
-	items   *items
-	visited catalogue.VisitedTags // for listings of tags
+	table     *Table
+	listing   metric.Listing
+	items     *items
+	visited   catalogue.VisitedTags // for listings of tags
+	undecided []catalogue.SeriesID  // see listsLocked
 }
 
 // addMetrics adds the names of metrics, whatever their series.
@@ -122,8 +130,8 @@ func (r *lister) addMetrics(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("list metrics: %w", context.Cause(ctx))
 		}
-		if l.Since() != 0 {
-			part = r.table.liveIn(part, l)
+		if l.Since() != 0 || l.Before() != 0 {
+			part = r.liveIn(part)
 		}
 		for i := range part {
 			if name := list.Name(part[i].id); l.Covers(name) {
@@ -134,14 +142,17 @@ func (r *lister) addMetrics(ctx context.Context) error {
 	return nil
 }
 
-// liveIn returns those of metrics that have samples as new as l asks for, in their place.
-func (t *Table) liveIn(metrics []liveMetric, l metric.Listing) []liveMetric {
+// liveIn returns those of metrics that have samples in the listing's time, in their place.
+func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
+	t := r.table
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	checked := 0
 	return slices.DeleteFunc(metrics, func(m liveMetric) bool {
+		undecided := len(r.undecided)
 		for _, id := range slices.Backward(m.series) { // the newest series mostly have the newest samples
-			if t.liveLocked(id, l) {
+			if r.listsLocked(id) {
+				r.undecided = r.undecided[:undecided] // One series is enough to list its metric.
 				return false
 			}
 			if checked++; checked%seriesPerLock == 0 {
@@ -222,7 +233,7 @@ func (r *lister) addMetric(ctx context.Context, name metric.Metric) error {
 	index := t.indexOfLocked(s)
 	t.mu.RUnlock()
 	if l.Kind() == metric.ListTagValues && l.Matchers().IsZero() && index != nil {
-		s.ids = t.listValues(index, s.ids, l, r.items)
+		s.ids = r.listValues(index, s.ids)
 	}
 	for ids := range slices.Chunk(s.ids, seriesPerLock) {
 		if ctx.Err() != nil {
@@ -242,7 +253,7 @@ func (r *lister) add(list catalogue.List, ids []catalogue.SeriesID) (some bool) 
 	if ofTags {
 		ids = r.visited.Others(list, ids)
 	}
-	live := r.table.liveOf(ids, r.listing)
+	live := r.liveOf(ids)
 	for i, id := range live {
 		if kind == metric.ListMetrics && i > 0 && list.MetricOf(id) == list.MetricOf(live[i-1]) {
 			continue
@@ -264,14 +275,15 @@ func (t *Table) indexOfLocked(s selection) *catalogue.Index {
 }
 
 // listValues adds the values of a tag that the index has, which are sorted, and returns the series that it does not know.
-func (t *Table) listValues(index *catalogue.Index, ids []catalogue.SeriesID, l metric.Listing, items *items) (rest []catalogue.SeriesID) {
+func (r *lister) listValues(index *catalogue.Index, ids []catalogue.SeriesID) (rest []catalogue.SeriesID) {
+	t, l := r.table, r.listing
 	values, rest := index.AppendValues(nil, l.Key(), ids, l.Limit()+1, func(id catalogue.SeriesID) bool {
 		t.mu.RLock()
 		defer t.mu.RUnlock()
-		return t.liveLocked(id, l)
+		return r.listsLocked(id)
 	})
 	for _, value := range values {
-		items.addAgain(value)
+		r.items.addAgain(value)
 	}
 	if index.Wanted() {
 		t.indexWanted.Store(true)
@@ -302,22 +314,18 @@ func (t *Table) liveMetrics(only metric.Metric) (list catalogue.List, all []live
 	return list, all
 }
 
-// liveOf returns those of ids that have samples, as new ones as l asks for.
-func (t *Table) liveOf(ids []catalogue.SeriesID, l metric.Listing) []catalogue.SeriesID {
+// liveOf returns those of ids that have samples in the listing's time.
+func (r *lister) liveOf(ids []catalogue.SeriesID) []catalogue.SeriesID {
+	t := r.table
 	live := make([]catalogue.SeriesID, 0, len(ids))
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range ids {
-		if t.liveLocked(id, l) {
+		if r.listsLocked(id) {
 			live = append(live, id)
 		}
 	}
 	return live
-}
-
-func (t *Table) liveLocked(id catalogue.SeriesID, l metric.Listing) bool {
-	newest, _, ok := t.mu.catalogue.Newest(id)
-	return ok && l.Holds(metric.Timestamp(newest))
 }
 
 // items collects the first max distinct texts in alphabetical order.

@@ -42,7 +42,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		b.Run(ask.name, func(b *testing.B) {
 			for b.Loop() {
-				found, err := memtable.ListOf(b.Context(), []shard.ID{0}, func(shard.ID) (*memtable.Table, error) { return table, nil }, l)
+				found, err := memtable.ListOf(b.Context(), []shard.ID{0}, func(shard.ID) (*memtable.Table, error) { return table, nil }, nil, l)
 				if err != nil || len(found) != ask.want {
 					b.Fatalf("%d items, want %d: %v", len(found), ask.want, err)
 				}

@@ -97,7 +97,7 @@ func TestValuesFromTheIndex(t *testing.T) {
 	want := func(values ...string) {
 		t.Helper()
 		open := func(shard.ID) (*memtable.Table, error) { return table, nil }
-		if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, l); err != nil || !slices.Equal(got, values) {
+		if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil || !slices.Equal(got, values) {
 			t.Errorf("values %q, %v, want %q", got, err, values)
 		}
 	}
@@ -142,7 +142,7 @@ func TestValuesOfSharedTags(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, l); err != nil || !slices.Equal(got, c.want) {
+			if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil || !slices.Equal(got, c.want) {
 				t.Errorf("%q has expired: listed %q, %v, want %q", expired, got, err, c.want)
 			}
 		}

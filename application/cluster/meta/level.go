@@ -18,6 +18,9 @@ const (
 	LevelOwnKeys cluster.FormatLevel = 3
 )
 
+// LevelKeepValues is the level from which on writes may say that their stale markers replace no value.
+const LevelKeepValues cluster.FormatLevel = 4
+
 // LevelDeletedCount is the level from which on shards answer a deletion with the number of samples that it deleted.
 const LevelDeletedCount cluster.FormatLevel = 3
 

@@ -1,0 +1,81 @@
+package shardfile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+)
+
+// BegunBefore returns those of places that have a sample before a time.
+//
+// Most series have a sample shortly before that time, so the runs of its last day are read first, one by one, newest
+// first. The series that are left are mostly younger. They have higher numbers than those in earlier runs, so DuckDB
+// skips nearly all of these.
+func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (begun []Place, err error) {
+	left := make(map[Place]struct{}, len(places))
+	for _, place := range places {
+		left[place] = struct{}{}
+	}
+	found := func(place Place) {
+		if _, wanted := left[place]; wanted {
+			delete(left, place)
+			begun = append(begun, place)
+		}
+	}
+	runs := slices.DeleteFunc(slices.Clone(s.Runs), func(r Run) bool { return r.From >= before })
+	slices.SortFunc(runs, func(a, b Run) int {
+		return cmp.Or(cmp.Compare(b.span().To, a.span().To), cmp.Compare(b.To, a.To))
+	})
+	for len(runs) > 0 && len(left) > 0 && err == nil {
+		part := s.and(boundsOf(left))
+		if runs[0].span().To < before-DayMicros {
+			part.Runs, runs = runs, nil
+		} else {
+			part.Runs, runs = runs[:1], runs[1:]
+		}
+		if part.Runs[0].To < before {
+			err = part.eachPlace(ctx, found)
+			continue
+		}
+		err = part.Each(ctx, func(p *Pack) error {
+			if p.From < before {
+				found(p.Of)
+			}
+			return nil
+		})
+	}
+	return begun, err
+}
+
+// boundsOf returns a condition that holds for the rows of places, and by which DuckDB can skip blocks.
+func boundsOf(places map[Place]struct{}) string {
+	all := slices.Collect(maps.Keys(places))
+	bySeries := func(a, b Place) int { return cmp.Compare(SeriesAt(a), SeriesAt(b)) }
+	return fmt.Sprintf("metric_id BETWEEN %d AND %d AND series_id BETWEEN %d AND %d",
+		metricAt(slices.Min(all)), metricAt(slices.Max(all)),
+		SeriesAt(slices.MinFunc(all, bySeries)), SeriesAt(slices.MaxFunc(all, bySeries)))
+}
+
+// eachPlace calls use at least once for each series that has samples, without reading them.
+func (s Source) eachPlace(ctx context.Context, use func(Place)) error {
+	for _, f := range Forms {
+		from, some := s.from(f)
+		if !some {
+			continue
+		}
+		err := s.Stream(ctx, "SELECT DISTINCT "+placeSQL+from, s.Args, func(chunk engine.Chunk) error {
+			for _, place := range chunk.Int64s(0) {
+				use(place)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package memtable
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// History has the samples of shards that are no longer in their tables.
+type History interface {
+	// BegunBefore returns those of ids, which are ascending series of list, that have a stored sample before a time.
+	// It sees all that was flushed before the call, and may count samples that were deleted or have expired.
+	BegunBefore(ctx context.Context, id shard.ID, list catalogue.List, ids []catalogue.SeriesID, before int64,
+	) ([]catalogue.SeriesID, error)
+}
+
+// listsLocked reports whether a series has samples in the listing's time. If only the history can show that the series
+// began early enough, it returns false and notes the series for addUndecided.
+func (r *lister) listsLocked(id catalogue.SeriesID) bool {
+	t, before := r.table, int64(r.listing.Before())
+	newest, _, ok := t.mu.catalogue.Newest(id)
+	if !ok || !r.listing.Holds(metric.Timestamp(newest)) {
+		return false
+	}
+	if before == 0 || newest < before {
+		return true
+	}
+	begun := func(g *Generation) bool {
+		c := g.column(id)
+		return c != nil && c.oldest < before
+	}
+	if begun(t.mu.active) || slices.ContainsFunc(t.mu.sealed, begun) {
+		return true
+	}
+	r.undecided = append(r.undecided, id)
+	return false
+}
+
+// addUndecided adds those of the series that listsLocked has noted which began before the listing's end.
+func (r *lister) addUndecided(ctx context.Context, id shard.ID, history History) error {
+	if history == nil || len(r.undecided) == 0 {
+		return nil
+	}
+	list := r.table.Series()
+	slices.Sort(r.undecided)
+	ids := slices.DeleteFunc(slices.Compact(r.undecided), func(id catalogue.SeriesID) bool {
+		return !list.Has(id) || !r.listing.Covers(list.Name(list.MetricOf(id)))
+	})
+	begun, err := history.BegunBefore(ctx, id, list, ids, int64(r.listing.Before()))
+	if err != nil {
+		return err
+	}
+	for _, id := range begun {
+		r.items.addOf(list, id, r.listing)
+	}
+	return nil
+}
