@@ -2,7 +2,7 @@ package metric
 
 import "github.com/raftmetrics/raftmetrics/domain/fault"
 
-// The metrics in which the cluster keeps its monitoring state. Whoever writes to them can mute alerts.
+// The metrics in which the cluster keeps its monitoring state. A client that writes to them can mute alerts.
 const (
 	// JournalName has a sample for each finished evaluation of a rule group. The value is its duration in seconds.
 	JournalName = "__rules__"

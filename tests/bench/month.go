@@ -109,7 +109,7 @@ func (t *monthTrial) fill(ctx context.Context, all []starter) error {
 		progress("%s: %.2f CPU s a million settled, %d MiB at most, %.2f B a sample",
 			s.name, took[i].cpuSettled(), took[i].highest/mebi, took[i].bytesASample())
 	}
-	if err := t.stopSystems(); err != nil { //nolint:contextcheck // What was started ends in any case.
+	if err := t.stopSystems(); err != nil {
 		return err
 	}
 	for _, s := range t.starters {

@@ -111,6 +111,7 @@ cpu,host=a user=65 1764237600`
 // silences and dashboards are there, alerts keep their start times, and no notification is lost or repeated. With
 // -record it has the release store that instead.
 func TestStored(t *testing.T) {
+	t.Parallel()
 	if *record != "" {
 		store(t, filepath.Join(versions, *record))
 		return

@@ -3,6 +3,7 @@ package promql
 import (
 	"slices"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -30,7 +31,7 @@ func withoutUnstorable(t metric.Matcher, m *labels.Matcher) metric.Matcher {
 
 // constantMatcher returns a matcher that selects all series, or none.
 func constantMatcher(all bool) metric.Matcher {
-	t := metric.Matcher{Key: labels.MetricName, Op: metric.MatchNotPattern, Values: []string{".*"}}
+	t := metric.Matcher{Key: model.MetricNameLabel, Op: metric.MatchNotPattern, Values: []string{".*"}}
 	if all {
 		t.Op = metric.MatchPattern
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 )
 
@@ -35,16 +36,28 @@ var (
 		name string
 		pace float64
 	}{
-		{"idle", 1400}, {"iowait", 20}, {"irq", 0}, {"nice", 1},
-		{"softirq", 8}, {"steal", 0}, {"system", 120}, {"user", 500},
+		{"idle", 1400},
+		{"iowait", 20},
+		{"irq", 0},
+		{"nice", 1},
+		{"softirq", 8},
+		{"steal", 0},
+		{"system", 120},
+		{"user", 500},
 	}
 	// buckets have the share of all requests that each counts when there is no load.
 	buckets = []struct {
 		le    string
 		share float64
 	}{
-		{"0.01", 0.2}, {"0.05", 0.55}, {"0.1", 0.8}, {"0.25", 0.95},
-		{"0.5", 0.985}, {"2.5", 0.998}, {"7.5", 0.9997}, {"+Inf", 1},
+		{"0.01", 0.2},
+		{"0.05", 0.55},
+		{"0.1", 0.8},
+		{"0.25", 0.95},
+		{"0.5", 0.985},
+		{"2.5", 0.998},
+		{"7.5", 0.9997},
+		{"+Inf", 1},
 	}
 )
 
@@ -84,7 +97,7 @@ func (d *Data) String() string {
 func (d *Data) target(targetLabels ...string) (add func(name string, v values, more ...string)) {
 	offset := 1 + int64(len(d.series))*7919%(scrapeInterval.Milliseconds()-1)
 	return func(name string, v values, more ...string) {
-		all := append(append([]string{labels.MetricName, name}, targetLabels...), more...)
+		all := append(append([]string{model.MetricNameLabel, name}, targetLabels...), more...)
 		v.random.Seed(d.seed, uint64(len(d.series)))
 		if v.kind == bucket { // The buckets of a histogram count the same requests.
 			v.random.Seed(^d.seed, uint64(offset))

@@ -97,7 +97,10 @@ func (it *iterator) Next() chunkenc.ValueType {
 	return chunkenc.ValFloat
 }
 
-func (it *iterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // The signature is chunkenc.Iterator's.
+// millis is a time in milliseconds. With int64, vet would expect Seek to be that of io.Seeker.
+type millis = int64
+
+func (it *iterator) Seek(t millis) chunkenc.ValueType {
 	for it.scrape < 0 || it.scrape < it.scrapes && it.AtT() < t {
 		it.Next()
 	}

@@ -41,10 +41,14 @@ var panels = []struct {
 	{"error-ratio", time.Hour, `sum by (namespace) (rate(http_request_errors_total[1h])) / ` +
 		`sum by (namespace) (rate(http_requests_total[1h]))`},
 	{"one-namespace", 10 * time.Minute, `sum(rate(http_requests_total{namespace="shop"}[1h]))`},
-	{"latency-p99", 30 * time.Minute,
-		`histogram_quantile(0.99, sum by (le) (rate(http_request_duration_seconds_bucket[5m])))`},
-	{"latency-daily", day,
-		`histogram_quantile(0.95, sum by (namespace, le) (increase(http_request_duration_seconds_bucket[1d])))`},
+	{
+		"latency-p99", 30 * time.Minute,
+		`histogram_quantile(0.99, sum by (le) (rate(http_request_duration_seconds_bucket[5m])))`,
+	},
+	{
+		"latency-daily", day,
+		`histogram_quantile(0.95, sum by (namespace, le) (increase(http_request_duration_seconds_bucket[1d])))`,
+	},
 	{"latency-slo", 0, `sum by (namespace) (increase(http_request_duration_seconds_bucket{le="0.25"}[30d])) / ` +
 		`sum by (namespace) (increase(http_request_duration_seconds_bucket{le="+Inf"}[30d]))`},
 	{"topk", 30 * time.Minute, `topk(5, sum by (pod) (rate(container_cpu_usage_seconds_total[30m])))`},
