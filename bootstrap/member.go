@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/analysis"
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -69,6 +70,7 @@ type member struct {
 	queries     *query.Service
 	questions   *confine.Questions
 	analysis    *analysis.Service
+	sandboxes   *process.Engine
 
 	replicaSync *clustermember.ReplicaSync
 	leadership  *clustermember.Leadership
@@ -230,6 +232,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"retention", m.keeper.Run},
 		{"series", m.cleaner.Run},
 		{"recruiter", m.recruiter.Run},
+		{"SQL sandboxes", m.sandboxes.Run},
 		{"scheduled backups", m.runSchedule},
 	} {
 		tasks = append(tasks, startTask(ctx, t.name, t.run, fail))

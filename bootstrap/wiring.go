@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/peer/stream"
@@ -153,13 +154,14 @@ func (m *member) buildRequests(placement shard.Map) {
 		return state.FormatLevel() < meta.LevelLead && len(state.Nodes()) > 1
 	}
 	m.questions = confine.NewQuestions(n.metrics.Questions(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
-	m.analysis = analysis.New(m.questions, process.New(process.Options{
+	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: statementMemory(memoryBytes()), Threads: n.config.threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
 		Unfenced: func(missing []string) {
 			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the fence around statements in SQL; DuckDB's own limits hold")
 		},
-	}))
+	})
+	m.analysis = analysis.New(m.questions, promql.New(m.questions, n.config.promQLOptions()), m.sandboxes)
 	m.balancer = lead.NewBalancer(m.view, m.replication, n.clock, n.clock.Beat(), n.config.RepairAfter, m.problem)
 	m.locator = reach.New(reach.Config{
 		Self: n.self().ID(), View: m.view, Prober: m.peers, Peers: m.members, Leader: m.balancer, Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,

@@ -148,7 +148,7 @@ paths:
     post:
       tags: [Samples]
       summary: The result of a SELECT statement over metrics as tables
-      description: The body is one statement, which only reads. Each metric is a table with the columns time and value, and one for each tag.
+      description: The body is one statement, which only reads. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN work, too.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: json}}
         - $ref: "#/components/parameters/level"

@@ -1,7 +1,8 @@
 // Package analysis answers questions in SQL, in which every metric is a table.
 //
 // Service is the use case that clients call. An outbound.StatementEngine runs the statement and asks for the tables that
-// it names; the service reads them as every other question does, so all limits on queries hold here as well.
+// it names: as partial aggregates, as the result of PromQL, or page by page (scan.go). The service reads them through
+// inbound.Questions, so permissions and the limits on memory hold here as well.
 package analysis
 
 import (
@@ -29,19 +30,20 @@ var ErrTimeout = fault.New(fault.Timeout, "query_timeout",
 // Service runs statements. It is safe for concurrent use and owns no goroutine.
 type Service struct {
 	reader  inbound.Questions
+	promQL  outbound.PromQLEvaluator
 	engine  outbound.StatementEngine
 	running chan struct{}
 }
 
-// New returns a service whose statements read from reader.
-func New(reader inbound.Questions, engine outbound.StatementEngine) *Service {
-	return &Service{reader: reader, engine: engine, running: make(chan struct{}, RunningMax)}
+// New returns a service whose statements read from reader and promQL.
+func New(reader inbound.Questions, promQL outbound.PromQLEvaluator, engine outbound.StatementEngine) *Service {
+	return &Service{reader: reader, promQL: promQL, engine: engine, running: make(chan struct{}, RunningMax)}
 }
 
 // RunStatement implements inbound.Statements. It also returns the errors of reader, Timeout (query_timeout) and
 // Canceled (query_canceled).
 func (s *Service) RunStatement(ctx context.Context, req inbound.StatementRequest, to io.Writer) (samplesRead int64, err error) {
-	t := &tables{reader: s.reader, need: req.Requirement}
+	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, pageSamples: pageSamples}
 	err = s.run(ctx, req.Statement, t, to)
 	return t.samplesRead, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/analysis"
+	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
@@ -36,16 +37,19 @@ func (r reader) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.
 	switch {
 	case l.Metric().String() == "cpu" && l.Kind() == metric.ListTagKeys:
 		return inbound.Listed{Items: r.tags[:min(len(r.tags), l.Limit())], Truncated: len(r.tags) > l.Limit()}, nil
+	case l.Kind() == metric.ListMetrics:
+		return inbound.Listed{Items: []string{"cpu", "plain"}}, nil
 	case l.Metric().String() == "plain" && l.Kind() == metric.ListSeries:
 		return inbound.Listed{Items: []string{"plain"}}, nil
 	}
 	return inbound.Listed{}, nil
 }
 
-func (reader) Samples(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-	answer := make(rawdata.Answer, len(req.Query.Selectors()))
-	answer[0] = []rawdata.Series{{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, []float64{1, 2, 3})}}}
-	return answer, func() {}, nil
+// evaluator reads three samples for each query, which has no result.
+type evaluator struct{}
+
+func (evaluator) Evaluate(context.Context, statement.PromQL, consistency.Requirement, outbound.ResultFunc) (int64, error) {
+	return 3, nil
 }
 
 func request(t *testing.T) inbound.StatementRequest {
@@ -73,14 +77,12 @@ func TestTables(t *testing.T) {
 				t.Errorf("%s: %q %v %v, want %q", text, keys, exists, err, want)
 			}
 		}
-		answer, release, err := source.Samples(ctx, []rawdata.Selector{{Metric: name("cpu")}, {Metric: name("plain")}})
-		if err != nil || len(answer) != 2 {
-			t.Errorf("%v, %v, want an answer for each selector", answer, err)
+		if names, err := source.Metrics(ctx); !slices.Equal(names, []string{"cpu", "plain"}) || err != nil {
+			t.Errorf("%q %v, want both metrics", names, err)
 		}
-		release()
-		return nil
+		return source.PromQL(ctx, statement.PromQL{Text: "up"}, nil)
 	}
-	if n, err := analysis.New(r, engine(use)).RunStatement(t.Context(), request(t), io.Discard); n != 3 || err != nil {
+	if n, err := analysis.New(r, evaluator{}, engine(use)).RunStatement(t.Context(), request(t), io.Discard); n != 3 || err != nil {
 		t.Errorf("read %d samples, %v, want 3", n, err)
 	}
 	wide := func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
@@ -88,7 +90,7 @@ func TestTables(t *testing.T) {
 		return err
 	}
 	r.tags = make([]string, statement.TagsMax+1)
-	if _, err := analysis.New(r, engine(wide)).RunStatement(t.Context(), request(t), io.Discard); !errors.Is(err, statement.ErrTooWide) {
+	if _, err := analysis.New(r, nil, engine(wide)).RunStatement(t.Context(), request(t), io.Discard); !errors.Is(err, statement.ErrTooWide) {
 		t.Errorf("%v, want %v", err, statement.ErrTooWide)
 	}
 }
@@ -97,7 +99,7 @@ func TestTables(t *testing.T) {
 func TestStatementsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		end, begun := make(chan struct{}), 0
-		s := analysis.New(reader{}, engine(func(context.Context, outbound.TableSource, io.Writer) error {
+		s := analysis.New(reader{}, nil, engine(func(context.Context, outbound.TableSource, io.Writer) error {
 			begun++
 			<-end
 			return nil
@@ -148,16 +150,16 @@ func TestWriteSamples(t *testing.T) {
 		}
 		found = append(found, rawdata.Series{Series: series})
 	}
-	s := analysis.New(reader{}, engine(func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
+	s := analysis.New(reader{}, nil, engine(func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
 		keys, exists, err := source.TagKeys(ctx, metric.Metric{})
 		if !slices.Equal(keys, []string{"az", "host", "zone"}) || !exists || err != nil {
 			t.Errorf("%q %v %v, want the tags of all series", keys, exists, err)
 		}
-		answer, release, err := source.Samples(ctx, make([]rawdata.Selector, 1))
-		if err != nil || len(answer) != 1 || len(answer[0]) != len(found) {
-			t.Errorf("%v, %v, want the samples", answer, err)
+		passed := 0
+		more, err := source.Scan(rawdata.Selector{}).Next(ctx, func(*rawdata.Series) error { passed++; return nil })
+		if err != nil || more || passed != len(found) {
+			t.Errorf("%d series, %v, %v, want the samples as one page", passed, more, err)
 		}
-		release()
 		return statement.ErrTooLarge
 	}))
 	if err := s.WriteSamples(t.Context(), found, statement.Parquet, io.Discard); !errors.Is(err, statement.ErrTooLarge) {

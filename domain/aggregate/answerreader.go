@@ -80,6 +80,10 @@ func (r *AnswerReader) NextWindow() bool {
 	return true
 }
 
+// Ends returns the first and the last sample of the window. It must have samples, and First or Last must be among the
+// aggregations.
+func (r *AnswerReader) Ends() Ends { return *r.group.Cells[r.cell-1].Partial.more.Ends }
+
 // evaluate computes the values of the next cell, of which finish checked that they can be computed.
 func (r *AnswerReader) evaluate(c *Cell) {
 	r.cell++

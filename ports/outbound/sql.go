@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
@@ -16,10 +18,40 @@ type StatementEngine interface {
 	RunStatement(ctx context.Context, s statement.Statement, source TableSource, to io.Writer) error
 }
 
-// TableSource has the samples of a statement's tables. Its methods are called one at a time.
+// TableSource has the tables of one statement. Its methods, and those of its scans, are called one at a time.
 type TableSource interface {
+	// Metrics returns the names of all metrics, ascending.
+	Metrics(ctx context.Context) ([]string, error)
 	// TagKeys returns the keys of the tags that the metric's series have, ascending, and whether the metric exists.
 	TagKeys(ctx context.Context, name metric.Metric) (keys []string, exists bool, err error)
-	// Samples returns the selected samples. The caller must call release once it does not use the answer any more.
-	Samples(ctx context.Context, selectors []rawdata.Selector) (answer rawdata.Answer, release func(), err error)
+	// Count returns the number of selected samples with a finite value.
+	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
+	// Scan returns a scan of the selected samples. It reads nothing yet, and need not be read to its end.
+	Scan(selector rawdata.Selector) SampleScan
+	// Aggregate has the nodes aggregate samples, as inbound.Questions does, with the same errors. The caller must
+	// release the answer.
+	Aggregate(ctx context.Context, query aggregate.Question) (aggregate.Answer, error)
+	// PromQL passes each series of a query's result to use, as PromQLEvaluator does.
+	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) error
+}
+
+// SampleScan reads any number of samples in pages of bounded size.
+type SampleScan interface {
+	// Next passes the series of the next page to use, and reports whether more pages follow. A page may be empty, and
+	// may have values that are not finite. Together the pages have each sample once that was acknowledged before the
+	// first call, those of a series in the order of time. It returns the first error of use.
+	Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error)
+}
+
+// ResultFunc receives one series of a PromQL result: its labels, with __name__ if it has one, and at least one point.
+// Both are valid until it returns.
+type ResultFunc func(labels []metric.Tag, points rawdata.Column) error
+
+// PromQLEvaluator evaluates the PromQL queries in statements.
+type PromQLEvaluator interface {
+	// Evaluate passes each series of the result to use, without its native histograms, and returns the first error of
+	// use. A scalar is a series without labels. It reads only what the permission in ctx allows.
+	Evaluate(
+		ctx context.Context, query statement.PromQL, need consistency.Requirement, use ResultFunc,
+	) (samplesRead int64, err error)
 }

@@ -3,10 +3,13 @@ package commands
 import (
 	"context"
 	"encoding/csv"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -61,6 +64,9 @@ func (s *session) tableOfCSV(from io.Reader) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
+	if slices.Equal(rows[0], []string{"explain_key", "explain_value"}) {
+		return s.printPlan(rows[1:])
+	}
 	t := &show.Table{Columns: rows[0]}
 	for _, row := range rows[1:] {
 		cells := make([]any, len(row))
@@ -75,4 +81,16 @@ func (s *session) tableOfCSV(from io.Reader) error {
 		t.Add(cells...)
 	}
 	return t.Text(s.Out)
+}
+
+// printPlan prints the result of EXPLAIN, whose values have several lines.
+func (s *session) printPlan(rows [][]string) error {
+	for _, row := range rows {
+		for line := range strings.Lines(row[1]) {
+			if _, err := fmt.Fprintln(s.Out, show.Plain(strings.TrimSuffix(line, "\n"))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 )
 
@@ -17,7 +18,12 @@ import (
 func arrowRead(t *testing.T, text string, memoryBytesMax int64, use func(arrow.RecordBatch)) *arrow.Schema {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "result")
-	if err := duck.Run(text, statement.Arrow, duck.Options{MemoryBytesMax: memoryBytesMax, Threads: 2, Output: out}, newSource()); err != nil {
+	db, err := duck.Open(duck.Options{MemoryBytesMax: memoryBytesMax, Threads: 2, Output: out})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if err := db.Run(wire.Start{Text: text, Format: statement.Arrow}, newSource()); err != nil {
 		t.Fatalf("%s\n%v", text, err)
 	}
 	file, err := os.Open(out)

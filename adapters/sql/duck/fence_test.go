@@ -1,8 +1,11 @@
 package duck
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -182,5 +185,40 @@ func TestOtherTables(t *testing.T) {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// TestFunctionsAreClassified compares what the pushdown knows of functions with the catalog of DuckDB.
+func TestFunctionsAreClassified(t *testing.T) {
+	i := openForTest(t)
+	named := func(condition string) map[string]bool {
+		return setOf(strings.Join(i.lines(t, "function_name", "duckdb_functions() WHERE "+condition), " "))
+	}
+	if diff := cmp.Diff(named("function_type = 'aggregate'"), aggregateFunctions); diff != "" {
+		t.Errorf("aggregateFunctions (-want +got):\n%s", diff)
+	}
+	want, macros := named("stability = 'VOLATILE'"), map[string][]node{}
+	const line = "function_name || ' ' || replace(macro_definition, chr(10), ' ')"
+	for _, macro := range i.lines(t, line, "duckdb_functions() WHERE function_type = 'macro'") {
+		name, definition, _ := strings.Cut(macro, " ")
+		parsed, err := i.parse("SELECT " + definition)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		macros[name] = append(macros[name], parsed)
+	}
+	for before := 0; before < len(want); { // macros call macros
+		before = len(want)
+		for name, definitions := range macros {
+			for _, parsed := range definitions {
+				hides := func(c call) bool { return want[c.name] || aggregateFunctions[c.name] }
+				if slices.ContainsFunc(calls(parsed, kindValue), hides) {
+					want[name] = true
+				}
+			}
+		}
+	}
+	if diff := cmp.Diff(want, opaque); diff != "" {
+		t.Errorf("opaque (-want +got):\n%s", diff)
 	}
 }

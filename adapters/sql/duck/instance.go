@@ -1,16 +1,17 @@
 // Package duck runs one SQL statement in a DuckDB of its own, over tables that are made of samples. The DuckDB can reach no
 // file, no network and no setting.
 //
-// Run is the way in. It takes these steps:
+// Open returns a Database, and Database.Run takes these steps:
 //
-//  1. parse has DuckDB parse the statement, and refuses all but a single SELECT (parse.go).
-//  2. refuseCalls refuses functions that reach for more than values (fence.go, functions.txt).
-//  3. selects finds the times and tags that the statement can need (select.go).
-//  4. makeTables reads these samples from the Source, and makes a view of each metric (run.go).
-//  5. The statement runs and scans the samples (table.go, scan.go). Its result is written to a file, as Arrow by arrow.go.
+//  1. parse has DuckDB parse the statement, and rejects all but a single SELECT (parse.go).
+//  2. refuseCalls rejects functions that reach for more than values (fence.go, functions.txt).
+//  3. makeTables makes a view of each metric that the statement names (run.go).
+//  4. rewrite has the nodes compute the aggregations that they can (pushdown.go, rewrite.go).
+//  5. selects finds the times and tags that the rest of the statement can need (select.go).
+//  6. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //
-// Call Run in a process of its own, as package process does: DuckDB does not count all of its memory, and some functions do
-// not end when they are interrupted.
+// Use it in a process of its own, as package process does: DuckDB does not count all of its memory, and some functions do
+// not end when they are interrupted. ../DESIGN.md has the reasons.
 package duck
 
 import (
@@ -27,9 +28,11 @@ type Options struct {
 	MemoryBytesMax int64  // of data that DuckDB counts
 	Threads        int    // that compute
 	Output         string // the file that gets the result, such as /dev/stdout
-	// Now is the time for now() and the like. It is that of this machine if it is zero.
-	Now time.Time
 }
+
+// HeldBytesMax bounds the partial aggregates, PromQL results and small tables that a statement holds from its start to
+// its end, in addition to the memory of DuckDB.
+func HeldBytesMax(memoryBytesMax int64) int64 { return memoryBytesMax / 2 }
 
 // clocks are the functions of DuckDB that return the time, with the type of each.
 var clocks = map[string]string{
@@ -37,7 +40,8 @@ var clocks = map[string]string{
 	"today": "DATE", "current_date": "DATE",
 }
 
-// setClock has all of clocks return the same time. Macros come before functions of the same name.
+// setClock has all of clocks return the same time, when samples are selected and when the statement runs. Macros come
+// before functions of the same name.
 func (i *instance) setClock(now time.Time) error {
 	text := quoteText(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
 	for name, of := range clocks {
@@ -97,15 +101,9 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := i.exec(localTime); err != nil {
+	if err := errors.Join(i.exec(localTime), i.registerTimeCasts()); err != nil {
 		i.close()
 		return nil, err
-	}
-	if !o.Now.IsZero() {
-		if err := i.setClock(o.Now); err != nil {
-			i.close()
-			return nil, err
-		}
 	}
 	return i, nil
 }
@@ -121,7 +119,7 @@ func (i *instance) exec(sql string) error {
 	return err
 }
 
-// query runs a statement and returns the text in its first row and column, if there is one.
+// query runs a statement and returns the string in the last column of its first row, if there is one.
 func (i *instance) query(sql string) (text string, some bool, err error) {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
@@ -133,14 +131,30 @@ func (i *instance) query(sql string) (text string, some bool, err error) {
 		return "", false, nil
 	}
 	defer mapping.DestroyDataChunk(&chunk)
-	vector := mapping.DataChunkGetVector(chunk, 0)
-	if mapping.ColumnType(&result, 0) != mapping.TypeVarchar || mapping.DataChunkGetSize(chunk) == 0 {
+	last := mapping.ColumnCount(&result) - 1
+	vector := mapping.DataChunkGetVector(chunk, last)
+	if mapping.ColumnType(&result, last) != mapping.TypeVarchar || mapping.DataChunkGetSize(chunk) == 0 {
 		return "", false, nil
 	}
 	if valid := mapping.VectorGetValidity(vector); valid != nil && !mapping.ValidityRowIsValid(valid, 0) {
 		return "", false, nil
 	}
 	return strings.Clone(mapping.StringTData((*mapping.StringT)(mapping.VectorGetData(vector)))), true, nil
+}
+
+// describe returns the columns of a statement's result, without running it.
+func (i *instance) describe(sql string) (columns []column, err error) {
+	var prepared mapping.PreparedStatement
+	defer mapping.DestroyPrepare(&prepared)
+	if mapping.Prepare(i.conn, sql, &prepared) == mapping.StateError {
+		return nil, engineError(sql, mapping.PrepareError(prepared))
+	}
+	for c := range mapping.PreparedStatementColumnCount(prepared) {
+		columns = append(columns, column{
+			name: mapping.PreparedStatementColumnName(prepared, c), kind: mapping.PreparedStatementColumnType(prepared, c),
+		})
+	}
+	return columns, nil
 }
 
 func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -1,59 +1,174 @@
 package duck
 
+/*
+#include <stdbool.h>
+#include <stdint.h>
+
+// DuckDB's functions for casts, which its Go binding does not have. All handles are pointers.
+void *duckdb_create_cast_function(void);
+void duckdb_destroy_cast_function(void **cast);
+void duckdb_cast_function_set_source_type(void *cast, void *type);
+void duckdb_cast_function_set_target_type(void *cast, void *type);
+void duckdb_cast_function_set_function(void *cast, void *function);
+void duckdb_cast_function_set_row_error(void *info, const char *error, uint64_t row, void *output);
+int duckdb_register_cast_function(void *connection, void *cast);
+
+bool raftmetrics_cast_time(void *, uint64_t, void *, void *);
+*/
+import "C"
+
 import (
-	"encoding/json"
+	"cmp"
+	"errors"
+	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
+	"unsafe"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// zoned matches a time of day with an offset from UTC.
-var zoned = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?([+-]\d\d)(?::?(\d\d))?$`)
-
-// inUTC returns a statement whose texts with an offset from UTC are times in UTC, where it compares them with the column
-// time or makes timestamps of them: DuckDB ignores the offset there. All else stays where it is, so that errors say the
-// right position.
-func inUTC(text string, n node) string {
-	constants := append(nodes(n.list("children")), n.child("left"), n.child("right"), n.child("input"), n.child("lower"), n.child("upper"), n.child("child"))
-	counts := n.text("class") == "CAST" && n.child("cast_type").text("id") == "TIMESTAMP"
-	for _, c := range constants {
-		path := c.list("column_names")
-		if c.text("type") == typeColumn && len(path) > 0 {
-			name, _ := path[len(path)-1].(string)
-			counts = counts || strings.EqualFold(name, columnTime)
-		}
-	}
-	for _, c := range constants {
-		if value, is := c.child("value")["value"].(string); counts && is {
-			text = shifted(text, c, value)
-		}
-	}
-	n.each(func(child node) { text = inUTC(text, child) })
-	return text
+// timeTypes are the types to which DuckDB casts a string without regard to its offset from UTC, with the format that
+// errors name.
+var timeTypes = map[mapping.Type]struct{ name, format string }{
+	mapping.TypeTimestamp:   {"timestamp", timestampFormat},
+	mapping.TypeTimestampS:  {"timestamp", timestampFormat},
+	mapping.TypeTimestampMS: {"timestamp", timestampFormat},
+	mapping.TypeDate:        {"date", "(YYYY-MM-DD)"},
+	mapping.TypeTime:        {"time", "(HH:MM:SS[.US][±HH[:MM]])"},
 }
 
-// shifted returns text with the time of a constant in UTC.
-func shifted(text string, constant node, value string) string {
-	parts := zoned.FindStringSubmatch(value)
-	location, _ := constant["query_location"].(json.Number)
-	from, err := strconv.Atoi(string(location))
-	if parts == nil || err != nil || from >= len(text) {
-		return text
+const timestampFormat = "(YYYY-MM-DD HH:MM:SS[.US][±HH[:MM[:SS]]]); with the name of a zone write TIMESTAMPTZ '…'"
+
+// registerTimeCasts replaces DuckDB's casts from strings to timeTypes. So an offset counts wherever a string becomes a
+// time, and a string that stays one is not changed.
+func (i *instance) registerTimeCasts() error {
+	from := mapping.CreateLogicalType(mapping.TypeVarchar)
+	defer mapping.DestroyLogicalType(&from)
+	for kind := range timeTypes {
+		cast, to := C.duckdb_create_cast_function(), mapping.CreateLogicalType(kind)
+		C.duckdb_cast_function_set_source_type(cast, from.Ptr)
+		C.duckdb_cast_function_set_target_type(cast, to.Ptr)
+		C.duckdb_cast_function_set_function(cast, C.raftmetrics_cast_time)
+		state := C.duckdb_register_cast_function(i.conn.Ptr, cast)
+		C.duckdb_destroy_cast_function(&cast)
+		mapping.DestroyLogicalType(&to)
+		if state != C.int(mapping.StateSuccess) {
+			return errors.New("register a cast")
+		}
 	}
-	seconds, minutes := parts[3], parts[5]
-	if seconds == "" {
-		seconds = ":00"
+	return nil
+}
+
+//export raftmetrics_cast_time
+func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output unsafe.Pointer) C.bool {
+	from, to := mapping.Vector{Ptr: input}, mapping.Vector{Ptr: output}
+	logical := mapping.VectorGetColumnType(to)
+	defer mapping.DestroyLogicalType(&logical)
+	kind, valid, numbers := mapping.GetTypeId(logical), mapping.VectorGetValidity(from), mapping.VectorGetData(to)
+	// The rows of a series have the same string at the same address, so it is parsed once.
+	var previous [2]uint64
+	var number int64
+	var err error
+	parsed, success := false, true
+	texts := unsafe.Slice((*[2]uint64)(mapping.VectorGetData(from)), count) //nolint:gosec // DuckDB's strings of 16 bytes
+	for row := range texts {
+		if valid != nil && !mapping.ValidityRowIsValid(valid, mapping.IdxT(row)) {
+			setNull(to, row)
+			continue
+		}
+		if !parsed || texts[row] != previous {
+			number, err = parseTime(mapping.StringTData((*mapping.StringT)(unsafe.Pointer(&texts[row]))), kind) //nolint:gosec // as above
+			parsed, previous = true, texts[row]
+		}
+		switch {
+		case err != nil:
+			message := append([]byte(err.Error()), 0)
+			C.duckdb_cast_function_set_row_error(info, (*C.char)(unsafe.Pointer(&message[0])), C.uint64_t(row), output) //nolint:gosec // copied
+			success = false
+		case kind == mapping.TypeDate:
+			unsafe.Slice((*int32)(numbers), count)[row] = int32(number) //nolint:gosec // DuckDB's memory for count rows
+		default:
+			unsafe.Slice((*int64)(numbers), count)[row] = number //nolint:gosec // as above
+		}
 	}
-	if minutes == "" {
-		minutes = "00"
+	return C.bool(success)
+}
+
+// zoned matches a time with an offset, also in forms that DuckDB rejects: without seconds, or with a space or a t.
+var zoned = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?([+-]\d\d(?::?\d\d)?)$`)
+
+// parseTime returns a string as DuckDB represents a value of kind, in UTC.
+func parseTime(text string, kind mapping.Type) (int64, error) {
+	canonical := text
+	if parts := zoned.FindStringSubmatch(text); parts != nil {
+		canonical = parts[1] + " " + parts[2] + cmp.Or(parts[3], ":00") + parts[4]
 	}
-	at, err := time.Parse(time.RFC3339Nano, parts[1]+"T"+parts[2]+seconds+parts[4]+":"+minutes)
-	place := strings.Index(text[from:], quoteText(value))
-	if err != nil || place < 0 {
-		return text
+	written, valid := defaultCast(canonical, kind)
+	if !valid {
+		return 0, invalidTime(text, kind)
 	}
-	utc := at.UTC().Format("2006-01-02 15:04:05.999999")
-	place += from + 1
-	return text[:place] + utc + strings.Repeat(" ", max(0, len(value)-len(utc))) + text[place+len(value):]
+	if !offsetEnd.MatchString(canonical) {
+		return written, nil
+	}
+	local, isTimestamp := defaultCast(canonical, mapping.TypeTimestamp)
+	if !isTimestamp { // only a time of day
+		canonical = "1970-01-01 " + strings.TrimSpace(canonical)
+		local, _ = defaultCast(canonical, mapping.TypeTimestamp)
+	}
+	utc, valid := defaultCast(canonical, mapping.TypeTimestampTZ)
+	offset := local - utc
+	switch {
+	case !valid:
+		return 0, invalidTime(text, kind)
+	case kind == mapping.TypeTimestampS:
+		return written - offset/second, nil
+	case kind == mapping.TypeTimestampMS:
+		return written - offset/millisecond, nil
+	case kind == mapping.TypeTime && offset != 0:
+		return ((written-offset)%day + day) % day, nil
+	case kind != mapping.TypeDate:
+		return written - offset, nil
+	case utc < written*day || utc >= (written+1)*day:
+		return 0, fmt.Errorf("%q is on another date in UTC; write TIMESTAMPTZ %s for the instant, or DATE '%s' for the date",
+			text, quoteText(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
+	}
+	return written, nil
+}
+
+// offsetEnd matches a time of day that is followed by an offset.
+var offsetEnd = regexp.MustCompile(`:[\d.]+[+-]\d`)
+
+func invalidTime(text string, kind mapping.Type) error {
+	return fmt.Errorf("invalid %s field format: %q, expected format is %s", timeTypes[kind].name, text, timeTypes[kind].format)
+}
+
+// defaultCast casts a string as DuckDB does by itself. It makes a list of it, because the functions that convert a
+// single value return 0 for an invalid one.
+func defaultCast(text string, kind mapping.Type) (number int64, valid bool) {
+	logical, value := mapping.CreateLogicalType(kind), mapping.CreateVarcharLength(text, mapping.IdxT(len(text)))
+	defer mapping.DestroyLogicalType(&logical)
+	defer mapping.DestroyValue(&value)
+	list := mapping.CreateListValue(logical, []mapping.Value{value})
+	if list.Ptr == nil {
+		return 0, false
+	}
+	defer mapping.DestroyValue(&list)
+	cast := mapping.GetListChild(list, 0)
+	defer mapping.DestroyValue(&cast)
+	switch kind {
+	case mapping.TypeTimestampS:
+		return mapping.TimestampSMembers(new(mapping.GetTimestampS(cast))), true
+	case mapping.TypeTimestampMS:
+		return mapping.TimestampMSMembers(new(mapping.GetTimestampMS(cast))), true
+	case mapping.TypeTimestampTZ:
+		return mapping.TimestampMembers(new(mapping.GetTimestampTZ(cast))), true
+	case mapping.TypeDate:
+		return int64(mapping.DateMembers(new(mapping.GetDate(cast)))), true
+	case mapping.TypeTime:
+		return mapping.TimeMembers(new(mapping.GetTime(cast))), true
+	default:
+		return mapping.TimestampMembers(new(mapping.GetTimestamp(cast))), true
+	}
 }

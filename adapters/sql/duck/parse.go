@@ -3,6 +3,7 @@ package duck
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,55 @@ func (n node) each(visit func(node)) {
 		eachIn(value, visit)
 	}
 }
+
+// walk calls visit for n and for every part below it, in an order that is the same each time.
+func (n node) walk(visit func(node)) {
+	visit(n)
+	for _, part := range slices.Sorted(maps.Keys(n)) {
+		eachIn(n[part], func(child node) { child.walk(visit) })
+	}
+}
+
+// has reports whether n or a part below it is of one of types.
+func (n node) has(types ...string) (found bool) {
+	n.walk(func(part node) { found = found || slices.Contains(types, part.text("type")) })
+	return found
+}
+
+// clone returns a copy of a part, or of a list of parts, that shares nothing with it.
+func clone(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		copied := make(map[string]any, len(v))
+		for name, part := range v {
+			copied[name] = clone(part)
+		}
+		return copied
+	case []any:
+		copied := make([]any, len(v))
+		for i, part := range v {
+			copied[i] = clone(part)
+		}
+		return copied
+	}
+	return value
+}
+
+func (n node) clone() node {
+	copied, _ := clone(map[string]any(n)).(map[string]any)
+	return copied
+}
+
+// become replaces n by other, where it stands. It keeps its alias.
+func (n node) become(other node) {
+	alias := n["alias"]
+	clear(n)
+	maps.Copy(n, other)
+	n["alias"] = alias
+}
+
+// top returns the outermost query of a parsed statement.
+func (n node) top() node { return nodes(n.list("statements"))[0].child("node") }
 
 func eachIn(value any, visit func(node)) {
 	switch v := value.(type) {
@@ -77,6 +127,24 @@ func (i *instance) parse(text string) (node, error) {
 		return parsed, nil
 	}
 	return nil, errSeveral
+}
+
+// withoutEnd returns a statement without its semicolon and the comments after that, so that it can be a subquery.
+func (i *instance) withoutEnd(text string) string {
+	if !strings.Contains(text, ";") {
+		return text
+	}
+	const before = "FROM ("
+	_, err := i.parse(before + text + "\n)")
+	if err == nil {
+		return text
+	}
+	characters := []rune(text)
+	end := PositionOf(fault.From(err)) - len(before) - 1
+	if end > 0 && end < len(characters) && characters[end] == ';' {
+		return string(characters[:end])
+	}
+	return text
 }
 
 // position is where a part stands in the statement, in characters from 0.

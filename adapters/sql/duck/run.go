@@ -2,19 +2,19 @@ package duck
 
 import (
 	"errors"
-	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 )
 
-// Source has the metrics that a statement names.
+// Source has the tables of a statement.
 type Source interface {
-	// Columns returns the tag keys of metrics, in the order of names.
-	Columns(names []string) ([]wire.Table, error)
-	// Samples returns the series for each of selects.
-	Samples(selects []wire.Select) ([][]Series, error)
+	// Do returns the response to a request other than Done, which the caller owns. Calls do not overlap.
+	Do(request wire.Request) (wire.Response, error)
 }
 
 // timestamps is how a result in text writes times, as strftime does.
@@ -27,99 +27,205 @@ var options = map[statement.Format]string{
 	statement.Parquet: "FORMAT parquet, COMPRESSION zstd",
 }
 
-// Run writes the result of a statement to o.Output. Call it once in a process.
-func Run(text string, format statement.Format, o Options, source Source) error {
+// Database is a DuckDB that is ready for one statement.
+type Database struct {
+	*instance
+	options Options
+}
+
+// Open does all that does not depend on the statement.
+func Open(o Options) (*Database, error) {
 	i, err := open(o)
+	return &Database{instance: i, options: o}, err
+}
+
+// Close frees the database.
+func (d *Database) Close() { d.close() }
+
+// run is the state of a statement.
+type run struct {
+	db        *Database
+	renderer  *renderer
+	constants *constants
+
+	sql       string            // that DuckDB runs
+	positions map[string]string // in the client's statement, of those in sql; nil if sql is that statement
+
+	columns   map[string][]column // of the metrics that the statement names
+	tables    map[string]*table   // their samples
+	functions int                 // how many were registered
+	results   map[statement.PromQL]*table
+
+	steps     []step            // what the nodes computed, for EXPLAIN
+	obstacles map[string]string // why a metric is scanned
+
+	heldBytesLeft atomic.Int64
+	scans         atomic.Int64 // how many have begun
+	source        struct {
+		sync.Mutex
+		Source
+		failure error // the first error of a table function, of which DuckDB keeps only the message
+	}
+}
+
+// Run writes the result of a statement to the output. Call it once.
+func (d *Database) Run(start wire.Start, source Source) error {
+	r := &run{
+		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
+		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
+		obstacles: map[string]string{},
+	}
+	r.source.Source = source
+	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
+	err := r.execute(start)
+	if failure := r.failure(); err != nil && failure != nil {
+		return failure
+	}
+	return err
+}
+
+func (r *run) execute(start wire.Start) error {
+	text, explain := cutExplain(start.Text)
+	parsed, err := r.db.parse(text)
 	if err != nil {
 		return err
 	}
-	defer i.close()
-	if err := i.exec(begin); err != nil {
+	locate(parsed, charactersOf(text))
+	if err := r.db.refuseCalls(parsed); err != nil {
 		return err
 	}
-	parsed, err := i.parse(text)
-	if err != nil {
+	r.sql = r.db.withoutEnd(text)
+	if err := r.db.setClock(start.Now); err != nil {
 		return err
 	}
-	if utc := inUTC(text, parsed); utc != text {
-		text = utc
-		if parsed, err = i.parse(text); err != nil {
+	if err := r.makeTables(parsed); err != nil {
+		return err
+	}
+	if err := r.preparePromQL(parsed); err != nil {
+		return err
+	}
+	r.constants = newConstants(r.renderer, parsed, r.columns)
+	if parsed, err = r.rewrite(parsed); err != nil {
+		return err
+	}
+	if err := r.selectSamples(parsed); err != nil {
+		return err
+	}
+	if explain != "" {
+		if err := r.explain(explain); err != nil {
 			return err
 		}
 	}
-	locate(parsed, charactersOf(text))
-	if err := i.refuseCalls(parsed); err != nil {
-		return err
+	if start.Format == statement.Arrow {
+		return r.located(r.db.writeArrow(r.sql, r.db.options.Output), "")
 	}
-	if err := i.makeTables(parsed, source); err != nil {
-		return err
+	before, after := "COPY (", "\n)"
+	if parsed.top().child("from_table").text("type") == typeShow { // COPY takes DESCRIBE only as a subquery
+		before, after = "COPY (FROM (", "\n))"
 	}
-	if format == statement.Arrow {
-		return i.writeArrow(text, o.Output)
-	}
-	return i.copy(text, " TO "+quoteText(o.Output)+" ("+options[format]+")")
+	err = r.db.exec(before + r.sql + after + " TO " + quoteText(r.db.options.Output) + " (" + options[start.Format] + ")")
+	return r.located(err, before)
 }
 
-// begin starts the only transaction, so that now() is the same when samples are selected and when the statement runs.
-const begin = "BEGIN TRANSACTION"
-
-// copy writes the result of a statement that parse accepted.
-func (i *instance) copy(text, to string) error {
-	const before = "COPY ("
-	err := i.exec(before + text + "\n)" + to)
+// located returns an error of r.sql, in front of which other SQL stood, with its position in the client's statement.
+func (r *run) located(err error, before string) error {
 	e := (*fault.Error)(nil)
 	if !errors.As(err, &e) || PositionOf(e) <= len(before) {
 		return err
 	}
-	position := PositionOf(e) - len(before)
-	characters := []rune(text)
-	if position <= len(characters) && characters[position-1] == ';' && position > 1 {
-		return i.copy(string(characters[:position-1]), to) // it ends there; comments may follow
+	position := strconv.Itoa(PositionOf(e) - len(before) - 1)
+	if r.positions != nil {
+		position = r.positions[position]
 	}
-	return fault.New(e.Kind(), e.Code(), e.Message()).WithDetail(DetailPosition, position)
+	return at(fault.New(e.Kind(), e.Code(), e.Message()), position)
+}
+
+// do sends a request to the source. It is safe for concurrent use.
+func (r *run) do(request wire.Request) (wire.Response, error) {
+	r.source.Lock()
+	defer r.source.Unlock()
+	return r.source.Do(request)
+}
+
+// fail records the error of a table function, and returns its message. It is safe for concurrent use.
+func (r *run) fail(err error) string {
+	r.source.Lock()
+	defer r.source.Unlock()
+	if r.source.failure == nil {
+		r.source.failure = err
+	}
+	return err.Error()
+}
+
+func (r *run) failure() error {
+	r.source.Lock()
+	defer r.source.Unlock()
+	return r.source.failure
+}
+
+// hold counts series as held until the statement ends, and reports whether they fit. It is safe for concurrent use.
+func (r *run) hold(series []wire.Series) (fits bool) {
+	var bytes int64
+	for i := range series {
+		bytes += series[i].Bytes()
+	}
+	if r.heldBytesLeft.Add(-bytes) < 0 {
+		r.heldBytesLeft.Add(bytes)
+		return false
+	}
+	return true
 }
 
 // makeTables makes a view for each metric that the statement names.
-func (i *instance) makeTables(parsed node, source Source) error {
+func (r *run) makeTables(parsed node) error {
 	names, err := tableNames(parsed)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	known, err := source.Columns(names)
+	known, err := r.do(wire.Request{Columns: names})
 	if err != nil {
 		return err
 	}
-	columns := map[string][]column{}
-	var metrics []string
 	for n, name := range names {
-		if known[n].Exists {
-			metrics, columns[name] = append(metrics, name), columnsOf(known[n].TagKeys)
+		if known.Tables[n].Exists {
+			r.columns[name] = columnsOf(known.Tables[n].TagKeys)
 		}
 	}
-	if unknown := unknownTables(parsed, columns, nil); len(unknown) > 0 {
+	if unknown := unknownTables(parsed, r.columns, nil); len(unknown) > 0 {
 		return noMetric(unknown[0].text("table_name"), unknown[0].text(position))
 	}
-	if len(metrics) == 0 {
-		return nil
-	}
-	selected := i.selects(parsed, columns)
-	selects := make([]wire.Select, len(metrics))
-	for n, name := range metrics {
-		selects[n] = *selected[name]
-	}
-	found, err := source.Samples(selects)
-	if err != nil {
-		return err
-	}
-	for n, name := range metrics {
-		t := &table{columns: columns[name]}
-		t.fillWith(found[n])
-		function := fmt.Sprintf("samples_of_table_%d", n+1)
-		if err := i.register(function, t); err != nil {
+	for _, name := range names {
+		if r.columns[name] == nil {
+			continue
+		}
+		r.tables[name] = &table{columns: r.columns[name], selected: everything(name)}
+		function, err := r.register("samples", r.tables[name])
+		if err != nil {
 			return err
 		}
-		if err := i.exec("CREATE VIEW " + quoteName(name) + " AS FROM " + function + "()"); err != nil {
+		if err := r.db.exec("CREATE VIEW " + quoteName(name) + " AS FROM " + function + "()"); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// selectSamples narrows the tables of metrics to what the statement needs. For joins it has the samples counted, since
+// DuckDB keeps the smaller side in memory and streams the other.
+func (r *run) selectSamples(parsed node) error {
+	joins := parsed.has("JOIN", "SUBQUERY")
+	for name, selected := range selects(parsed, r.columns, r.constants) {
+		t := r.tables[name]
+		if t == nil {
+			continue
+		}
+		t.selected, t.scanned = *selected, true
+		if joins {
+			counted, err := r.do(wire.Request{Count: selected})
+			if err != nil {
+				return err
+			}
+			t.rows = counted.Count
 		}
 	}
 	return nil

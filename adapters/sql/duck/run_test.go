@@ -2,8 +2,6 @@ package duck_test
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,61 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 )
-
-// source has metrics by name, and records what was read of them.
-type source struct {
-	tables map[string][]duck.Series
-	read   []wire.Select
-}
-
-func (s *source) Columns(names []string) ([]wire.Table, error) {
-	tables := make([]wire.Table, len(names))
-	for i, name := range names {
-		series, exists := s.tables[name]
-		tables[i].Exists = exists
-		for _, one := range series {
-			for k := 0; k < len(one.Tags); k += 2 {
-				tables[i].TagKeys = append(tables[i].TagKeys, one.Tags[k])
-			}
-		}
-		slices.Sort(tables[i].TagKeys)
-		tables[i].TagKeys = slices.Compact(tables[i].TagKeys)
-	}
-	return tables, nil
-}
-
-func (s *source) Samples(selects []wire.Select) (all [][]duck.Series, err error) {
-	s.read = selects
-	for _, one := range selects {
-		all = append(all, slices.Clone(s.tables[one.Metric]))
-	}
-	return all, nil
-}
-
-func newSource() *source {
-	second := func(values ...float64) []rawdata.Column {
-		return []rawdata.Column{rawdata.NewRegularColumn(0, 1e6, values)}
-	}
-	return &source{tables: map[string][]duck.Series{
-		"cpu": {
-			{Tags: []string{"host", "a", "zone", "x"}, Columns: second(1, 2, 3)},
-			{Tags: []string{"host", "b"}, Columns: second(4, metric.StaleMarker, 6)},
-		},
-		"mem":       {{Tags: []string{"host", "a"}, Columns: second(10, 20, 30)}},
-		"http.time": {{Tags: []string{"Time", "x", "value", "y"}, Columns: second(7)}},
-	}}
-}
-
-func run(t *testing.T, s *source, text string, format statement.Format) (string, error) {
-	t.Helper()
-	out := filepath.Join(t.TempDir(), "result")
-	err := duck.Run(text, format, duck.Options{MemoryBytesMax: 128 << 20, Threads: 2, Output: out}, s)
-	result, _ := os.ReadFile(out) // missing after an error
-	return string(result), err
-}
 
 func TestMetricsAreTables(t *testing.T) {
 	for text, want := range map[string]string{
@@ -85,6 +30,13 @@ func TestMetricsAreTables(t *testing.T) {
 		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND '1970-01-01 01:00+01'":                                           "n\n2\n",
 		"SELECT count(*) AS n FROM cpu WHERE time < TIMESTAMP '1970-01-01T05:30:02+05:30' AND host <> 'é'":                                                    "n\n3\n",
 		"SELECT count(*) AS n FROM cpu WHERE time IN ('1970-01-01 01:00:00+01:00') AND host <> '1970-01-01 01:00:00+01:00'":                                   "n\n2\n",
+		"SHOW TABLES;": "name\ncpu\nhttp.time\nmem\n",
+		"SELECT t.name FROM (SHOW TABLES FROM main) t WHERE name LIKE 'm%'":                   "name\nmem\n",
+		"SELECT column_names[3:] AS c, column_types[2:3] AS t FROM (SHOW ALL TABLES) LIMIT 1": "c,t\n\"[host, zone]\",\"[DOUBLE, VARCHAR]\"\n",
+		"DESCRIBE mem": "column_name,column_type,null,key,default,extra\ntime,TIMESTAMP,YES,,,\nvalue,DOUBLE,YES,,,\nhost,VARCHAR,YES,,,\n",
+		"SELECT max, count FROM (SUMMARIZE cpu) WHERE column_name = 'value'":                         "max,count\n6.0,5\n",
+		"SELECT count(*) AS n FROM cpu WHERE host = 'a\x01'":                                         "n\n0\n",
+		"SELECT value FROM mem WHERE host IN ('', 'a', '" + strings.Repeat("x", 9000) + "') LIMIT 1": "value\n10.0\n",
 		"SELECT 1 AS one /* ; */;;": "one\n1\n",
 		"WITH cpu AS (SELECT max(value) AS most FROM cpu) SELECT most FROM cpu": "most\n6.0\n",
 	} {
@@ -99,21 +51,28 @@ func TestWrongStatements(t *testing.T) {
 		code, message string
 		position      int
 	}{
-		"SELECT FORM x y":                            {duck.CodeInvalid, `syntax error at or near "y"`, 15},
-		"SELECT 'é', hst FROM cpu":                   {duck.CodeInvalid, `Referenced column "hst" not found`, 13},
-		"SELECT hst FROM cpu":                        {duck.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8},
-		"SELECT * FROM nope":                         {"metric_not_found", `no metric is called "nope"`, 15},
-		"SELECT 1; SELECT 2":                         {duck.CodeInvalid, "there are several statements", 0},
-		"-- nothing":                                 {duck.CodeInvalid, "there is no statement", 0},
-		"SELECT a.value, b.value FROM cpu a, mem b":  {duck.CodeInvalid, "two columns of the result", 0},
-		"SELECT * FROM CPU JOIN cpu USING (time)":    {duck.CodeInvalid, "differ only in case", 0},
-		"SELECT value FROM cpu WHERE host::INT = 12": {duck.CodeInvalid, "Could not convert string", 0},
-		"SELECT * FROM cpu WHERE time > 'yesterday'": {duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32},
-		"SELECT * FROM cpu WHERE time > 5":           {duck.CodeInvalid, "Cannot compare values", 30},
-		"SELECT 'é', read_text('x') FROM cpu":        {duck.CodeInvalid, "x", 13},
-		"SELECT 'é' FROM Read_Text('x')":             {duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17},
-		"SELECT averge(value) FROM cpu":              {duck.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8},
-		"; SELECT 1":                                 {duck.CodeInvalid, `syntax error at or near ";"`, 1},
+		"SELECT FORM x y":                                         {duck.CodeInvalid, `syntax error at or near "y"`, 15},
+		"SELECT 'é', hst FROM cpu":                                {duck.CodeInvalid, `Referenced column "hst" not found`, 13},
+		"SELECT hst FROM cpu":                                     {duck.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8},
+		"SELECT * FROM nope":                                      {"metric_not_found", `no metric is called "nope"`, 15},
+		"SELECT 1; SELECT 2":                                      {duck.CodeInvalid, "there are several statements", 0},
+		"-- nothing":                                              {duck.CodeInvalid, "there is no statement", 0},
+		"SELECT a.value, b.value FROM cpu a, mem b":               {duck.CodeInvalid, "two columns of the result", 0},
+		"SELECT * FROM CPU JOIN cpu USING (time)":                 {duck.CodeInvalid, "differ only in case", 0},
+		"SELECT value FROM cpu WHERE host::INT = 12":              {duck.CodeInvalid, "Could not convert string", 0},
+		"SELECT * FROM cpu WHERE time > 'yesterday'":              {duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32},
+		"SELECT * FROM cpu WHERE time > 5":                        {duck.CodeInvalid, "Cannot compare values", 30},
+		"SELECT 'é', read_text('x') FROM cpu":                     {duck.CodeInvalid, "x", 13},
+		"SELECT 'é' FROM Read_Text('x')":                          {duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17},
+		"SELECT averge(value) FROM cpu":                           {duck.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8},
+		"/* é */ EXPLAIN SELECT hst FROM cpu":                     {duck.CodeInvalid, `Referenced column "hst" not found`, 24},
+		"SELECT 1e3, avg(value), host::INT FROM cpu GROUP BY ALL": {duck.CodeInvalid, "Could not convert string", 29},
+		"SELECT '2025-10-26T00:00:00+02:00'::DATE":                {duck.CodeInvalid, "write TIMESTAMPTZ", 35},
+		"FROM promql('up', now(), now(), INTERVAL 1 MONTH)":       {duck.CodeInvalid, "step must be", 0},
+		"FROM promql('up', '1971-01-01', '1970-01-01', 60)":       {duck.CodeInvalid, "from is after to", 0},
+		"FROM promql(NULL)":                                       {duck.CodeInvalid, "an argument is NULL", 0},
+		"SELECT hst FROM promql('mem')":                           {duck.CodeInvalid, `Referenced column "hst" not found`, 8},
+		"; SELECT 1":                                              {duck.CodeInvalid, `syntax error at or near ";"`, 1},
 	} {
 		_, err := run(t, newSource(), text, statement.JSON)
 		e := (*fault.Error)(nil)
@@ -130,7 +89,8 @@ func TestNothingButMetrics(t *testing.T) {
 		"SELECT * FROM read_parquet('https://127.0.0.1/x')", "SELECT * FROM glob('/*')",
 		"COPY cpu TO '/dev/null'", "ATTACH 'x.db'", "INSTALL httpfs", "LOAD httpfs", "PRAGMA database_list", "SET threads = 64",
 		"SET enable_external_access = true", "EXPORT DATABASE 'x'", "CREATE TABLE x (a INT)", "DROP VIEW cpu", "CHECKPOINT", "CALL pragma_version()",
-		"SELECT 1) TO '/dev/null'; COPY (SELECT 1", "SELECT 1 /*", "EXPLAIN ANALYZE SELECT 1",
+		"SELECT 1) TO '/dev/null'; COPY (SELECT 1", "SELECT 1 /*", "EXPLAIN ANALYZE COPY (SELECT 1) TO '/dev/null'",
+		"EXPLAIN ANALYZE FROM read_text('/etc/passwd')", "DESCRIBE FROM read_text('/etc/passwd')", "SUMMARIZE '/etc/passwd'",
 		"SELECT * FROM query('COPY (SELECT 1) TO ''/dev/null''')",
 	} {
 		if got, err := run(t, newSource(), text, statement.JSON); err == nil || fault.KindOf(err) == fault.Internal {
@@ -146,29 +106,30 @@ func TestReadsWhatIsNeeded(t *testing.T) {
 	a := []wire.Match{{Key: "host", Values: []string{"a"}}}
 	for text, want := range map[string][]wire.Select{
 		"SELECT * FROM cpu": all,
-		"SELECT * FROM cpu WHERE time >= '1970-01-01 00:00:10' AND host = 'a'":                                                  {{Metric: "cpu", From: 10*second - 1, To: to, Tags: a}},
-		"SELECT * FROM cpu c WHERE c.time BETWEEN TIMESTAMP '1970-01-01 00:00:10' AND make_timestamp(20000000)":                 {{Metric: "cpu", From: 10*second - 1, To: 20*second + 1}},
-		"SELECT * FROM cpu WHERE '1970-01-01 00:00:10'::TIMESTAMP + INTERVAL 5 SECOND > time AND 'a' = host":                    {{Metric: "cpu", From: from, To: 15*second + 1, Tags: a}},
+		"SELECT * FROM cpu WHERE time >= '1970-01-01 00:00:10' AND host = 'a'":                                                  {{Metric: "cpu", From: 10 * second, To: to, Tags: a}},
+		"SELECT * FROM cpu c WHERE c.time BETWEEN TIMESTAMP '1970-01-01 00:00:10' AND make_timestamp(20000000)":                 {{Metric: "cpu", From: 10 * second, To: 20 * second}},
+		"SELECT * FROM cpu WHERE '1970-01-01 00:00:10'::TIMESTAMP + INTERVAL 5 SECOND > time AND 'a' = host":                    {{Metric: "cpu", From: from, To: 15*second - 1, Tags: a}},
 		"SELECT * FROM cpu WHERE host IN ('a', 'b') AND value > 3":                                                              {{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "host", Values: []string{"a", "b"}}}}},
 		"SELECT * FROM cpu WHERE time > '1970-01-01' OR host = 'a'":                                                             all,
 		"SELECT * FROM cpu WHERE NOT host = 'a'":                                                                                all,
 		"SELECT * FROM cpu WHERE time > '1970-01-01'::TIMESTAMP + INTERVAL (random() * 10) SECOND":                              all,
 		"SELECT * FROM cpu AS c(value, time) WHERE host = 'a'":                                                                  all,
 		"SELECT * FROM (SELECT zone AS host FROM cpu) WHERE host = 'a'":                                                         all,
-		"SELECT cpu.value FROM cpu JOIN mem USING (time, host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":               {{Metric: "cpu", From: 10*second - 1, To: to, Tags: a}, {Metric: "mem", From: 10*second - 1, To: to, Tags: a}},
+		"SELECT cpu.value FROM cpu JOIN mem USING (time, host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":               {{Metric: "cpu", From: 10*second + 1, To: to, Tags: a}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a}},
 		"SELECT cpu.value FROM cpu ASOF JOIN mem ON cpu.time >= mem.time WHERE mem.time < '1970-01-01 00:00:10' AND zone = 'x'": {{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "zone", Values: []string{"x"}}}}, {Metric: "mem", From: from, To: to}},
 		"SELECT x.value FROM cpu x JOIN cpu y USING (time) WHERE x.host = 'a' AND y.host = 'b'":                                 all,
 		"SELECT value FROM cpu WHERE host = 'a' AND time < (SELECT max(time) FROM cpu WHERE host = 'a')":                        {{Metric: "cpu", From: from, To: to, Tags: a}},
 		"SELECT value FROM cpu WHERE host = 'a' UNION ALL SELECT value FROM cpu":                                                all,
 		"SELECT value FROM cpu TABLESAMPLE reservoir(1) WHERE host = 'a'":                                                       all,
 		"SELECT value FROM cpu POSITIONAL JOIN (SELECT 1 AS one) WHERE host = 'b'":                                              all,
-		"SELECT value FROM mem SEMI JOIN cpu USING (host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":                    {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: 10*second - 1, To: to, Tags: a}},
+		"SELECT value FROM mem SEMI JOIN cpu USING (host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":                    {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a}},
 		"SELECT (SELECT max(m.value) FROM mem m WHERE m.host = c.host AND c.host = 'a') AS most FROM cpu c":                     {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: from, To: to}},
 	} {
 		s := newSource()
 		if _, err := run(t, s, text, statement.CSV); err != nil {
 			t.Errorf("%s\n%v", text, err)
 		}
+		slices.SortFunc(s.read, func(a, b wire.Select) int { return strings.Compare(a.Metric, b.Metric) })
 		if diff := cmp.Diff(want, s.read); diff != "" {
 			t.Errorf("%s\n(-want +got):\n%s", text, diff)
 		}
@@ -178,15 +139,13 @@ func TestReadsWhatIsNeeded(t *testing.T) {
 // TestNowIsGiven asks for the time in each way that DuckDB knows, and selects samples by it.
 func TestNowIsGiven(t *testing.T) {
 	s := newSource()
-	out := filepath.Join(t.TempDir(), "result")
 	const text = `SELECT count(*) AS n, CAST(now() AS VARCHAR) AS a, CAST(current_timestamp AS VARCHAR) AS b, CAST(get_current_timestamp() AS VARCHAR) AS c,
 		CAST(transaction_timestamp() AS VARCHAR) AS d, CAST(today() AS VARCHAR) AS e, CAST(current_date AS VARCHAR) AS f
 		FROM cpu WHERE time >= now() - INTERVAL 1 SECOND`
-	now := time.Date(1970, 1, 1, 0, 0, 2, 500_000_000, time.UTC)
-	err := duck.Run(text, statement.CSV, duck.Options{MemoryBytesMax: 128 << 20, Threads: 2, Output: out, Now: now}, s)
-	got, _ := os.ReadFile(out) // missing after an error
+	s.now = time.Date(1970, 1, 1, 0, 0, 2, 500_000_000, time.UTC)
+	got, err := run(t, s, text, statement.CSV)
 	const at, day = "1970-01-01 00:00:02.5+00", "1970-01-01"
-	if want := "n,a,b,c,d,e,f\n2," + strings.Repeat(at+",", 4) + day + "," + day + "\n"; err != nil || string(got) != want {
+	if want := "n,a,b,c,d,e,f\n2," + strings.Repeat(at+",", 4) + day + "," + day + "\n"; err != nil || got != want {
 		t.Errorf("%v\n%swant\n%s", err, got, want)
 	}
 	if len(s.read) != 1 || s.read[0].From < 1_499_000 || s.read[0].From > 1_500_000 {

@@ -1,111 +1,95 @@
 package duck
 
-/*
-#include <stdint.h>
-#include <stdlib.h>
-
-void raftmetrics_scan_bind(void *);
-void raftmetrics_scan_init(void *);
-void raftmetrics_scan_next(void *, void *);
-void raftmetrics_scan_drop(void *);
-
-static void *keep_handle(uintptr_t handle) {
-	uintptr_t *kept = malloc(sizeof handle);
-	*kept = handle;
-	return kept;
-}
-*/
-import "C"
-
 import (
-	"errors"
-	"runtime/cgo"
-	"sync/atomic"
-	"unsafe"
+	"sync"
 
-	"github.com/duckdb/duckdb-go/v2/mapping"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
-// piece is a part of a table that fits one chunk: samples lo to hi, exclusive, of a column of a series.
-type piece struct {
-	series, column int
-	lo, hi         int
-}
-
-// scan is one pass over a table. Several threads take pieces of it.
+// scan is one pass over a table. Several threads take pieces of it. It holds one page at a time.
 type scan struct {
+	run     *run
 	table   *table
 	columns []int // what each column of the result is in table.columns
-	next    atomic.Int64
+
+	mu struct {
+		sync.Mutex
+		number      int           // by which the source knows the scan; 0 before the first page
+		last        bool          // no page follows
+		series      []wire.Series // of the page that are not finished
+		column, row int           // where the first of them goes on
+	}
 }
 
-// register makes a table function that returns t.
-func (i *instance) register(function string, t *table) error {
-	f := mapping.CreateTableFunction()
-	defer mapping.DestroyTableFunction(&f)
-	mapping.TableFunctionSetName(f, function)
-	mapping.TableFunctionSetExtraInfo(f, keep(t), C.raftmetrics_scan_drop)
-	mapping.TableFunctionSetBind(f, C.raftmetrics_scan_bind)
-	mapping.TableFunctionSetInit(f, C.raftmetrics_scan_init)
-	mapping.TableFunctionSetFunction(f, C.raftmetrics_scan_next)
-	mapping.TableFunctionSupportsProjectionPushdown(f, true)
-	if mapping.RegisterTableFunction(i.conn, f) == mapping.StateError {
-		return errors.New("register a table function")
+// next returns the next rows, at most rowsMax. It returns none only at the end of the table.
+func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
+	m := &s.mu
+	m.Lock()
+	defer m.Unlock()
+	for rows < rowsMax {
+		if len(m.series) == 0 {
+			if m.last || rows > 0 {
+				break
+			}
+			if err := s.nextPage(); err != nil {
+				return nil, 0, err
+			}
+			continue
+		}
+		series := &m.series[0]
+		if m.column == len(series.Columns) {
+			m.series, m.column = m.series[1:], 0
+			continue
+		}
+		samples := &series.Columns[m.column]
+		count := min(samples.Len()-m.row, rowsMax-rows)
+		if count > 0 {
+			pieces = append(pieces, piece{series: series, samples: samples, lo: m.row, hi: m.row + count})
+		}
+		rows, m.row = rows+count, m.row+count
+		if m.row == samples.Len() {
+			m.column, m.row = m.column+1, 0
+		}
+	}
+	return pieces, rows, nil
+}
+
+// nextPage reads a page. The lock is held.
+func (s *scan) nextPage() error {
+	m, first := &s.mu, s.mu.number == 0
+	m.series, m.last = nil, true
+	if held := s.table.held.Load(); first && held != nil {
+		m.series = *held
+		return nil
+	}
+	if first {
+		m.number = int(s.run.scans.Add(1))
+	}
+	page, err := s.run.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: s.table.selected}})
+	if err != nil {
+		return err
+	}
+	for i := range page.Series {
+		columns := page.Series[i].Columns
+		for j := range columns {
+			columns[j] = finite(columns[j]) // as aggregations do
+		}
+		s.table.read.Add(int64(rawdata.LenOf(columns)))
+	}
+	m.series, m.last = page.Series, !page.More
+	// Self-joins and recursive queries scan a table again, the latter thousands of times.
+	if first && m.last && s.run.hold(page.Series) {
+		s.table.held.Store(&page.Series)
 	}
 	return nil
 }
 
-// keep returns a pointer to value that C can keep. raftmetrics_scan_drop frees it.
-func keep(value any) unsafe.Pointer { return C.keep_handle(C.uintptr_t(cgo.NewHandle(value))) }
-
-func kept[T any](pointer unsafe.Pointer) T {
-	value, _ := cgo.Handle(*(*C.uintptr_t)(pointer)).Value().(T)
-	return value
-}
-
-//export raftmetrics_scan_drop
-func raftmetrics_scan_drop(pointer unsafe.Pointer) {
-	cgo.Handle(*(*C.uintptr_t)(pointer)).Delete()
-	C.free(pointer)
-}
-
-//export raftmetrics_scan_bind
-func raftmetrics_scan_bind(pointer unsafe.Pointer) {
-	info := mapping.BindInfo{Ptr: pointer}
-	t := kept[*table](mapping.BindGetExtraInfo(info))
-	for _, c := range t.columns {
-		kind := mapping.CreateLogicalType(c.kind)
-		mapping.BindAddResultColumn(info, c.name, kind)
-		mapping.DestroyLogicalType(&kind)
+// close ends a scan that the statement did not need to finish, as with LIMIT.
+func (s *scan) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.number != 0 && !s.mu.last {
+		_, _ = s.run.do(wire.Request{CloseScan: s.mu.number}) // if the node is gone, the process is about to end
 	}
-	mapping.BindSetCardinality(info, mapping.IdxT(t.rows), true)
-}
-
-//export raftmetrics_scan_init
-func raftmetrics_scan_init(pointer unsafe.Pointer) {
-	info := mapping.InitInfo{Ptr: pointer}
-	s := &scan{table: kept[*table](mapping.InitGetExtraInfo(info))}
-	for i := range mapping.InitGetColumnCount(info) {
-		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the number of the row
-	}
-	mapping.InitSetInitData(info, keep(s), C.raftmetrics_scan_drop)
-	mapping.InitSetMaxThreads(info, mapping.IdxT(max(1, len(s.table.pieces))))
-}
-
-//export raftmetrics_scan_next
-func raftmetrics_scan_next(pointer, output unsafe.Pointer) {
-	s := kept[*scan](mapping.FunctionGetInitData(mapping.FunctionInfo{Ptr: pointer}))
-	chunk := mapping.DataChunk{Ptr: output}
-	at := int(s.next.Add(1)) - 1
-	if at >= len(s.table.pieces) {
-		mapping.DataChunkSetSize(chunk, 0)
-		return
-	}
-	p := s.table.pieces[at]
-	for i, column := range s.columns {
-		if column >= 0 && column < len(s.table.columns) {
-			s.table.fill(mapping.DataChunkGetVector(chunk, mapping.IdxT(i)), column, p)
-		}
-	}
-	mapping.DataChunkSetSize(chunk, mapping.IdxT(p.hi-p.lo))
 }

@@ -1,11 +1,9 @@
 package duck
 
 import (
-	"encoding/json"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -14,14 +12,14 @@ import (
 // selection finds out which samples a statement needs at most. DuckDB applies all conditions itself, so it is enough
 // that no sample is missing. Conditions count that a WHERE clause puts on columns of a table in its own FROM clause.
 type selection struct {
-	instance *instance
-	columns  map[string][]column     // of each table
-	selects  map[string]*wire.Select // of each table, once it was seen
+	constants *constants
+	columns   map[string][]column     // of each table
+	selects   map[string]*wire.Select // of each table, once it was seen
 }
 
 // selects returns what to read of each of the tables.
-func (i *instance) selects(parsed node, columns map[string][]column) map[string]*wire.Select {
-	s := &selection{instance: i, columns: columns, selects: map[string]*wire.Select{}}
+func selects(parsed node, columns map[string][]column, c *constants) map[string]*wire.Select {
+	s := &selection{constants: c, columns: columns, selects: map[string]*wire.Select{}}
 	s.visit(parsed)
 	return s.selects
 }
@@ -36,7 +34,7 @@ type reference struct {
 // visit reads a part of a statement and all below it.
 func (s *selection) visit(n node) {
 	switch n.text("type") {
-	case "SELECT_NODE":
+	case typeSelect:
 		references := s.from(n.child("from_table"), true)
 		s.where(n.child("where_clause"), references)
 		for _, r := range references {
@@ -132,7 +130,10 @@ func nodes(list []any) (nodes []node) {
 	return nodes
 }
 
-const typeColumn = "COLUMN_REF"
+const (
+	typeColumn = "COLUMN_REF"
+	typeSelect = "SELECT_NODE"
+)
 
 // mirrored are the comparisons with their sides exchanged.
 var mirrored = map[string]string{
@@ -166,30 +167,37 @@ func (s *selection) compare(comparison string, left node, references []*referenc
 		}
 		switch c := s.columns[r.name][at]; {
 		case c.name == columnTime && len(values) == 1:
-			s.limitTime(&r.read, comparison, values[0])
+			if instant, known := s.constants.instant(values[0]); known {
+				limitTime(&r.read, comparison, instant)
+			}
 		case c.tag != "" && comparison == "COMPARE_EQUAL":
 			matchTag(&r.read, c.tag, values)
 		}
 	}
 }
 
-// limitTime applies a comparison of the column time. Bounds are widened by a microsecond, because the other side may be
-// more exact than timestamps are.
-func (s *selection) limitTime(read *wire.Select, comparison string, value node) {
-	instant, known := s.instance.instant(value)
-	if !known {
-		return
-	}
-	if comparison != "COMPARE_LESSTHAN" && comparison != "COMPARE_LESSTHANOREQUALTO" {
-		read.From = max(read.From, instant-1)
-	}
-	if comparison != "COMPARE_GREATERTHAN" && comparison != "COMPARE_GREATERTHANOREQUALTO" {
-		read.To = min(read.To, instant+1)
+// limitTime applies a comparison of the column time.
+func limitTime(read *wire.Select, comparison string, with instant) {
+	switch comparison {
+	case "COMPARE_GREATERTHAN":
+		read.From = max(read.From, with.floor+1)
+	case "COMPARE_GREATERTHANOREQUALTO":
+		read.From = max(read.From, with.ceiling)
+	case "COMPARE_LESSTHAN":
+		read.To = min(read.To, with.ceiling-1)
+	case "COMPARE_LESSTHANOREQUALTO":
+		read.To = min(read.To, with.floor)
+	default:
+		read.From, read.To = max(read.From, with.ceiling), min(read.To, with.floor)
 	}
 }
 
-// matchedValuesMax bounds the values that other nodes compare a tag with: those of 03c388b take no more.
-const matchedValuesMax = 1000
+// These bound the values that other nodes compare a tag with. Nodes of earlier releases reject more, longer ones, and
+// control characters, so only DuckDB applies such a condition.
+const (
+	matchedValuesMax = 1000
+	matchedBytesMax  = 8 << 10
+)
 
 // matchTag applies the condition that a tag has one of values.
 func matchTag(read *wire.Select, key string, values []node) {
@@ -197,83 +205,22 @@ func matchTag(read *wire.Select, key string, values []node) {
 	for _, value := range values {
 		constant := value.child("value")
 		text, is := constant["value"].(string)
-		if value.text("class") != "CONSTANT" || !is || text == "" || constant.child("type").text("id") != "VARCHAR" {
+		if value.text("class") != "CONSTANT" || !is || constant.child("type").text("id") != "VARCHAR" {
 			return
 		}
-		match.Values = append(match.Values, text)
+		if len(text) > matchedBytesMax || strings.ContainsFunc(text, unicode.IsControl) {
+			return
+		}
+		if text != "" { // which no tag is
+			match.Values = append(match.Values, text)
+		}
 	}
-	if len(match.Values) <= matchedValuesMax && len(read.Tags) < metric.MatchersMax &&
+	if len(match.Values) == 0 {
+		read.From, read.To = int64(metric.TimestampMax), int64(metric.TimestampMin)
+		return
+	}
+	if len(match.Values) <= matchedValuesMax && len(read.Tags) < metric.MatchersMax-metric.PartMatchersMax &&
 		!slices.ContainsFunc(read.Tags, func(m wire.Match) bool { return m.Key == key }) {
 		read.Tags = append(read.Tags, match)
 	}
-}
-
-// steady are the functions that return the same at each call in a transaction, as far as times are made of them.
-var steady = map[string]bool{
-	"now": true, "get_current_timestamp": true, "current_timestamp": true, "transaction_timestamp": true, "current_date": true, "today": true,
-	"+": true, "-": true, "*": true, "/": true, "trunc": true, "date_trunc": true, "make_timestamp": true, "make_date": true,
-	"to_timestamp": true, "epoch_ms": true, "ago": true, "to_years": true, "to_months": true, "to_weeks": true, "to_days": true,
-	"to_hours": true, "to_minutes": true, "to_seconds": true, "to_milliseconds": true, "to_microseconds": true,
-}
-
-// isSteady reports whether an expression has the same value for all rows.
-func isSteady(n node) bool {
-	switch n.text("class") {
-	case "CONSTANT":
-		return true
-	case "CAST":
-		return isSteady(n.child("child"))
-	case "FUNCTION":
-		if !steady[n.text("function_name")] {
-			return false
-		}
-		for _, argument := range nodes(n.list("children")) {
-			if !isSteady(argument) {
-				return false
-			}
-		}
-		return true
-	}
-	return false
-}
-
-// instant returns the time that an expression has in this transaction, in microseconds.
-func (i *instance) instant(expression node) (int64, bool) {
-	if !isSteady(expression) {
-		return 0, false
-	}
-	template, err := i.parse("SELECT epoch_us(CAST(0 AS TIMESTAMP))::VARCHAR")
-	if err != nil {
-		return 0, false
-	}
-	put(template, expression)
-	serialized, err := json.Marshal(template)
-	if err != nil {
-		return 0, false
-	}
-	sql, some, err := i.query("SELECT json_deserialize_sql(" + quoteText(string(serialized)) + "::JSON)")
-	if err != nil || !some {
-		return 0, false
-	}
-	text, some, err := i.query(sql)
-	if err != nil { // the statement itself will say what is wrong; this error has only ended the transaction
-		_ = i.exec("ROLLBACK")
-		_ = i.exec(begin)
-	}
-	if err != nil || !some {
-		return 0, false
-	}
-	at, err := strconv.ParseInt(text, 10, 64)
-	return at, err == nil && at > math.MinInt64+1 && at < math.MaxInt64-1
-}
-
-// put replaces the constant in template by expression.
-func put(template, expression node) {
-	template.each(func(n node) {
-		if n.text("class") == "CAST" && n.child("child").text("class") == "CONSTANT" {
-			n["child"] = map[string]any(expression)
-			return
-		}
-		put(n, expression)
-	})
 }

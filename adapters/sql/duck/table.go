@@ -1,11 +1,15 @@
 package duck
 
 import (
+	"math"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
@@ -16,11 +20,12 @@ const (
 	columnValue = "value"
 )
 
-// column is a column of a table: one of the above, or the value of a tag.
+// column is a column of a table: one of the above, the value of a tag, or a measure of partials.
 type column struct {
-	name string
-	kind mapping.Type
-	tag  string // the key, "" for the others
+	name    string
+	kind    mapping.Type
+	tag     string // the key, "" for the others
+	measure int    // which of a series' measures it is, from 1; 0 for the others
 }
 
 // columnsOf returns the columns of a metric whose series have these tags. SQL ignores the case of names: a tag whose
@@ -39,45 +44,45 @@ func columnsOf(tagKeys []string) []column {
 	return columns
 }
 
-// Series has the samples of one series.
-type Series struct {
-	Tags    []string // keys and values in turn
-	Columns []rawdata.Column
-}
-
-// tag returns the value of a tag.
-func (s *Series) tag(key string) (value string, set bool) {
-	for i := 0; i < len(s.Tags); i += 2 {
-		if s.Tags[i] == key {
-			return s.Tags[i+1], true
-		}
-	}
-	return "", false
-}
-
-// table is a metric with the samples that the statement reads.
+// table is what a table function returns: the samples of a metric, or rows that the statement holds.
 type table struct {
-	columns []column
-	series  []Series
-	pieces  []piece
-	rows    int
+	columns  []column
+	rows     int64       // for DuckDB's planner; 0: unknown
+	selected wire.Select // the samples, unless held is set
+	scanned  bool        // the statement reads them
+
+	held atomic.Pointer[[]wire.Series] // all rows. A metric has them once a scan has found that they are one page
+	read atomic.Int64                  // samples that came from the source
 }
 
-// fillWith takes the samples whose values are numbers, as aggregations do.
-func (t *table) fillWith(series []Series) {
-	most := int(mapping.VectorSize())
+// heldTable returns a table of rows that are complete.
+func heldTable(columns []column, series []wire.Series) *table {
+	t := &table{columns: columns}
+	t.held.Store(&series)
 	for i := range series {
-		for j := range series[i].Columns {
-			series[i].Columns[j] = finite(series[i].Columns[j])
-			n := series[i].Columns[j].Len()
-			t.rows += n
-			for lo := 0; lo < n; lo += most {
-				t.pieces = append(t.pieces, piece{series: i, column: j, lo: lo, hi: min(lo+most, n)})
-			}
+		t.rows += int64(rawdata.LenOf(series[i].Columns))
+	}
+	return t
+}
+
+// stringTable returns a table of strings, none of which is empty.
+func stringTable(names []string, rows [][]string) *table {
+	var columns []column
+	for _, name := range names {
+		columns = append(columns, tagColumn(name))
+	}
+	oneRow := []rawdata.Column{rawdata.NewRegularColumn(0, 0, []float64{0})}
+	series := make([]wire.Series, len(rows))
+	for i, row := range rows {
+		series[i].Columns = oneRow
+		for c, text := range row {
+			series[i].Tags = append(series[i].Tags, names[c], text)
 		}
 	}
-	t.series = series
+	return heldTable(columns, series)
 }
+
+func tagColumn(key string) column { return column{name: key, kind: mapping.TypeVarchar, tag: key} }
 
 // finite returns the samples of c whose values are finite.
 func finite(c rawdata.Column) rawdata.Column {
@@ -99,30 +104,78 @@ func finite(c rawdata.Column) rawdata.Column {
 	return rawdata.NewColumn(times, values)
 }
 
-// fill writes one column of a piece.
-func (t *table) fill(to mapping.Vector, index int, p piece) {
-	c, s := t.columns[index], &t.series[p.series]
-	samples := &s.Columns[p.column]
-	switch c.kind {
-	case mapping.TypeTimestamp:
-		times := unsafe.Slice((*int64)(mapping.VectorGetData(to)), p.hi-p.lo) //nolint:gosec // DuckDB's memory for a full vector
-		for i := range times {
-			times[i] = samples.At(p.lo + i)
+// piece has rows lo to hi, exclusive, of a column of a series.
+type piece struct {
+	series  *wire.Series
+	samples *rawdata.Column
+	lo, hi  int
+}
+
+// fill writes a column of the rows of pieces, which fit into one vector.
+func (c *column) fill(to mapping.Vector, pieces []piece, rows int) {
+	if c.tag != "" {
+		c.fillTag(to, pieces, rows)
+		return
+	}
+	left := unsafe.Slice((*uint64)(mapping.VectorGetData(to)), rows) //nolint:gosec // DuckDB's memory for a full vector
+	for _, p := range pieces {
+		numbers := left[:p.hi-p.lo]
+		left = left[len(numbers):]
+		switch {
+		case c.measure > 0:
+			copy(numbers, p.series.Measures[c.measure-1][p.lo:p.hi])
+		case c.kind == mapping.TypeTimestamp:
+			for i := range numbers {
+				numbers[i] = uint64(p.samples.At(p.lo + i))
+			}
+		default:
+			for i, value := range p.samples.Values()[p.lo:p.hi] {
+				numbers[i] = math.Float64bits(value)
+			}
 		}
-	case mapping.TypeDouble:
-		values := unsafe.Slice((*float64)(mapping.VectorGetData(to)), p.hi-p.lo) //nolint:gosec // DuckDB's memory for a full vector
-		copy(values, samples.Values()[p.lo:p.hi])
-	default:
-		value, set := s.tag(c.tag)
-		constant(to, value, set)
 	}
 }
 
-// constant sets all rows of a column to one text, or to NULL.
-func constant(to mapping.Vector, text string, set bool) {
-	value := mapping.CreateNullValue()
-	if set {
-		value = mapping.CreateVarchar(text)
+// fillTag writes the values of a tag: as a constant if all rows have the same, and otherwise as a dictionary.
+func (c *column) fillTag(to mapping.Vector, pieces []piece, rows int) {
+	first, _ := pieces[0].series.Tag(c.tag)
+	differs := func(p piece) bool {
+		value, _ := p.series.Tag(c.tag)
+		return value != first
+	}
+	if !slices.ContainsFunc(pieces, differs) {
+		constant(to, first)
+		return
+	}
+	selection := mapping.CreateSelectionVector(mapping.IdxT(rows))
+	defer mapping.DestroySelectionVector(&selection)
+	left := unsafe.Slice(mapping.SelectionVectorGetDataPtr(selection), rows) //nolint:gosec // as long as it was created
+	for entry, p := range pieces {
+		if value, set := p.series.Tag(c.tag); set {
+			mapping.VectorAssignStringElement(to, mapping.IdxT(entry), value)
+		} else {
+			setNull(to, entry)
+		}
+		for i := range p.hi - p.lo {
+			left[i] = mapping.SelT(entry)
+		}
+		left = left[p.hi-p.lo:]
+	}
+	mapping.SliceVector(to, selection, mapping.IdxT(rows))
+}
+
+func setNull(to mapping.Vector, row int) {
+	mapping.VectorEnsureValidityWritable(to)
+	mapping.ValiditySetRowInvalid(mapping.VectorGetValidity(to), mapping.IdxT(row))
+}
+
+// constant sets all rows of a column to one string, or to NULL if that is empty.
+func constant(to mapping.Vector, text string) {
+	var value mapping.Value
+	if text == "" {
+		value = mapping.CreateNullValue()
+	} else {
+		value = mapping.CreateVarcharLength(text, mapping.IdxT(len(text)))
 	}
 	defer mapping.DestroyValue(&value)
 	mapping.VectorReferenceValue(to, value)

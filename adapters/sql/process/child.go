@@ -21,7 +21,7 @@ const asksFile = 3
 // IsChild reports whether the program was started by an Engine.
 func IsChild(args []string) bool { return len(args) == 1 && args[0] == Command }
 
-// RunChild runs the statement that the node sends, and returns the exit code.
+// RunChild locks the process in, opens DuckDB, waits for a statement and runs it. It returns the exit code.
 func RunChild() int {
 	asks := os.NewFile(asksFile, "asks")
 	if asks == nil {
@@ -29,20 +29,26 @@ func RunChild() int {
 	}
 	go exitWithNode()
 	c := &child{from: wire.NewReader(os.Stdin), to: wire.NewWriter(asks)}
+	var setup wire.Setup
+	if err := c.from.Receive(&setup); err != nil {
+		return failed(err)
+	}
+	if err := limitProcess(setup); err != nil {
+		return failed(err)
+	}
+	missing := fence()
+	// The database is not closed: the end of the process frees it faster.
+	db, err := duck.Open(duck.Options{MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout"})
+	if err != nil {
+		return failed(err)
+	}
 	var start wire.Start
 	if err := c.from.Receive(&start); err != nil {
 		return failed(err)
 	}
-	if err := limitProcess(start); err != nil {
-		return failed(err)
-	}
-	missing := fence()
-	err := duck.Run(start.Text, start.Format, duck.Options{
-		MemoryBytesMax: start.MemoryBytesMax, Threads: start.Threads, Output: "/dev/stdout", Now: start.Now,
-	}, c)
-	outcome := outcomeOf(err)
+	outcome := outcomeOf(db.Run(start, c))
 	outcome.Unfenced = missing
-	if err := c.to.Send(wire.Ask{Done: outcome}); err != nil {
+	if err := c.to.Send(wire.Request{Done: outcome}); err != nil {
 		return failed(err)
 	}
 	return 0
@@ -72,36 +78,12 @@ type child struct {
 	to   *wire.Writer
 }
 
-// Columns implements duck.Source.
-func (c *child) Columns(names []string) ([]wire.Table, error) {
-	if err := c.to.Send(wire.Ask{Columns: names}); err != nil {
-		return nil, err
+// Do implements duck.Source.
+func (c *child) Do(request wire.Request) (wire.Response, error) {
+	if err := c.to.Send(request); err != nil {
+		return wire.Response{}, err
 	}
-	var columns wire.Columns
-	err := c.from.Receive(&columns)
-	return columns.Tables, err
-}
-
-// Samples implements duck.Source.
-func (c *child) Samples(selects []wire.Select) ([][]duck.Series, error) {
-	if err := c.to.Send(wire.Ask{Samples: selects}); err != nil {
-		return nil, err
-	}
-	found := make([][]duck.Series, len(selects))
-	for {
-		var s wire.Series
-		if err := c.from.Receive(&s); err != nil {
-			return nil, err
-		}
-		if s.Last {
-			return found, nil
-		}
-		columns, err := c.from.ReceiveColumns(&s)
-		if err != nil {
-			return nil, err
-		}
-		found[s.Select] = append(found[s.Select], duck.Series{Tags: s.Tags, Columns: columns})
-	}
+	return c.from.ReceiveResponse()
 }
 
 // exitWithNode ends the process once the node has closed its side of standard input: it closes it when the statement is

@@ -2,84 +2,142 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// conversation answers the questions of a process.
+// openScansMax bounds the scans that a process has begun and not finished. No statement that fits into
+// statement.TextBytesMax needs as many.
+const openScansMax = 10_000
+
+// errGone marks the errors of the pipes to a process, which mean that it has ended.
+var errGone = errors.New("the process has ended")
+
+// conversation serves the requests of a process.
 type conversation struct {
-	from    *wire.Reader
-	to      *wire.Writer
-	source  outbound.TableSource
-	failure error // of source
+	from   *wire.Reader
+	to     *wire.Writer
+	source outbound.TableSource
+	scans  map[int]outbound.SampleScan
 }
 
-// run starts the statement and returns how it ended. It returns nil if the source failed or the process ended.
-func (c *conversation) run(ctx context.Context, start wire.Start) *wire.Outcome {
-	if err := c.to.Send(start); err != nil {
-		return nil
-	}
+// run serves requests until the statement has ended, and returns how it did. Its errors are errGone and those of source.
+func (c *conversation) run(ctx context.Context) (*wire.Outcome, error) {
 	for {
-		var ask wire.Ask
-		if err := c.from.Receive(&ask); err != nil {
-			return nil
+		var request wire.Request
+		if err := c.from.Receive(&request); err != nil {
+			return nil, errGone
 		}
-		var err error
-		switch {
-		case ask.Done != nil:
-			return ask.Done
-		case ask.Samples != nil:
-			err = c.sendSamples(ctx, ask.Samples)
-		default:
-			err = c.sendColumns(ctx, ask.Columns)
+		if request.Done != nil {
+			return request.Done, nil
 		}
+		response, err := c.serve(ctx, &request)
 		if err != nil {
-			return nil
+			return nil, err
+		}
+		if err := c.to.End(response); err != nil {
+			return nil, errGone
 		}
 	}
 }
 
-func (c *conversation) sendColumns(ctx context.Context, names []string) error {
-	columns := wire.Columns{Tables: make([]wire.Table, len(names))}
+// serve sends the series of a response, and returns the rest of it.
+func (c *conversation) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
+	switch {
+	case r.Metrics:
+		response.Names, err = c.source.Metrics(ctx)
+	case r.Count != nil:
+		response.Count, err = c.count(ctx, *r.Count)
+	case r.Page != nil:
+		response.More, err = c.sendPage(ctx, *r.Page)
+	case r.CloseScan != 0:
+		delete(c.scans, r.CloseScan)
+	case r.Aggregate != nil:
+		response.Declined, err = c.sendPartials(ctx, r.Aggregate, r.BytesMax)
+	case r.PromQL != nil:
+		err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
+	default:
+		response.Tables, err = c.tables(ctx, r.Columns)
+	}
+	return response, err
+}
+
+func (c *conversation) tables(ctx context.Context, names []string) ([]wire.Table, error) {
+	tables := make([]wire.Table, len(names))
 	for i, text := range names {
 		name, err := metric.New(text)
 		if err != nil {
 			continue // no metric has such a name
 		}
-		t := &columns.Tables[i]
-		if t.TagKeys, t.Exists, c.failure = c.source.TagKeys(ctx, name); c.failure != nil {
-			return c.failure
+		if tables[i].TagKeys, tables[i].Exists, err = c.source.TagKeys(ctx, name); err != nil {
+			return nil, err
 		}
 	}
-	return c.to.Send(columns)
+	return tables, nil
 }
 
-func (c *conversation) sendSamples(ctx context.Context, selects []wire.Select) error {
-	selectors := make([]rawdata.Selector, len(selects))
-	for i := range selects {
-		if selectors[i], c.failure = selectorOf(selects[i]); c.failure != nil {
-			return c.failure
-		}
-	}
-	answer, release, err := c.source.Samples(ctx, selectors)
+func (c *conversation) count(ctx context.Context, s wire.Select) (int64, error) {
+	selector, err := selectorOf(s)
 	if err != nil {
-		c.failure = err
-		return err
+		return 0, err
 	}
-	defer release()
-	for i := range answer {
-		for j := range answer[i] {
-			if err := c.to.SendSeries(i, &answer[i][j]); err != nil {
-				return err
-			}
+	return c.source.Count(ctx, selector)
+}
+
+func (c *conversation) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
+	if c.scans[page.Scan] == nil {
+		selector, err := selectorOf(page.Select)
+		if err != nil {
+			return false, err
+		}
+		if len(c.scans) >= openScansMax {
+			return false, statement.ErrTooLarge
+		}
+		c.scans[page.Scan] = c.source.Scan(selector)
+	}
+	more, err = c.scans[page.Scan].Next(ctx, func(s *rawdata.Series) error {
+		return c.send(&wire.Series{Tags: flatten(s.Series.Tags().All()), Columns: s.Columns})
+	})
+	if !more {
+		delete(c.scans, page.Scan)
+	}
+	return more, err
+}
+
+func (c *conversation) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) error {
+	return c.source.PromQL(ctx, query, func(labels []metric.Tag, points rawdata.Column) error {
+		s := &wire.Series{Tags: flatten(labels), Columns: []rawdata.Column{points}}
+		bytesLeft -= s.Bytes()
+		if bytesLeft < 0 {
+			return statement.ErrTooLarge
+		}
+		return c.send(s)
+	})
+}
+
+func (c *conversation) send(s *wire.Series) error {
+	if err := c.to.SendSeries(s); err != nil {
+		return errGone
+	}
+	return nil
+}
+
+// flatten returns the keys and values in turn of the tags that are set.
+func flatten(tags []metric.Tag) []string {
+	flat := make([]string, 0, 2*len(tags))
+	for _, tag := range tags {
+		if tag.Value != "" {
+			flat = append(flat, tag.Key, tag.Value)
 		}
 	}
-	return c.to.Send(wire.Series{Last: true})
+	return flat
 }
 
 // selectorOf returns what a process asks for. An empty range becomes its first instant, for DuckDB leaves out that one.

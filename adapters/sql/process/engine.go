@@ -1,5 +1,5 @@
-// Package process runs each statement in a process of its own, which the node can end at any time. The process gets the
-// samples of the tables that the statement names, and its memory is bounded by the system. So a statement can neither take
+// Package process runs each statement in a process of its own, which the node can end at any time. The process requests
+// the tables that the statement names, and its memory is bounded by the system. So a statement can neither take
 // the node's memory nor crash it. Before it sees the statement, the process locks itself out of files, the network, other
 // processes and new privileges (fence_linux.go), so that a mistake in DuckDB opens nothing.
 //
@@ -8,12 +8,10 @@
 package process
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"sync"
 	"time"
@@ -21,7 +19,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -31,11 +28,11 @@ var _ outbound.StatementEngine = (*Engine)(nil)
 // overheadBytes is what a process needs in addition to DuckDB's memory and its samples.
 const overheadBytes = 512 << 20
 
-// waitAfterKill bounds the wait for the files of an ended process.
-const waitAfterKill = 5 * time.Second
+// pageBytes is the memory for the pages of scans in a process. Most have 16 MiB, but an export is a single page.
+const pageBytes = 320 << 20
 
-// complaintBytesMax bounds what is kept of the text that a process writes before it fails.
-const complaintBytesMax = 4 << 10
+// spareIdleMax is how long a spare process waits for a statement. A node that gets no SQL has no such process.
+const spareIdleMax = time.Hour
 
 // Options configure an Engine.
 type Options struct {
@@ -54,73 +51,137 @@ type Options struct {
 // Engine starts the processes. It is safe for concurrent use.
 type Engine struct {
 	options Options
-	warn    sync.Once // of what is missing
+	warn    sync.Once     // of what is missing
+	wanted  chan struct{} // signals to Run that a statement has begun
+	mu      struct {
+		sync.Mutex
+		spare *sandbox // started for the next statement; nil if there is none
+	}
 }
 
 // New returns an engine that starts this program again for each statement.
-func New(o Options) *Engine { return &Engine{options: o} }
+func New(o Options) *Engine {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return &Engine{options: o, wanted: make(chan struct{}, 1)}
+}
+
+// Run keeps one process ready while statements come, until ctx ends. Without it each statement waits for its process
+// to start.
+func (e *Engine) Run(ctx context.Context) error {
+	defer e.discardSpare()
+	var idle <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-idle:
+			e.discardSpare()
+		case <-e.wanted:
+			idle = time.After(spareIdleMax)
+			e.startSpare()
+		}
+	}
+}
+
+// startSpare starts a spare process, unless there is one. Statements wait for that, which is not slower than starting
+// their own.
+func (e *Engine) startSpare() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.mu.spare == nil {
+		e.mu.spare, _ = startSandbox(e.setup()) // the next statement tries again, and returns the error
+	}
+}
+
+// takeSpare returns the spare process, or nil.
+func (e *Engine) takeSpare() *sandbox {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	spare := e.mu.spare
+	e.mu.spare = nil
+	return spare
+}
+
+func (e *Engine) discardSpare() {
+	if spare := e.takeSpare(); spare != nil {
+		spare.discard()
+	}
+}
+
+func (e *Engine) setup() wire.Setup {
+	memory := e.options.MemoryBytesMax
+	return wire.Setup{
+		Threads: e.options.Threads, MemoryBytesMax: memory,
+		ProcessBytesMax: memory + duck.HeldBytesMax(memory) + pageBytes + overheadBytes,
+	}
+}
+
+// begin returns a process that has been sent the statement.
+func (e *Engine) begin(s statement.Statement) (*sandbox, error) {
+	start := wire.Start{Text: s.Text(), Format: s.Format(), Now: e.options.Now()}
+	spare := e.takeSpare()
+	select {
+	case e.wanted <- struct{}{}:
+	default:
+	}
+	if spare != nil {
+		if err := spare.messages.Send(start); err == nil {
+			return spare, nil
+		}
+		spare.discard() // it ended while it waited, as when the system is short of memory
+	}
+	process, err := startSandbox(e.setup())
+	if err == nil {
+		_ = process.messages.Send(start) // the conversation notices if the process has ended
+	}
+	return process, err
+}
 
 // RunStatement implements outbound.StatementEngine. The process has ended when it returns.
 func (e *Engine) RunStatement(ctx context.Context, s statement.Statement, source outbound.TableSource, to io.Writer) error {
-	program, err := ownProgram()
+	process, err := e.begin(s)
 	if err != nil {
-		return fmt.Errorf("find the program for a statement: %w", err)
+		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	asks, asksOfProcess, err := os.Pipe()
-	if err != nil {
-		return fmt.Errorf("start a process for the statement: %w", err)
-	}
-	defer func() { _ = asks.Close() }() // only read
-	complaint := &head{}
-	cmd := exec.CommandContext(ctx, program, Command) //nolint:gosec // this program itself
-	cmd.Env, cmd.Dir = []string{}, "/"
-	cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = []*os.File{asksOfProcess}, to, complaint
-	cmd.WaitDelay = waitAfterKill
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, process.kill)()
 	if s.Format() == statement.JSON {
-		cmd.Stdout = &finiteJSON{to: to}
+		to = &finiteJSON{to: to}
 	}
-	messages, err := cmd.StdinPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	_ = asksOfProcess.Close() // the process has its own
-	if err != nil {
-		return fmt.Errorf("start a process for the statement: %w", err)
-	}
-	c := &conversation{from: wire.NewReader(asks), to: wire.NewWriter(messages), source: source}
-	var now time.Time
-	if e.options.Now != nil {
-		now = e.options.Now()
-	}
-	outcome := c.run(ctx, wire.Start{
-		Text: s.Text(), Format: s.Format(), Threads: e.options.Threads, MemoryBytesMax: e.options.MemoryBytesMax,
-		ProcessBytesMax: e.options.MemoryBytesMax + sampleBytes*rawdata.SamplesMax + overheadBytes, Now: now,
-	})
-	if outcome == nil {
-		cancelled := ctx.Err()
-		cancel() // ends the process
-		ended := cmd.Wait()
-		switch {
-		case c.failure != nil:
-			return c.failure
-		case cancelled != nil:
-			return cancelled
+	var copying sync.WaitGroup
+	copying.Go(func() {
+		if _, err := io.Copy(to, process.result); err != nil {
+			cancel(err)
 		}
-		return e.died(ended, complaint)
+	})
+	c := &conversation{
+		from: wire.NewReader(process.requests), to: process.messages, source: source, scans: map[int]outbound.SampleScan{},
+	}
+	outcome, err := c.run(ctx)
+	if err != nil {
+		process.kill()
+	}
+	copying.Wait()
+	ended := process.wait()
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.Is(err, errGone):
+		return e.died(ended, &process.complaint)
+	case err != nil:
+		return err
 	}
 	if len(outcome.Unfenced) > 0 {
 		e.warn.Do(func() { e.options.Unfenced(outcome.Unfenced) })
 	}
-	if err := cmd.Wait(); outcome.Failed || err != nil {
-		return e.failure(outcome, err)
+	if outcome.Failed {
+		return failure(outcome)
 	}
-	return nil
+	return ended
 }
-
-// sampleBytes is the memory of a sample in the process.
-const sampleBytes = 16
 
 // errDied is the error of a statement whose process ended without an answer.
 var errDied = fault.New(fault.Unprocessable, "statement_failed", "the statement made DuckDB fail; write it in another way")
@@ -135,11 +196,8 @@ func (e *Engine) died(ended error, complaint *head) error {
 	return errDied.WithCause(cause)
 }
 
-// failure returns the error of a statement that ended with an answer. If its result was not taken, ended says why.
-func (e *Engine) failure(o *wire.Outcome, ended error) error {
-	if known := (*fault.Error)(nil); errors.As(ended, &known) || !o.Failed {
-		return ended
-	}
+// failure returns the error of a statement that failed.
+func failure(o *wire.Outcome) error {
 	if o.Kind == fault.Internal {
 		return errors.New(o.Message)
 	}
@@ -148,19 +206,4 @@ func (e *Engine) failure(o *wire.Outcome, ended error) error {
 		err = err.WithDetail(duck.DetailPosition, o.Position)
 	}
 	return err
-}
-
-// head keeps the first bytes that are written.
-type head struct{ text []byte }
-
-// Write implements io.Writer.
-func (h *head) Write(b []byte) (int, error) {
-	h.text = append(h.text, b[:min(len(b), complaintBytesMax-len(h.text))]...)
-	return len(b), nil
-}
-
-// isMemory reports whether Go or C++ ended the process because it got no memory.
-func (h *head) isMemory() bool {
-	return bytes.Contains(h.text, []byte("out of memory")) || bytes.Contains(h.text, []byte("cannot allocate memory")) ||
-		bytes.Contains(h.text, []byte("bad_alloc"))
 }

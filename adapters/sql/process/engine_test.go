@@ -17,9 +17,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 )
 
@@ -33,37 +32,25 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// source has one metric, cpu, with two series.
-type source struct{ failure error }
-
-func (source) TagKeys(_ context.Context, name metric.Metric) ([]string, bool, error) {
-	return []string{"host"}, name.String() == "cpu", nil
-}
-
-func (s source) Samples(context.Context, []rawdata.Selector) (rawdata.Answer, func(), error) {
-	if s.failure != nil {
-		return nil, nil, s.failure
-	}
-	var series []rawdata.Series
-	for _, host := range []string{"a", "b"} {
-		one, err := metric.ParseSeriesKey(`cpu{host="` + host + `"}`)
-		if err != nil {
-			return nil, nil, err
-		}
-		series = append(series, rawdata.Series{Series: one, Columns: []rawdata.Column{
-			rawdata.NewRegularColumn(0, 1e6, []float64{1, 2, 3}), rawdata.NewColumn([]int64{5e6, 7e6, 8e6}, []float64{4, 5, 6}),
-		}})
-	}
-	return rawdata.Answer{series}, func() {}, nil
-}
-
 func run(ctx context.Context, t *testing.T, s source, text string, format statement.Format) (string, error) {
+	t.Helper()
+	return runOn(ctx, t, newEngine(t), s, text, format)
+}
+
+func newEngine(t *testing.T) *process.Engine {
+	t.Helper()
+	return process.New(process.Options{
+		MemoryBytesMax: 128 << 20, Threads: 2,
+		Failed: func(err error) { t.Log(err) }, Unfenced: func(missing []string) { t.Logf("this kernel has no %v", missing) },
+	})
+}
+
+func runOn(ctx context.Context, t *testing.T, e *process.Engine, s source, text string, format statement.Format) (string, error) {
 	t.Helper()
 	parsed, err := statement.New(text, format)
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) { t.Log(err) }, Unfenced: func(missing []string) { t.Logf("this kernel has no %v", missing) }})
 	var result bytes.Buffer
 	err = e.RunStatement(ctx, parsed, s, &result)
 	return result.String(), err
@@ -90,8 +77,39 @@ func TestStatementsRunInAProcess(t *testing.T) {
 	if _, err = run(t.Context(), t, source{}, "SELECT * FROM mem", statement.JSON); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("%v, want NotFound", err)
 	}
-	if _, err = run(t.Context(), t, source{failure: rawdata.ErrTooMany}, "SELECT * FROM cpu", statement.JSON); !errors.Is(err, rawdata.ErrTooMany) {
+	if _, err = run(t.Context(), t, source{scanFailure: errNoQuorum}, "SELECT * FROM cpu", statement.JSON); !errors.Is(err, errNoQuorum) {
 		t.Errorf("%v, want the error of the source", err)
+	}
+}
+
+var errNoQuorum = fault.New(fault.Unavailable, "no_quorum", "a shard has no quorum")
+
+// TestAggregationsFallBackToScans runs one statement over partials, and over samples when the partials exceed a limit.
+func TestAggregationsFallBackToScans(t *testing.T) {
+	const text = `SELECT time_bucket('4s', time) AS t, count(*), avg(value)::DOUBLE / 1e1, arg_min(value, time) AS first
+		FROM cpu WHERE time > '1970-01-01' AND value <> 5 GROUP BY ALL ORDER BY t`
+	const want = `t,count_star(),"(CAST(avg(""value"") AS ""DOUBLE"") / 10.0)",first
+1970-01-01T00:00:00.000000Z,4,0.25,2.0
+1970-01-01T00:00:04.000000Z,2,0.4,4.0
+1970-01-01T00:00:08.000000Z,2,0.6,6.0
+`
+	for _, s := range []source{{scanFailure: errNoQuorum}, {aggregateFailure: aggregate.ErrTooManyCells}} {
+		if got, err := run(t.Context(), t, s, text, statement.CSV); got != want || err != nil {
+			t.Errorf("%+v:\n%s%v, want\n%s", s, got, err, want)
+		}
+	}
+	if _, err := run(t.Context(), t, source{aggregateFailure: errNoQuorum}, text, statement.CSV); !errors.Is(err, errNoQuorum) {
+		t.Errorf("%v, want %v", err, errNoQuorum)
+	}
+}
+
+func TestPromQLResultsAreBounded(t *testing.T) {
+	const text = "SELECT job, count(*) AS n FROM promql('up') GROUP BY job"
+	if got, err := run(t.Context(), t, source{results: 2}, text, statement.CSV); got != "job,n\nnode,20000\n" || err != nil {
+		t.Errorf("%s%v, want 20000 points", got, err)
+	}
+	if _, err := run(t.Context(), t, source{results: 1000}, text, statement.CSV); !errors.Is(err, statement.ErrTooLarge) {
+		t.Errorf("%v, want %v", err, statement.ErrTooLarge)
 	}
 }
 
@@ -142,8 +160,8 @@ func TestProcessEndsWithItsNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := wire.Start{Text: endless, Format: statement.JSON, MemoryBytesMax: 128 << 20, ProcessBytesMax: 1 << 30, Threads: 2}
-	if err := wire.NewWriter(messages).Send(start); err != nil {
+	w, setup := wire.NewWriter(messages), wire.Setup{MemoryBytesMax: 128 << 20, ProcessBytesMax: 1 << 30, Threads: 2}
+	if err := errors.Join(w.Send(setup), w.Send(wire.Start{Text: endless, Format: statement.JSON})); err != nil {
 		t.Fatal(err)
 	}
 	if err := messages.Close(); err != nil {

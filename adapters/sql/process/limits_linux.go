@@ -14,11 +14,11 @@ import (
 const niceness = 10
 
 // limitProcess bounds what the process may use, whatever DuckDB counts.
-func limitProcess(start wire.Start) error {
+func limitProcess(setup wire.Setup) error {
 	// Threads inherit the priority of the one that starts them, so DuckDB's get it from this one.
 	runtime.LockOSThread()
 	_ = unix.Setpriority(unix.PRIO_PROCESS, 0, niceness) // refused if the node itself runs with a lower one
-	data := uint64(start.ProcessBytesMax)
+	data := uint64(setup.ProcessBytesMax)
 	if err := unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: data, Max: data}); err != nil {
 		return err
 	}

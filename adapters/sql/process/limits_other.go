@@ -9,7 +9,7 @@ import (
 )
 
 // limitProcess does nothing: only DuckDB's own limits hold on this system.
-func limitProcess(wire.Start) error { return nil }
+func limitProcess(wire.Setup) error { return nil }
 
 // fence returns what holds a process in on Linux.
 func fence() (missing []string) { return []string{"Landlock and seccomp, which only Linux has"} }

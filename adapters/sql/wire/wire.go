@@ -1,34 +1,61 @@
 // Package wire has the messages between a node and the process that runs a statement for it. Both are the same program,
 // so the format may change with every version.
+//
+// The node sends Setup and, once there is a statement, Start. From then on the process sends one Request at a time and
+// gets a Response, until it sends Request.Done.
 package wire
 
 import (
-	"bufio"
-	"encoding/gob"
-	"io"
 	"time"
-	"unsafe"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/statement"
 )
 
-// Start is the first message of the node.
-type Start struct {
-	Text            string
-	Format          statement.Format
+// Setup is what a process needs to get ready for any statement.
+type Setup struct {
 	MemoryBytesMax  int64 // that DuckDB may use
 	ProcessBytesMax int64 // that the whole process may use
 	Threads         int
-	Now             time.Time // see duck.Options
 }
 
-// Ask is a message of the process. One of its fields is set.
-type Ask struct {
-	Columns []string // the tag keys of these metrics; answered by Columns
-	Samples []Select // answered by Series until one of them is Last
-	Done    *Outcome
+// Start has the statement.
+type Start struct {
+	Text   string
+	Format statement.Format
+	Now    time.Time // for now() and the like
+}
+
+// Request is a message of the process. One of the fields before BytesMax is set.
+type Request struct {
+	Metrics   bool              // the names of all metrics, in Response.Names
+	Columns   []string          // the tag keys of these metrics, in Response.Tables
+	Count     *Select           // the number of samples, in Response.Count
+	Page      *Page             // the next page of a scan, in Response.Series and Response.More
+	CloseScan int               // ends the scan with this number before its last page
+	Aggregate *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
+	PromQL    *statement.PromQL // the result, in Response.Series
+	Done      *Outcome          // gets no response
+
+	// BytesMax bounds the series that answer Aggregate and PromQL, as Series.Bytes counts them.
+	BytesMax int64
+}
+
+// Response is the node's reply to a Request. If the node cannot reply, it ends the process.
+type Response struct {
+	Series []Series
+	Trailer
+}
+
+// Trailer is the part of a Response that follows its series.
+type Trailer struct {
+	Names    []string
+	Tables   []Table
+	Count    int64
+	More     bool   // the scan has more pages
+	Declined string // the code of a limit that the aggregation exceeds; the series are incomplete then
 }
 
 // Outcome is how a statement ended.
@@ -40,9 +67,6 @@ type Outcome struct {
 	Message  string
 	Position int // of the error in the statement, in characters from 1; 0: unknown
 }
-
-// Columns has the columns of metrics.
-type Columns struct{ Tables []Table }
 
 // Table is a metric.
 type Table struct {
@@ -63,115 +87,69 @@ type Match struct {
 	Values []string
 }
 
-// Series announces the samples of a series. Its columns follow as numbers.
+// Page requests the next page of a scan. A new number starts a scan of Select.
+type Page struct {
+	Scan   int // from 1
+	Select Select
+}
+
+// Aggregate requests a series for each group, with a row for each window that has samples. The time of a row is the
+// instant of the range that is closest to the start of its window, or to 1970 without windows, and its value is the
+// minimum. So the row passes the same conditions on time and value as the samples that it stands for.
+type Aggregate struct {
+	Select     Select
+	Comparison aggregate.Comparison // of values with Constant; 0: all values count
+	Constant   float64
+	GroupBy    []string
+	Window     int64     // in microseconds; 0: none
+	Measures   []Measure // what Series.Measures has, in this order
+}
+
+// Measure is a column of partial aggregates.
+type Measure string
+
+// The measures. FirstTime and LastTime are timestamps, and all others are floats.
+const (
+	Count     Measure = "count"
+	Sum       Measure = "sum"
+	Max       Measure = "max"
+	First     Measure = "first"
+	Last      Measure = "last"
+	FirstTime Measure = "first_time"
+	LastTime  Measure = "last_time"
+)
+
+// Series has the rows of a table that have the same tags.
 type Series struct {
-	Select  int      // index of the Select
 	Tags    []string // keys and values in turn
-	Columns []Column
-	Last    bool // nothing follows, and the other fields are not set
+	Columns []rawdata.Column
+	// Measures has the bits of further numbers for each row. A series with measures has exactly one of Columns.
+	Measures [][]uint64
 }
 
-// Column describes the samples of one column.
-type Column struct {
-	Count       int
-	Regular     bool // the times are First, First+Step and so on; otherwise they are sent
-	First, Step int64
-}
-
-// Writer sends messages. It is for one goroutine.
-type Writer struct {
-	buffer  *bufio.Writer
-	encoder *gob.Encoder
-}
-
-const bufferBytes = 64 << 10
-
-// NewWriter returns a writer to w.
-func NewWriter(w io.Writer) *Writer {
-	b := bufio.NewWriterSize(w, bufferBytes)
-	return &Writer{buffer: b, encoder: gob.NewEncoder(b)}
-}
-
-// Send sends a message at once.
-func (w *Writer) Send(message any) error {
-	if err := w.encoder.Encode(message); err != nil {
-		return err
+// Tag returns the value of a tag.
+func (s *Series) Tag(key string) (value string, set bool) {
+	for i := 0; i < len(s.Tags); i += 2 {
+		if s.Tags[i] == key {
+			return s.Tags[i+1], true
+		}
 	}
-	return w.buffer.Flush()
+	return "", false
 }
 
-// SendSeries sends the samples of a series; Flush must follow some time.
-func (w *Writer) SendSeries(index int, s *rawdata.Series) error {
-	message := Series{Select: index, Columns: make([]Column, len(s.Columns))}
-	for _, tag := range s.Series.Tags().All() {
-		message.Tags = append(message.Tags, tag.Key, tag.Value)
+// Bytes estimates the memory of s in the process.
+func (s *Series) Bytes() int64 {
+	const seriesBytes, stringBytes, columnBytes, numberBytes = 72, 16, 64, 8
+	bytes := seriesBytes + columnBytes*len(s.Columns)
+	for _, text := range s.Tags {
+		bytes += stringBytes + len(text)
 	}
 	for i := range s.Columns {
-		c := &s.Columns[i]
-		step, regular := c.Step()
-		message.Columns[i] = Column{Count: c.Len(), Regular: regular, First: c.At(0), Step: step}
-	}
-	if err := w.encoder.Encode(message); err != nil {
-		return err
-	}
-	for i := range s.Columns {
-		c := &s.Columns[i]
-		if !message.Columns[i].Regular {
-			if _, err := w.buffer.Write(bytesOf(c.Times(0, c.Len(), nil))); err != nil {
-				return err
-			}
+		numbers := 2 + len(s.Measures)
+		if _, regular := s.Columns[i].Step(); regular {
+			numbers--
 		}
-		if _, err := w.buffer.Write(bytesOf(c.Values())); err != nil {
-			return err
-		}
+		bytes += numberBytes * numbers * s.Columns[i].Len()
 	}
-	return nil
-}
-
-// Reader receives messages. It is for one goroutine.
-type Reader struct {
-	buffer  *bufio.Reader
-	decoder *gob.Decoder
-}
-
-// NewReader returns a reader from r.
-func NewReader(r io.Reader) *Reader {
-	b := bufio.NewReaderSize(r, bufferBytes) // gob reads no byte too many from it
-	return &Reader{buffer: b, decoder: gob.NewDecoder(b)}
-}
-
-// Receive reads a message.
-func (r *Reader) Receive(message any) error { return r.decoder.Decode(message) }
-
-// ReceiveColumns reads the columns that a message has announced.
-func (r *Reader) ReceiveColumns(s *Series) ([]rawdata.Column, error) {
-	columns := make([]rawdata.Column, len(s.Columns))
-	for i, c := range s.Columns {
-		var times []int64
-		if !c.Regular {
-			times = make([]int64, c.Count)
-			if _, err := io.ReadFull(r.buffer, bytesOf(times)); err != nil {
-				return nil, err
-			}
-		}
-		values := make([]float64, c.Count)
-		if _, err := io.ReadFull(r.buffer, bytesOf(values)); err != nil {
-			return nil, err
-		}
-		if c.Regular {
-			columns[i] = rawdata.NewRegularColumn(c.First, c.Step, values)
-		} else {
-			columns[i] = rawdata.NewColumn(times, values)
-		}
-	}
-	return columns, nil
-}
-
-// bytesOf returns the memory of numbers: both processes run on one machine.
-func bytesOf[N int64 | float64](numbers []N) []byte {
-	if len(numbers) == 0 {
-		return nil
-	}
-	first := unsafe.Pointer(unsafe.SliceData(numbers))                               //nolint:gosec // read while numbers is alive
-	return unsafe.Slice((*byte)(first), len(numbers)*int(unsafe.Sizeof(numbers[0]))) //nolint:gosec // as long as numbers
+	return int64(bytes)
 }

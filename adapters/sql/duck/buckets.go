@@ -1,0 +1,123 @@
+package duck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Lengths in microseconds.
+const (
+	millisecond = 1000
+	second      = 1000 * millisecond
+	minute      = 60 * second
+	hour        = 60 * minute
+	day         = 24 * hour
+)
+
+// units has the length of the windows within which a part of a time does not change. Each is a unit of date_trunc and
+// date_part, or a function.
+var units = map[string]int64{
+	"second": second, "minute": minute, "hour": hour, "day": day, "week": day, "month": day, "quarter": day, "year": day,
+	"decade": day, "isoyear": day, "yearweek": day, "weekofyear": day, "dow": day, "isodow": day, "dayofweek": day,
+	"weekday": day, "doy": day, "dayofyear": day, "dayofmonth": day, "dayname": day, "monthname": day, "last_day": day,
+}
+
+// formatUnits has the same for the specifiers of strftime.
+var formatUnits = map[string]int64{"S": second, "M": minute, "HIp": hour, "aAbBdGjmuUVwWyY%": day}
+
+// bucketWidth reports whether an expression is a function of time that does not change within windows of some width,
+// and returns that. It divides a day, so these windows begin at every midnight, as all buckets of DuckDB do.
+func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
+	of, width := p.bucketOf(n)
+	if width == 0 || p.isColumn(of, columnTime) {
+		return width, width > 0
+	}
+	arguments := nodes(of.list("children"))
+	if of.text("class") != "FUNCTION" || !strings.EqualFold(of.text("function_name"), "local_time") || !isPlainCall(of) ||
+		len(arguments) != 2 || !p.isColumn(arguments[0], columnTime) {
+		return 0, false
+	}
+	offsets, known := p.constants.offsets(arguments[1])
+	if known && !slices.Contains(p.zones, stringOf(arguments[1])) {
+		p.zones = append(p.zones, stringOf(arguments[1]))
+	}
+	return gcd(gcd(width, hour), offsets), known
+}
+
+// bucketOf returns the argument of a bucket function, and the width of the windows within which it does not change. For
+// other expressions the width is 0.
+func (p *pushdown) bucketOf(n node) (argument node, width int64) {
+	if n.text("class") == "CAST" && n.child("cast_type").text("id") == "DATE" {
+		return n.child("child"), day
+	}
+	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	switch {
+	case n.text("class") != "FUNCTION" || !isPlainCall(n):
+	case len(arguments) == 1:
+		return arguments[0], units[name]
+	case len(arguments) != 2:
+	case name == "strftime":
+		return arguments[0], formatWidth(stringOf(arguments[1]))
+	case name == "date_trunc", name == "datetrunc", name == "date_part", name == "datepart":
+		return arguments[1], units[strings.TrimSuffix(strings.ToLower(stringOf(arguments[0])), "s")]
+	case name == "time_bucket":
+		if micros, known := p.constants.interval(arguments[0]); known && micros > 0 && micros%millisecond == 0 {
+			return arguments[1], gcd(micros, day)
+		}
+	}
+	return nil, 0
+}
+
+// alignedInZones reports whether each window that has partials is also a window on the clocks of zones. Their offsets
+// of this year suggest that, but in the past some were odd, or changed at odd times.
+func (r *run) alignedInZones(partials string, window int64, zones []string) (bool, error) {
+	for _, zone := range zones {
+		misaligned, _, err := r.db.query(fmt.Sprintf(`SELECT count(*)::VARCHAR
+			FROM (SELECT DISTINCT time_bucket(to_microseconds(%[1]d), time) AS start FROM %[2]s())
+			WHERE epoch_us(local_time(start, %[3]s)) %% %[1]d <> 0
+			OR local_time(start + to_microseconds(%[1]d - 1), %[3]s) <> local_time(start, %[3]s) + to_microseconds(%[1]d - 1)`,
+			window, partials, quoteText(zone)))
+		if err != nil || misaligned != "0" {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// formatWidth returns the length of the windows within which strftime returns one string, or 0 if that is unknown.
+func formatWidth(format string) (width int64) {
+	for {
+		_, rest, found := strings.Cut(format, "%")
+		rest = strings.TrimPrefix(rest, "-")
+		if !found || rest == "" {
+			return width
+		}
+		unit := int64(0)
+		for specifiers, length := range formatUnits {
+			if strings.Contains(specifiers, rest[:1]) {
+				unit = length
+			}
+		}
+		if unit == 0 {
+			return 0
+		}
+		width, format = gcd(width, unit), rest[1:]
+	}
+}
+
+// stringOf returns the string that an expression is a literal of, or "".
+func stringOf(n node) string {
+	if n.text("class") != "CONSTANT" {
+		return ""
+	}
+	return n.child("value").text("value")
+}
+
+// gcd returns the greatest common divisor. That of 0 and b is b.
+func gcd(a, b int64) int64 {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
+}

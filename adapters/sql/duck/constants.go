@@ -1,0 +1,117 @@
+package duck
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// steady are the functions that return the same at each call in a statement, as far as times are made of them.
+var steady = map[string]bool{
+	"now": true, "get_current_timestamp": true, "current_timestamp": true, "transaction_timestamp": true, "current_date": true, "today": true,
+	"+": true, "-": true, "*": true, "/": true, "trunc": true, "date_trunc": true, "make_timestamp": true, "make_date": true,
+	"to_timestamp": true, "epoch_ms": true, "ago": true, "to_years": true, "to_months": true, "to_weeks": true, "to_days": true,
+	"to_hours": true, "to_minutes": true, "to_seconds": true, "to_milliseconds": true, "to_microseconds": true,
+	"time_bucket": true, "timezone": true, "local_time": true, "greatest": true, "least": true,
+}
+
+// constants evaluates the expressions of a statement that have the same value for all rows.
+type constants struct {
+	renderer *renderer
+	keywords map[string]bool // current_date and the like, unless a column may have that name
+}
+
+// newConstants returns the evaluator for a statement whose metrics have these columns.
+func newConstants(r *renderer, parsed node, columns map[string][]column) *constants {
+	c := &constants{renderer: r, keywords: map[string]bool{"current_date": true, "current_timestamp": true}}
+	for _, table := range columns {
+		for _, one := range table {
+			delete(c.keywords, strings.ToLower(one.name))
+		}
+	}
+	parsed.walk(func(n node) {
+		delete(c.keywords, strings.ToLower(n.text("alias")))
+		for _, name := range append(n.list("column_name_alias"), n.list("aliases")...) {
+			delete(c.keywords, strings.ToLower(fmt.Sprint(name)))
+		}
+	})
+	return c
+}
+
+// isSteady reports whether an expression has the same value for all rows.
+func (c *constants) isSteady(n node) bool {
+	switch n.text("class") {
+	case "CONSTANT":
+		return true
+	case "CAST":
+		return c.isSteady(n.child("child"))
+	case typeColumn:
+		path := n.list("column_names")
+		return len(path) == 1 && c.keywords[strings.ToLower(fmt.Sprint(path[0]))]
+	case "FUNCTION":
+		for _, argument := range nodes(n.list("children")) {
+			if !c.isSteady(argument) {
+				return false
+			}
+		}
+		return steady[n.text("function_name")] && isPlainCall(n)
+	}
+	return false
+}
+
+// isPlainCall reports whether a call is not of the form column.function(), which hides an argument.
+func isPlainCall(n node) bool {
+	return n.text("catalog") == "" && (n.text("schema") == "" || n.text("schema") == "main")
+}
+
+// evaluate returns the value of a template of type VARCHAR, in which $x stands for expression. It ignores errors: the
+// statement itself will report them.
+func (c *constants) evaluate(template string, expression node) (text string, known bool) {
+	if !c.isSteady(expression) {
+		return "", false
+	}
+	sql, err := c.renderer.expression(expression)
+	if err != nil {
+		return "", false
+	}
+	text, known, err = c.renderer.instance.query("SELECT " + strings.ReplaceAll(template, "$x", "("+sql+")"))
+	return text, known && err == nil
+}
+
+// instant is a time in microseconds, rounded in both directions: it may be more precise than timestamps are.
+type instant struct{ floor, ceiling int64 }
+
+// instant returns the time that an expression is when it is compared with the column time.
+func (c *constants) instant(expression node) (at instant, known bool) {
+	const rounded = "CAST($x AS TIMESTAMP)"
+	text, known := c.evaluate(
+		"printf('%d %d %d', epoch_us("+rounded+"), ("+rounded+" > $x)::INT, ("+rounded+" < $x)::INT)", expression)
+	var micros, above, below int64
+	_, err := fmt.Sscan(text, &micros, &above, &below)
+	known = known && err == nil && micros > math.MinInt64+2 && micros < math.MaxInt64-2
+	return instant{floor: micros - above, ceiling: micros + below}, known
+}
+
+// interval returns the microseconds of an interval. A month counts as a whole number of days.
+func (c *constants) interval(expression node) (micros int64, known bool) {
+	text, known := c.evaluate("epoch_us(CAST($x AS INTERVAL))::VARCHAR", expression)
+	micros, err := strconv.ParseInt(text, 10, 64)
+	return micros, known && err == nil
+}
+
+// offsets returns the greatest common divisor of a time zone's offsets from UTC, now and in half a year.
+func (c *constants) offsets(zone node) (micros int64, known bool) {
+	const offset = "abs(epoch_us(local_time(%[1]s, $x)) - epoch_us(%[1]s))"
+	now, later := fmt.Sprintf(offset, "now()"), fmt.Sprintf(offset, "now() + INTERVAL 6 MONTH")
+	text, known := c.evaluate("gcd("+now+", "+later+")::VARCHAR", zone)
+	micros, err := strconv.ParseInt(text, 10, 64)
+	return micros, known && err == nil && stringOf(zone) != ""
+}
+
+// number returns the finite number that an expression is when it is compared with the column value.
+func (c *constants) number(expression node) (value float64, known bool) {
+	text, known := c.evaluate("CAST($x AS DOUBLE)::VARCHAR", expression)
+	value, err := strconv.ParseFloat(text, 64)
+	return value, known && err == nil && !math.IsNaN(value) && !math.IsInf(value, 0)
+}

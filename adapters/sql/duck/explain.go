@@ -1,0 +1,117 @@
+package duck
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/statement"
+)
+
+// blank matches white space or a comment.
+const blank = `(?:\s|--[^\n]*\n|/\*.*?\*/)`
+
+// explainPrefix matches the beginning of EXPLAIN, which DuckDB cannot return as a syntax tree.
+var explainPrefix = regexp.MustCompile(`(?is)^` + blank + `*EXPLAIN\b(` + blank + `+ANALY[SZ]E\b)?`)
+
+// cutExplain returns a statement with spaces in place of EXPLAIN, so that positions stay, and the keywords that it cut.
+func cutExplain(text string) (rest, keywords string) {
+	found := explainPrefix.FindStringSubmatch(text)
+	if found == nil {
+		return text, ""
+	}
+	rest = strings.Repeat(" ", utf8.RuneCountInString(found[0])) + text[len(found[0]):]
+	if found[1] != "" {
+		return rest, explainAnalyze
+	}
+	return rest, "EXPLAIN "
+}
+
+const explainAnalyze = "EXPLAIN ANALYZE "
+
+// step is a row of the result of EXPLAIN.
+type step struct{ key, value string }
+
+const keyScan = "scan"
+
+// explain replaces the statement by one that returns how it is computed.
+func (r *run) explain(keywords string) error {
+	plan, _, err := r.db.query(keywords + r.sql)
+	if err != nil {
+		return r.located(err, keywords)
+	}
+	steps := r.steps
+	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
+		t := r.tables[name]
+		if !t.scanned {
+			continue
+		}
+		samples := "the samples"
+		if keywords == explainAnalyze {
+			samples = fmt.Sprint(t.read.Load(), " samples")
+		}
+		obstacle := cmp.Or(r.obstacles[name], "no SELECT aggregates only this metric")
+		steps = append(steps, step{keyScan, "The nodes stream " + samples + " of " + describeSelect(t.selected) + ", because " + obstacle})
+	}
+	key := "physical_plan"
+	if keywords == explainAnalyze {
+		key = "analyzed_plan"
+	}
+	var rows [][]string
+	for _, s := range append(steps, step{key, plan}) {
+		rows = append(rows, []string{s.key, s.value})
+	}
+	function, err := r.register("steps", stringTable([]string{"explain_key", "explain_value"}, rows))
+	r.sql, r.positions = "FROM "+function+"()", map[string]string{}
+	return err
+}
+
+func partialsStep(a *wire.Aggregate, rows int64) step {
+	text := "The nodes computed min"
+	for _, m := range a.Measures {
+		text += ", " + string(m)
+	}
+	text += " of " + describeSelect(a.Select)
+	if a.Comparison != 0 {
+		text += fmt.Sprintf(" where value %v %v", a.Comparison, a.Constant)
+	}
+	if len(a.GroupBy) > 0 {
+		text += " by (" + strings.Join(a.GroupBy, ", ") + ")"
+	}
+	if a.Window > 0 {
+		text += fmt.Sprint(" in windows of ", time.Duration(a.Window)*time.Microsecond)
+	}
+	return step{"pushdown", fmt.Sprintf("%s: %d rows", text, rows)}
+}
+
+func promQLStep(q statement.PromQL, rows int64) step {
+	when := fmt.Sprint("at ", q.From)
+	if q.Step > 0 {
+		when = fmt.Sprintf("from %v to %v every %v", q.From, q.To, q.Step)
+	}
+	return step{"promql", fmt.Sprintf("PromQL evaluated %s %s: %d rows", q.Text, when, rows)}
+}
+
+func describeSelect(s wire.Select) string {
+	text := s.Metric
+	if s.From > s.To {
+		return text + " in an empty range"
+	}
+	for _, tag := range s.Tags {
+		text += fmt.Sprintf(" with %s in %q", tag.Key, tag.Values)
+	}
+	if from := metric.Timestamp(s.From); from > metric.TimestampMin {
+		text += " from " + from.String()
+	}
+	if to := metric.Timestamp(s.To); to < metric.TimestampMax {
+		text += " to " + to.String()
+	}
+	return text
+}

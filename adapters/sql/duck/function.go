@@ -1,0 +1,141 @@
+package duck
+
+/*
+#include <stdint.h>
+#include <stdlib.h>
+
+void raftmetrics_scan_bind(void *);
+void raftmetrics_scan_init(void *);
+void raftmetrics_scan_next(void *, void *);
+void raftmetrics_scan_drop(void *);
+
+static void *keep_handle(uintptr_t handle) {
+	uintptr_t *kept = malloc(sizeof handle);
+	*kept = handle;
+	return kept;
+}
+*/
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"runtime/cgo"
+	"unsafe"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+)
+
+// tableFunction is a function in FROM whose rows come from Go.
+type tableFunction struct {
+	run        *run
+	parameters []mapping.Type
+	// bind returns the table for the arguments of a call. DuckDB binds a call several times.
+	bind func(arguments []mapping.Value) (*table, error)
+}
+
+// register makes a table function that returns t. Its name, which it returns, appears in DuckDB's plans.
+func (r *run) register(kind string, t *table) (name string, err error) {
+	r.functions++
+	name = fmt.Sprintf("%s_%d", kind, r.functions)
+	return name, r.define(name, &tableFunction{run: r, bind: func([]mapping.Value) (*table, error) { return t, nil }})
+}
+
+// define makes a table function known to DuckDB.
+func (r *run) define(name string, function *tableFunction) error {
+	f := mapping.CreateTableFunction()
+	defer mapping.DestroyTableFunction(&f)
+	mapping.TableFunctionSetName(f, name)
+	for _, parameter := range function.parameters {
+		kind := mapping.CreateLogicalType(parameter)
+		mapping.TableFunctionAddParameter(f, kind)
+		mapping.DestroyLogicalType(&kind)
+	}
+	mapping.TableFunctionSetExtraInfo(f, keep(function), C.raftmetrics_scan_drop)
+	mapping.TableFunctionSetBind(f, C.raftmetrics_scan_bind)
+	mapping.TableFunctionSetInit(f, C.raftmetrics_scan_init)
+	mapping.TableFunctionSetFunction(f, C.raftmetrics_scan_next)
+	mapping.TableFunctionSupportsProjectionPushdown(f, true)
+	if mapping.RegisterTableFunction(r.db.conn, f) == mapping.StateError {
+		return errors.New("register a table function")
+	}
+	return nil
+}
+
+// keep returns a pointer to value that C can keep. raftmetrics_scan_drop frees it.
+func keep(value any) unsafe.Pointer { return C.keep_handle(C.uintptr_t(cgo.NewHandle(value))) }
+
+func kept[T any](pointer unsafe.Pointer) T {
+	value, _ := cgo.Handle(*(*C.uintptr_t)(pointer)).Value().(T)
+	return value
+}
+
+//export raftmetrics_scan_drop
+func raftmetrics_scan_drop(pointer unsafe.Pointer) {
+	if s := kept[*scan](pointer); s != nil {
+		s.close()
+	}
+	cgo.Handle(*(*C.uintptr_t)(pointer)).Delete()
+	C.free(pointer)
+}
+
+//export raftmetrics_scan_bind
+func raftmetrics_scan_bind(pointer unsafe.Pointer) {
+	info := mapping.BindInfo{Ptr: pointer}
+	f := kept[*tableFunction](mapping.BindGetExtraInfo(info))
+	arguments := make([]mapping.Value, len(f.parameters))
+	for i := range arguments {
+		arguments[i] = mapping.BindGetParameter(info, mapping.IdxT(i))
+		defer mapping.DestroyValue(&arguments[i])
+	}
+	t, err := f.bind(arguments)
+	if err != nil {
+		mapping.BindSetError(info, f.run.fail(err))
+		return
+	}
+	for _, c := range t.columns {
+		kind := mapping.CreateLogicalType(c.kind)
+		mapping.BindAddResultColumn(info, c.name, kind)
+		mapping.DestroyLogicalType(&kind)
+	}
+	if t.rows > 0 {
+		mapping.BindSetCardinality(info, mapping.IdxT(t.rows), false)
+	}
+	mapping.BindSetBindData(info, keep(t), C.raftmetrics_scan_drop)
+}
+
+//export raftmetrics_scan_init
+func raftmetrics_scan_init(pointer unsafe.Pointer) {
+	info := mapping.InitInfo{Ptr: pointer}
+	r := kept[*tableFunction](mapping.InitGetExtraInfo(info)).run
+	s := &scan{run: r, table: kept[*table](mapping.InitGetBindData(info))}
+	for i := range mapping.InitGetColumnCount(info) {
+		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the number of the row
+	}
+	mapping.InitSetInitData(info, keep(s), C.raftmetrics_scan_drop)
+	// Each thread has tables of its own for groups, which cost more than a second thread saves on few rows.
+	threads := int64(r.db.options.Threads)
+	if s.table.held.Load() != nil {
+		threads = min(threads, 1+s.table.rows/rowsPerThread)
+	}
+	mapping.InitSetMaxThreads(info, mapping.IdxT(threads))
+}
+
+const rowsPerThread = 1 << 20
+
+//export raftmetrics_scan_next
+func raftmetrics_scan_next(pointer, output unsafe.Pointer) {
+	info, chunk := mapping.FunctionInfo{Ptr: pointer}, mapping.DataChunk{Ptr: output}
+	s := kept[*scan](mapping.FunctionGetInitData(info))
+	pieces, rows, err := s.next(int(mapping.VectorSize()))
+	if err != nil {
+		mapping.FunctionSetError(info, s.run.fail(err))
+		return
+	}
+	for i, column := range s.columns {
+		if rows > 0 && column >= 0 && column < len(s.table.columns) {
+			s.table.columns[column].fill(mapping.DataChunkGetVector(chunk, mapping.IdxT(i)), pieces, rows)
+		}
+	}
+	mapping.DataChunkSetSize(chunk, mapping.IdxT(rows))
+}

@@ -1,0 +1,133 @@
+package duck
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/statement"
+)
+
+// promQLMacro converts the arguments of promql(), which DuckDB does not do for table functions. A step that is a number
+// becomes seconds by way of a string.
+const promQLMacro = `CREATE MACRO promql
+	(query) AS TABLE (FROM promql_instant(query::VARCHAR, now()::TIMESTAMP)),
+	(query, "time") AS TABLE (FROM promql_instant(query::VARCHAR, "time"::TIMESTAMP)),
+	(query, "from", "to", step) AS TABLE
+		(FROM promql_range(query::VARCHAR, "from"::TIMESTAMP, "to"::TIMESTAMP, step::VARCHAR::INTERVAL))`
+
+// preparePromQL defines promql() and evaluates its calls, if the statement has any.
+func (r *run) preparePromQL(parsed node) error {
+	if !slices.ContainsFunc(calls(parsed, kindValue), func(c call) bool { return c.listed == listed{kindTable, "promql"} }) {
+		return nil
+	}
+	all := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
+	for name, parameters := range map[string][]mapping.Type{"promql_instant": all[:2], "promql_range": all} {
+		if err := r.define(name, &tableFunction{run: r, parameters: parameters, bind: r.bindPromQL}); err != nil {
+			return err
+		}
+	}
+	if err := r.db.exec(promQLMacro); err != nil {
+		return err
+	}
+	r.widenEmptyResults()
+	return r.failure()
+}
+
+// bindPromQL evaluates a query, once. Its columns are known only from the result.
+func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
+	query, err := promQLOf(arguments)
+	if err != nil || r.results[query] != nil {
+		return r.results[query], err
+	}
+	response, err := r.do(wire.Request{PromQL: &query, BytesMax: r.heldBytesLeft.Load()})
+	if err != nil {
+		return nil, err
+	}
+	r.hold(response.Series)
+	labels := map[string]bool{}
+	for _, s := range response.Series {
+		for pair := range slices.Chunk(s.Tags, 2) {
+			labels[pair[0]] = true
+		}
+	}
+	if len(labels) > statement.TagsMax {
+		return nil, statement.ErrTooWide
+	}
+	t := heldTable(columnsOf(slices.Sorted(maps.Keys(labels))), response.Series)
+	r.results[query] = t
+	r.steps = append(r.steps, promQLStep(query, t.rows))
+	return t, nil
+}
+
+// missingColumn finds the name in DuckDB's errors about a column that no table has.
+var missingColumn = regexp.MustCompile(
+	`^(?:Referenced column "(.+?)" not found|.* have a column named "(.+?)"|Column "(.+?)" does not exist on)`)
+
+// widenEmptyResults gives PromQL results without series the columns that the statement expects of them. They have no
+// labels, and a statement that works must not fail when its query finds nothing.
+func (r *run) widenEmptyResults() {
+	for range statement.TagsMax {
+		_, err := r.db.describe(r.sql)
+		if err == nil {
+			return
+		}
+		found := missingColumn.FindStringSubmatch(fault.From(err).Message())
+		if found == nil {
+			return // running the statement reports the error
+		}
+		name, widened := strings.Join(found[1:], ""), false
+		for _, t := range r.results {
+			if t.rows == 0 && !slices.ContainsFunc(t.columns, func(c column) bool { return sameName(c.name, name) }) {
+				t.columns, widened = append(t.columns, tagColumn(name)), true
+			}
+		}
+		if !widened {
+			return
+		}
+	}
+}
+
+// promQLOf checks the arguments of promql(): the query, one time or two, and with two a step.
+func promQLOf(arguments []mapping.Value) (query statement.PromQL, err error) {
+	invalid := func(problem string) (statement.PromQL, error) {
+		return statement.PromQL{}, fault.New(fault.Invalid, CodeInvalid, "promql(query, from, to, step): "+problem)
+	}
+	if slices.ContainsFunc(arguments, mapping.IsNullValue) {
+		return invalid("an argument is NULL")
+	}
+	var times []metric.Timestamp
+	for _, argument := range arguments[1:min(3, len(arguments))] {
+		value := mapping.GetTimestamp(argument)
+		at, err := metric.NewTimestamp(mapping.TimestampMembers(&value))
+		if err != nil {
+			return invalid("a time is outside the years 1 to 9999")
+		}
+		times = append(times, at)
+	}
+	query = statement.PromQL{Text: strings.Clone(mapping.GetVarchar(arguments[0])), From: times[0], To: times[len(times)-1]}
+	if len(times) == 1 {
+		return query, nil
+	}
+	interval := mapping.GetInterval(arguments[3])
+	months, days, micros := mapping.IntervalMembers(&interval)
+	step := float64(days)*day + float64(micros)
+	switch {
+	case query.From > query.To:
+		return invalid("from is after to")
+	case months != 0 || step < millisecond || step > stepDaysMax*day:
+		return invalid("step must be from 1 millisecond to 36,500 days; months and years have no fixed length")
+	}
+	query.Step = time.Duration(step) * time.Microsecond
+	return query, nil
+}
+
+// stepDaysMax keeps a step within the range of time.Duration.
+const stepDaysMax = 36_500

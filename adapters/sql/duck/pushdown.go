@@ -1,0 +1,264 @@
+package duck
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+)
+
+// pushdown decides whether a SELECT has the same result over partial aggregates as over the samples of its metric, and
+// which partials it needs. It accepts only what it knows to be safe.
+type pushdown struct {
+	constants *constants
+	columns   []column        // of the metric
+	table     string          // what the SELECT calls the metric
+	aliases   map[string]bool // of the select list, in lower case
+
+	request    wire.Aggregate
+	merges     []merge  // to be replaced
+	zones      []string // in which buckets are made
+	aggregates bool     // the SELECT has an aggregate function
+	obstacle   string   // the first reason why it needs the samples; "" if there is none
+}
+
+// clause says what a name means in a part of a SELECT.
+type clause uint8
+
+const (
+	columnsFirst clause = iota // a column of the table, or else an alias
+	aliasesFirst               // an alias, or else a column of the table
+	columnsOnly                // the arguments of an aggregate
+)
+
+// planPushdown examines a SELECT whose FROM clause is a metric with these columns.
+func planPushdown(query node, columns []column, c *constants) *pushdown {
+	from := query.child("from_table")
+	p := &pushdown{constants: c, columns: columns, table: from.text("alias"), aliases: map[string]bool{}}
+	if p.table == "" {
+		p.table = from.text("table_name")
+	}
+	for _, item := range nodes(query.list("select_list")) {
+		p.aliases[strings.ToLower(item.text("alias"))] = true
+	}
+	if query["sample"] != nil || from["sample"] != nil || from["at_clause"] != nil ||
+		len(from.list("column_name_alias")) > 0 || from.text("schema_name") != "" {
+		p.reject("the table is sampled, qualified, or has its columns renamed")
+	}
+	p.visit(query["select_list"], columnsFirst)
+	p.visit(query["group_expressions"], columnsFirst)
+	p.visit(query["having"], aliasesFirst)
+	p.visit(query["qualify"], columnsFirst)
+	distinct := p.visitModifiers(query)
+	if !p.aggregates && len(query.list("group_expressions")) == 0 && (!distinct || hasWindow(query)) {
+		p.obstacle = "the SELECT does not aggregate"
+	}
+	if p.obstacle == "" { // the rest evaluates constants, which takes time
+		p.request.Select = everything(from.text("table_name"))
+		p.visitCondition(query.child("where_clause"))
+		p.request.Select.Tags = tagConditions(query, columns)
+	}
+	return p
+}
+
+func (p *pushdown) reject(reason string) {
+	if p.obstacle == "" {
+		p.obstacle = reason
+	}
+}
+
+func hasWindow(query node) (found bool) {
+	query.walk(func(n node) { found = found || n.text("class") == "WINDOW" })
+	return found
+}
+
+// tagConditions returns the conditions on tags that the nodes can apply. DuckDB applies the others to the groups.
+func tagConditions(query node, columns []column) []wire.Match {
+	name := query.child("from_table").text("table_name")
+	tags := slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return c.tag == "" })
+	s := &selection{columns: map[string][]column{name: tags}}
+	references := s.from(query.child("from_table").clone(), true)
+	s.where(query.child("where_clause"), references)
+	return references[0].read.Tags
+}
+
+// visitModifiers examines ORDER BY, DISTINCT and LIMIT, and reports whether the SELECT returns each row only once.
+func (p *pushdown) visitModifiers(query node) (distinct bool) {
+	for _, modifier := range nodes(query.list("modifiers")) {
+		switch modifier.text("type") {
+		case "ORDER_MODIFIER":
+			for _, order := range nodes(modifier.list("orders")) {
+				key := order.child("expression")
+				switch {
+				case key.text("class") == typeColumn:
+					p.visitExpression(key, aliasesFirst)
+				case !isOrderByAll(key):
+					p.visitExpression(key, columnsFirst)
+				}
+			}
+		case "DISTINCT_MODIFIER":
+			distinct = len(modifier.list("distinct_on_targets")) == 0
+			p.visit(modifier["distinct_on_targets"], columnsFirst)
+		default:
+			p.visit(map[string]any(modifier), columnsFirst)
+		}
+	}
+	return distinct
+}
+
+func isOrderByAll(key node) bool {
+	columns, _ := key["columns"].(bool)
+	return key.text("class") == "STAR" && columns && key["expr"] == nil &&
+		len(key.list("exclude_list")) == 0 && len(key.list("replace_list")) == 0
+}
+
+// visitCondition examines a WHERE clause. The nodes apply its comparisons of time and value with constants. These stay
+// in the statement, where every partial passes them: see wire.Aggregate.
+func (p *pushdown) visitCondition(n node) {
+	kind, left, right := n.text("type"), n.child("left"), n.child("right")
+	switch {
+	case n == nil:
+	case kind == "CONJUNCTION_AND":
+		for _, condition := range nodes(n.list("children")) {
+			p.visitCondition(condition)
+		}
+	case kind == "COMPARE_BETWEEN" && p.isColumn(n.child("input"), columnTime):
+		if !p.compare(n.child("input"), "COMPARE_GREATERTHANOREQUALTO", n.child("lower")) ||
+			!p.compare(n.child("input"), "COMPARE_LESSTHANOREQUALTO", n.child("upper")) {
+			p.reject(needsTime)
+		}
+	case p.compare(left, kind, right), p.compare(right, mirrored[kind], left):
+	default:
+		p.visitExpression(n, columnsFirst)
+	}
+}
+
+// comparisons are those that the nodes can apply to values.
+var comparisons = map[string]aggregate.Comparison{
+	"COMPARE_EQUAL": aggregate.Equal, "COMPARE_NOTEQUAL": aggregate.NotEqual,
+	"COMPARE_LESSTHAN": aggregate.Less, "COMPARE_LESSTHANOREQUALTO": aggregate.LessOrEqual,
+	"COMPARE_GREATERTHAN": aggregate.Greater, "COMPARE_GREATERTHANOREQUALTO": aggregate.GreaterOrEqual,
+}
+
+// compare adds a comparison of time or value to the request, and reports whether that is possible.
+func (p *pushdown) compare(left node, comparison string, right node) bool {
+	switch {
+	case p.isColumn(left, columnTime) && mirrored[comparison] != "":
+		at, known := p.constants.instant(right)
+		if known {
+			limitTime(&p.request.Select, comparison, at)
+		}
+		return known
+	case p.isColumn(left, columnValue) && comparisons[comparison] != 0 && p.request.Comparison == 0:
+		number, known := p.constants.number(right)
+		if known {
+			p.request.Comparison, p.request.Constant = comparisons[comparison], number
+		}
+		return known
+	}
+	return false
+}
+
+// The usual reasons why a SELECT needs the samples.
+const (
+	needsTime  = "time is used other than in buckets, in bounds, or for the first or last sample"
+	needsValue = "value is used other than in count, sum, avg, min, max, or one comparison with a constant"
+)
+
+// visit examines the expressions in a part or a list of parts.
+func (p *pushdown) visit(value any, in clause) {
+	eachIn(value, func(n node) { p.visitExpression(n, in) })
+}
+
+// visitExpression checks that an expression has the same value for all samples of a partial, or merges partials.
+func (p *pushdown) visitExpression(n node, in clause) {
+	if width, is := p.bucketWidth(n); is {
+		p.request.Window = gcd(p.request.Window, width)
+		return
+	}
+	name := strings.ToLower(n.text("function_name"))
+	switch class := n.text("class"); class {
+	case typeColumn:
+		p.visitColumn(n, in)
+		return
+	case "CAST": // the type may have expressions of its own
+		p.visit(n["child"], in)
+		return
+	case "FUNCTION", "WINDOW":
+		switch {
+		case !isPlainCall(n), opaque[name]:
+			p.reject("the function " + name + " needs every sample")
+		case class == "FUNCTION" && aggregateFunctions[name]:
+			p.visitAggregate(n, name)
+			return
+		}
+	case "", "CONSTANT", "COMPARISON", "CONJUNCTION", "OPERATOR", "BETWEEN", "CASE", "COLLATE":
+	default:
+		p.reject("the SELECT has an expression of the kind " + class)
+		return
+	}
+	for _, part := range slices.Sorted(maps.Keys(n)) {
+		p.visit(n[part], in)
+	}
+}
+
+func (p *pushdown) visitColumn(n node, in clause) {
+	path := n.list("column_names")
+	name := strings.ToLower(fmt.Sprint(path[len(path)-1]))
+	isAlias := len(path) == 1 && in != columnsOnly && p.aliases[name]
+	c, isColumn := p.columnOf(n)
+	switch {
+	case strings.HasPrefix(name, measurePrefix):
+		p.reject("the name " + name + " is needed for partials")
+	case c.tag != "":
+		p.groupBy(c.tag)
+	case isAlias && (!isColumn || in == aliasesFirst), p.constants.isSteady(n):
+	case c.name == columnTime:
+		p.reject(needsTime)
+	case c.name == columnValue:
+		p.reject(needsValue)
+	default:
+		p.reject(name + " is not a column of the metric")
+	}
+}
+
+func (p *pushdown) groupBy(tag string) {
+	if !slices.Contains(p.request.GroupBy, tag) {
+		p.request.GroupBy = append(p.request.GroupBy, tag)
+	}
+}
+
+// columnOf returns the column of the metric that an expression is.
+func (p *pushdown) columnOf(n node) (column, bool) {
+	path := n.list("column_names")
+	if len(path) == 2 && sameName(fmt.Sprint(path[0]), p.table) {
+		path = path[1:]
+	}
+	if n.text("class") != typeColumn || len(path) != 1 {
+		return column{}, false
+	}
+	at := slices.IndexFunc(p.columns, func(c column) bool { return sameName(c.name, fmt.Sprint(path[0])) })
+	if at < 0 {
+		return column{}, false
+	}
+	return p.columns[at], true
+}
+
+func (p *pushdown) isColumn(n node, name string) bool {
+	c, is := p.columnOf(n)
+	return is && c.name == name
+}
+
+// sameName compares names as DuckDB does, which ignores the case of ASCII letters only.
+func sameName(a, b string) bool {
+	lower := func(r rune) rune {
+		if r >= 'A' && r <= 'Z' {
+			return r - 'A' + 'a'
+		}
+		return r
+	}
+	return strings.Map(lower, a) == strings.Map(lower, b)
+}

@@ -1,0 +1,131 @@
+package duck
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// errNotRendered is the error of a tree that DuckDB cannot turn back into SQL with the same meaning.
+var errNotRendered = errors.New("DuckDB does not reproduce the statement from its syntax tree")
+
+// renderer turns syntax trees into SQL, and short pieces of SQL into trees.
+type renderer struct {
+	instance  *instance
+	templates map[string]node // statements by their SQL
+}
+
+// template returns the tree of a statement, which the caller may change.
+func (r *renderer) template(sql string) (node, error) {
+	if r.templates[sql] == nil {
+		parsed, err := r.instance.parse(sql)
+		if err != nil {
+			return nil, fmt.Errorf("parse %q: %w", sql, err)
+		}
+		r.templates[sql] = parsed
+	}
+	return r.templates[sql].clone(), nil
+}
+
+// parseExpression returns the tree of an expression, which the caller may change.
+func (r *renderer) parseExpression(sql string) (node, error) {
+	parsed, err := r.template("SELECT " + sql)
+	if err != nil {
+		return nil, err
+	}
+	return nodes(parsed.top().list("select_list"))[0], nil
+}
+
+// name returns what DuckDB calls a column that is an expression without an alias.
+func (r *renderer) name(expression node) (string, error) {
+	const before = "SELECT "
+	parsed, err := r.template(before + "1")
+	if err != nil {
+		return "", err
+	}
+	expression = expression.clone()
+	expression["alias"] = ""
+	parsed.top()["select_list"] = []any{map[string]any(expression)}
+	sql, err := r.deserialize(parsed)
+	return strings.TrimPrefix(sql, before), err
+}
+
+// expression returns the SQL of an expression.
+func (r *renderer) expression(expression node) (string, error) {
+	expression = expression.clone()
+	if err := r.spellDoubles(expression); err != nil {
+		return "", err
+	}
+	return r.name(expression)
+}
+
+// statement returns the SQL of a statement, and for positions in it those in the statement that the client sent. DuckDB
+// does not reproduce every tree, so the SQL is parsed again and compared. It changes parsed.
+func (r *renderer) statement(parsed node) (sql string, positions map[string]string, err error) {
+	if err := r.spellDoubles(parsed); err != nil {
+		return "", nil, err
+	}
+	if sql, err = r.deserialize(parsed); err != nil {
+		return "", nil, err
+	}
+	again, err := r.instance.parse(sql)
+	if err != nil {
+		return "", nil, errors.Join(errNotRendered, err)
+	}
+	locate(again, charactersOf(sql))
+	positions = map[string]string{}
+	if !sameTree(map[string]any(again), map[string]any(parsed), positions) {
+		return "", nil, errNotRendered
+	}
+	return sql, positions, nil
+}
+
+func (r *renderer) deserialize(parsed node) (string, error) {
+	serialized, err := json.Marshal(parsed)
+	if err != nil {
+		return "", err
+	}
+	sql, _, err := r.instance.query("SELECT json_deserialize_sql(" + quoteText(string(serialized)) + "::JSON)")
+	return sql, err
+}
+
+// spellDoubles replaces constants such as 1e3 by casts. DuckDB would write 1000.0, which is a DECIMAL.
+func (r *renderer) spellDoubles(n node) (err error) {
+	n.walk(func(part node) {
+		value := part.child("value")
+		if err != nil || part.text("class") != "CONSTANT" || value.child("type").text("id") != "DOUBLE" {
+			return
+		}
+		var cast node
+		if cast, err = r.parseExpression("CAST(" + quoteText(fmt.Sprint(value["value"])) + " AS DOUBLE)"); err == nil {
+			part.become(cast)
+		}
+	})
+	return err
+}
+
+// sameTree reports whether two trees are equal but for where their parts stand and for what this package notes in them.
+// It records for each position in a the one in b.
+func sameTree(a, b any, positions map[string]string) bool {
+	switch a := a.(type) {
+	case map[string]any:
+		b, is := b.(map[string]any)
+		if at := node(b).text(position); at != "" {
+			positions[node(a).text(position)] = at
+		}
+		for name, part := range a {
+			if is && name != position && name != "query_location" && !sameTree(part, b[name], positions) {
+				return false
+			}
+		}
+		return is
+	case []any:
+		b, is := b.([]any)
+		for i := 0; is && i < len(a) && len(a) == len(b); i++ {
+			is = sameTree(a[i], b[i], positions)
+		}
+		return is && len(a) == len(b)
+	}
+	return a == b
+}

@@ -1,0 +1,205 @@
+package duck
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// rewrite replaces SHOW TABLES, and the SELECTs that can read partial aggregates in place of samples. It returns the
+// tree of the statement that is to run, and sets its SQL.
+func (r *run) rewrite(original node) (node, error) {
+	parsed := original.clone()
+	candidates := r.candidates(parsed)
+	lists := tableLists(parsed)
+	if len(candidates) == 0 && len(lists) == 0 {
+		return original, nil
+	}
+	want, err := r.db.describe(r.sql) // errors are about what the client wrote, and come before any work of the nodes
+	if err != nil {
+		return nil, err
+	}
+	for _, item := range lists {
+		if err := r.listTables(item); err != nil {
+			return nil, err
+		}
+	}
+	pushed := 0
+	for _, c := range candidates {
+		done, err := r.pushDown(c.query, c.plan)
+		if err != nil {
+			return nil, err
+		}
+		if done {
+			pushed++
+		}
+	}
+	if pushed == 0 && len(lists) == 0 {
+		return original, nil
+	}
+	err = r.adopt(parsed, want)
+	switch {
+	case err == nil:
+		return parsed, nil
+	case len(lists) > 0:
+		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid, "SHOW TABLES cannot be a part of this statement")
+	}
+	r.steps = []step{{keyScan, "the statement needs the samples: " + err.Error()}}
+	return original, nil
+}
+
+// candidate is a SELECT that can read partials.
+type candidate struct {
+	query node
+	plan  *pushdown
+}
+
+// candidates returns the SELECTs of a statement that can read partials, and notes why others cannot.
+func (r *run) candidates(parsed node) (found []candidate) {
+	var own []string // names from WITH clauses, which may hide metrics
+	parsed.walk(func(n node) {
+		for _, clause := range nodes(n.child("cte_map").list("map")) {
+			own = append(own, clause.text("key"))
+		}
+	})
+	if parsed.top().child("from_table").text("show_type") == "DESCRIBE" { // reads no rows
+		return nil
+	}
+	parsed.walk(func(n node) {
+		from := n.child("from_table")
+		name := from.text("table_name")
+		hidden := slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, name) })
+		if n.text("type") != typeSelect || from.text("type") != typeTable || r.columns[name] == nil || hidden {
+			return
+		}
+		plan := planPushdown(n, r.columns[name], r.constants)
+		if plan.obstacle != "" {
+			r.obstacles[name] = plan.obstacle
+			return
+		}
+		found = append(found, candidate{query: n, plan: plan})
+	})
+	return found
+}
+
+// pushDown has the nodes compute the partials of a SELECT and makes it read these, unless they exceed a limit.
+func (r *run) pushDown(query node, p *pushdown) (done bool, err error) {
+	response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
+	if err != nil {
+		return false, err
+	}
+	if response.Declined != "" {
+		r.obstacles[p.request.Select.Metric] = "the partials exceed a limit: " + response.Declined
+		return false, nil
+	}
+	r.hold(response.Series)
+	partials := heldTable(p.partialColumns(), response.Series)
+	function, err := r.register("partials", partials)
+	if err != nil {
+		return false, err
+	}
+	if aligned, err := r.alignedInZones(function, p.request.Window, p.zones); !aligned {
+		r.obstacles[p.request.Select.Metric] = "a time zone had an unusual offset"
+		return false, err
+	}
+	r.steps = append(r.steps, partialsStep(&p.request, partials.rows))
+	if err := r.nameColumns(query); err != nil {
+		return false, err
+	}
+	for _, m := range p.merges {
+		if err := r.merge(m); err != nil {
+			return false, err
+		}
+	}
+	from := query.child("from_table")
+	from["alias"] = p.table
+	return true, r.readFrom(from, function+"()")
+}
+
+// partialColumns returns the columns of the table of partials.
+func (p *pushdown) partialColumns() []column {
+	columns := slices.DeleteFunc(slices.Clone(p.columns), func(c column) bool {
+		return c.tag != "" && !slices.Contains(p.request.GroupBy, c.tag)
+	})
+	for i, m := range p.request.Measures {
+		c := column{name: measurePrefix + string(m), kind: mapping.TypeDouble, measure: i + 1}
+		if m == wire.FirstTime || m == wire.LastTime {
+			c.kind = mapping.TypeTimestamp
+		}
+		columns = append(columns, c)
+	}
+	return columns
+}
+
+// nameColumns gives the columns of a SELECT the names that they have now as aliases, so that they keep them.
+func (r *run) nameColumns(query node) (err error) {
+	for _, item := range nodes(query.list("select_list")) {
+		if item.text("alias") == "" && item.text("class") != typeColumn {
+			if item["alias"], err = r.renderer.name(item); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// merge replaces an aggregate of samples.
+func (r *run) merge(m merge) error {
+	replacement, err := r.renderer.parseExpression(m.sql)
+	if err != nil {
+		return err
+	}
+	var calls []node
+	replacement.walk(func(n node) {
+		if aggregateFunctions[n.text("function_name")] {
+			calls = append(calls, n)
+		}
+	})
+	for _, call := range calls {
+		call["filter"] = clone(m.call["filter"])
+	}
+	m.call.become(replacement)
+	return nil
+}
+
+// readFrom replaces an item of a FROM clause by sql.
+func (r *run) readFrom(item node, sql string) error {
+	parsed, err := r.renderer.template("FROM " + sql)
+	if err != nil {
+		return err
+	}
+	item.become(parsed.top().child("from_table"))
+	return nil
+}
+
+var errOtherColumns = errors.New("the rewritten statement has other columns")
+
+// adopt makes a rewritten statement the one that runs, if its result has the columns that the client expects.
+func (r *run) adopt(parsed node, want []column) error {
+	sql, positions, err := r.renderer.statement(parsed)
+	if err != nil {
+		return err
+	}
+	got, err := r.db.describe(sql)
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.kind == b.kind }) {
+		return errOtherColumns
+	}
+	if !slices.Equal(got, want) { // DuckDB spells some expressions differently in names than in SQL
+		names := make([]string, len(want))
+		for i := range want {
+			names[i] = fmt.Sprintf("#%d AS %s", i+1, quoteName(want[i].name))
+		}
+		sql, positions = "SELECT "+strings.Join(names, ", ")+" FROM ("+sql+")", map[string]string{}
+	}
+	r.sql, r.positions = sql, positions
+	return nil
+}

@@ -1,0 +1,139 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/statement"
+)
+
+// aggregations has what the nodes compute for each measure.
+var aggregations = map[wire.Measure]aggregate.Aggregation{
+	wire.Count: aggregate.Count, wire.Sum: aggregate.Sum, wire.Max: aggregate.Max,
+	wire.First: aggregate.First, wire.Last: aggregate.Last, wire.FirstTime: aggregate.First, wire.LastTime: aggregate.Last,
+}
+
+// sumMax bounds a partial sum, so that DuckDB can add up all of them. Its compensated sum would turn an overflow into
+// NaN, where the sum of the samples is infinite.
+const sumMax = math.MaxFloat64 / aggregate.CellsMax
+
+// sendPartials sends the partial aggregates that a process requests, or returns the limit that they exceed.
+func (c *conversation) sendPartials(ctx context.Context, a *wire.Aggregate, bytesMax int64) (declined string, err error) {
+	var answer aggregate.Answer
+	query, err := queryOf(a)
+	if err == nil {
+		answer, err = c.source.Aggregate(ctx, query)
+	}
+	if err != nil {
+		switch e := fault.From(err); e.Kind() {
+		case fault.NotFound: // the metric was deleted since its columns were read
+			return "", nil
+		case fault.Unprocessable, fault.Exhausted, fault.Invalid: // a scan needs less memory, and has no such limits
+			return e.Code(), nil
+		default:
+			return "", err
+		}
+	}
+	defer answer.Release()
+	b := newPartialsBuilder(a, query)
+	for r := answer.Read(); r.NextGroup(); {
+		group, fits := b.group(r)
+		bytesMax -= group.Bytes()
+		switch {
+		case !fits:
+			return aggregate.ErrOverflow.Code(), nil
+		case bytesMax < 0:
+			return statement.ErrTooLarge.Code(), nil
+		case group.Columns[0].Len() == 0: // the only group of a query without samples
+			continue
+		}
+		if err := c.send(&group); err != nil {
+			return "", err
+		}
+	}
+	return "", nil
+}
+
+// queryOf returns the query for partial aggregates. Its first aggregation is the minimum.
+func queryOf(a *wire.Aggregate) (query aggregate.Question, err error) {
+	selector, err := selectorOf(a.Select)
+	if err != nil {
+		return query, err
+	}
+	spec := aggregate.QuerySpec{
+		Metric: selector.Metric, Matchers: selector.Matchers, Range: selector.Range, GroupBy: a.GroupBy,
+	}
+	if spec.Window, err = aggregate.WindowOf(a.Window); err != nil {
+		return query, err
+	}
+	if a.Comparison != 0 {
+		if spec.Where, err = aggregate.NewWhere(a.Comparison, a.Constant); err != nil {
+			return query, err
+		}
+	}
+	// A limit allows more groups than a response of the HTTP API has. The query fails before it would cut any off.
+	query = aggregate.Question{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}
+	for _, m := range a.Measures {
+		f, known := aggregations[m]
+		if !known {
+			return query, fmt.Errorf("a process requests the unknown measure %q", m)
+		}
+		if !slices.Contains(query.Aggregations, f) {
+			query.Aggregations = append(query.Aggregations, f)
+		}
+	}
+	query.Query, err = aggregate.NewQuery(spec)
+	return query, err
+}
+
+// partialsBuilder turns the groups of an answer into series, each in the memory of the one before.
+type partialsBuilder struct {
+	request *wire.Aggregate
+	span    aggregate.TimeRange
+	places  []int // of the request's measures among the answer's aggregations
+
+	times    []int64
+	minimums []float64
+	measures [][]uint64
+}
+
+func newPartialsBuilder(a *wire.Aggregate, query aggregate.Question) *partialsBuilder {
+	b := &partialsBuilder{request: a, span: query.Query.Range(), measures: make([][]uint64, len(a.Measures))}
+	for _, m := range a.Measures {
+		b.places = append(b.places, slices.Index(query.Aggregations, aggregations[m]))
+	}
+	return b
+}
+
+// group returns the rows of the reader's group. fits is false if a sum exceeds sumMax.
+func (b *partialsBuilder) group(r *aggregate.AnswerReader) (_ wire.Series, fits bool) {
+	b.times, b.minimums = b.times[:0], b.minimums[:0]
+	for i := range b.measures {
+		b.measures[i] = b.measures[i][:0]
+	}
+	for r.NextWindow() && !r.Values[0].Null {
+		at := int64(min(max(r.Start, b.span.From()), b.span.To()))
+		b.times, b.minimums = append(b.times, at), append(b.minimums, r.Values[0].Number)
+		for i, m := range b.request.Measures {
+			number := r.Values[b.places[i]].Number
+			bits := math.Float64bits(number)
+			switch {
+			case m == wire.FirstTime:
+				bits = uint64(r.Ends().First.At)
+			case m == wire.LastTime:
+				bits = uint64(r.Ends().Last.At)
+			case m == wire.Sum && math.Abs(number) > sumMax:
+				return wire.Series{}, false
+			}
+			b.measures[i] = append(b.measures[i], bits)
+		}
+	}
+	columns := []rawdata.Column{rawdata.NewColumn(b.times, b.minimums)}
+	return wire.Series{Tags: flatten(r.Tags), Columns: columns, Measures: b.measures}, true
+}
