@@ -29,6 +29,7 @@ type Network struct {
 		cut       map[link]bool
 		changed   chan struct{} // closed and replaced at each change of frozen
 		pipes     map[*pipe]bool
+		received  map[string]int64 // bytes by node
 		listeners []net.Listener
 	}
 }
@@ -53,8 +54,15 @@ func (p *pipe) close() {
 func newNetwork(identify func(source, target net.Addr) string) *Network {
 	n := &Network{identify: identify}
 	n.mu.frozen, n.mu.cut, n.mu.pipes = map[link]bool{}, map[link]bool{}, map[*pipe]bool{}
-	n.mu.changed = make(chan struct{})
+	n.mu.changed, n.mu.received = make(chan struct{}), map[string]int64{}
 	return n
+}
+
+// Received returns how many bytes other nodes have sent to a node.
+func (n *Network) Received(name string) int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mu.received[name]
 }
 
 // expose returns an address under which others reach the node that listens on target.
@@ -128,6 +136,9 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 			return
 		}
 		if count > 0 {
+			n.mu.Lock()
+			n.mu.received[l.to] += int64(count)
+			n.mu.Unlock()
 			if _, err := to.Write(buffer[:count]); err != nil {
 				return
 			}
