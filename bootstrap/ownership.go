@@ -39,6 +39,10 @@ func (l localMonitoring) Status() ownership.Status {
 	}
 	if digest := n.templateDigest.Load(); digest != nil {
 		s.Settings[optionTemplate] = *digest
+		s.Files++
+	}
+	if s.Settings[optionPrometheus] != "" {
+		s.Files++
 	}
 	return s
 }

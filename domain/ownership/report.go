@@ -33,6 +33,8 @@ type Status struct {
 	Delivery [Receivers]Delivery
 	// Settings has a digest of each option that should be equal on all nodes, by its name. Unset options are missing.
 	Settings map[string]string
+	// Files counts the configuration files in use that shape notifications, with external labels or a template.
+	Files int
 	// Rejected says that a configuration file is invalid, so the node works with an older version or without it.
 	Rejected bool
 }

@@ -134,6 +134,7 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 		falseFirst(a.blocked, b.blocked),
 		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
 		falseFirst(a.Rejected, b.Rejected),
+		cmp.Compare(b.files(t), a.files(t)),
 		cmp.Compare(a.cuts, b.cuts),
 		falseFirst(a.Node != leader, b.Node != leader),
 		cmp.Compare(mix(t.ID^a.seed), mix(t.ID^b.seed)),
@@ -148,6 +149,14 @@ func (n *node) receivers(t Task, state Delivery) (count int) {
 		}
 	}
 	return count
+}
+
+// files counts the node's configuration files that matter for a task.
+func (n *node) files(t Task) int {
+	if t.Kind != AlertingGroup {
+		return 0
+	}
+	return n.Files
 }
 
 func falseFirst(a, b bool) int {

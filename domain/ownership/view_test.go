@@ -41,6 +41,8 @@ func report(description string) ownership.Report {
 			r.Delivery[ownership.Webhook] = ownership.Failing
 		case "alertmanager":
 			r.Delivery[ownership.Alertmanagers] = ownership.Working
+		case "template":
+			r.Files = 1
 		case "rejected":
 			r.Rejected = true
 		case "leads":
@@ -81,6 +83,7 @@ func TestOwner(t *testing.T) {
 	f("a", "a", "b", "a", "b alertmanager")
 	f("a", "a", "b", "a failing", "b", "c mute")
 	f("a", "a", "a", "a failing", "b failing", "c mute")
+	f("a", "a", "b", "a", "b template")
 	f("a", "b", "b", "a rejected", "b")
 	f("a", "a", "a", "a rejected", "b empty")
 	f("a", "c", "c", "a leads cut:b", "b leads", "c")

@@ -20,7 +20,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
-			Settings: map[string]string{"OPTION": "digest"}, Rejected: true,
+			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true,
 		},
 	}}}
 	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)

@@ -4280,6 +4280,7 @@ type OwnershipReport struct {
 	Inventory       []*TaskIDs             `protobuf:"bytes,8,rep,name=inventory,proto3" json:"inventory,omitempty"`                                                                     // indexed by ownership.Kind; without IDs if the caller knows the digest
 	Leads           map[uint32]uint64      `protobuf:"bytes,9,rep,name=leads,proto3" json:"leads,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // terms by shard
 	Cut             []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
+	Files           uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4382,6 +4383,13 @@ func (x *OwnershipReport) GetCut() []string {
 		return x.Cut
 	}
 	return nil
+}
+
+func (x *OwnershipReport) GetFiles() uint32 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
 }
 
 type TaskIDs struct {
@@ -5020,7 +5028,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x9c\x04\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xb2\x04\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5032,7 +5040,8 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\tinventory\x18\b \x03(\v2\x1e.raftmetrics.worker.v1.TaskIDsR\tinventory\x12G\n" +
 	"\x05leads\x18\t \x03(\v21.raftmetrics.worker.v1.OwnershipReport.LeadsEntryR\x05leads\x12\x10\n" +
 	"\x03cut\x18\n" +
-	" \x03(\tR\x03cut\x1a;\n" +
+	" \x03(\tR\x03cut\x12\x14\n" +
+	"\x05files\x18\v \x01(\rR\x05files\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
