@@ -227,6 +227,29 @@ func TestMonitoringUnderRandomFaults(t *testing.T) {
 	m.check(since, rounds*faultsPerRound)
 }
 
+// TestUpgradeKeepsMonitoring has one worker of the last release, and one of this version that lacks the webhook.
+func TestUpgradeKeepsMonitoring(t *testing.T) {
+	if *releaseFlag == "" {
+		t.Skip("needs two versions of the server: run make test-upgrade")
+	}
+	t.Parallel()
+	m := newMonitored(t)
+	for _, n := range m.Nodes {
+		n.Binary = *releaseFlag
+		m.configure(n)
+	}
+	must(t, m.Start(t.Context()))
+	m.awaitWorkersLead()
+	awaitTargets(t.Context(), t, m.Fleet, monitoredTargets)
+	since := time.Now()
+	replace(t, m.Fleet, m.Node("c1"), nodetest.Binary())
+	m.configure(m.Node("w1"), "ALERT_WEBHOOK_URL=")
+	replace(t, m.Fleet, m.Node("w1"), nodetest.Binary())
+	m.awaitWorkersLead()
+	wait(t, alertPeriod)
+	m.check(since, 2) // the release hands over without a pause
+}
+
 // inject breaks a node, or its link to another one, for a while.
 func (m *monitored) inject(fault string, n, other *fleet.Node, d time.Duration) {
 	m.t.Helper()

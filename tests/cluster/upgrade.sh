@@ -11,4 +11,4 @@ tests/build-release.sh "$(cat tests/cluster/release)" "$folder/release"
 module=github.com/raftmetrics/raftmetrics
 level=$(awk -F '"' '/^var supported = / { print $2 + 1 }' application/cluster/meta/level.go)
 go build -ldflags "-X $module/bootstrap.tagged=next -X $module/application/cluster/meta.supported=$level" -o "$folder/next" .
-go test -count=1 -timeout 20m -v -run '^TestUpgrade$' ./tests/cluster -binary "$folder/next" -release "$folder/release"
+go test -count=1 -timeout 20m -v -run '^TestUpgrade' ./tests/cluster -binary "$folder/next" -release "$folder/release"

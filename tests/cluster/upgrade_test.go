@@ -27,6 +27,7 @@ func TestUpgrade(t *testing.T) {
 	if *releaseFlag == "" {
 		t.Skip("needs two versions of the server: run make test-upgrade")
 	}
+	t.Parallel()
 	release, next := *releaseFlag, nodetest.Binary()
 	f := prepare(t, 2)
 	for _, n := range f.Nodes {
