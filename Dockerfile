@@ -20,6 +20,8 @@ RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
 FROM ${RUNTIME_IMAGE}
 RUN useradd --uid 10001 --no-create-home --home-dir /data --shell /usr/sbin/nologin raftmetrics \
  && mkdir --mode 0700 /data && chown raftmetrics:raftmetrics /data
+# The slim image has no root certificates, which https webhooks, Alertmanagers and targets need.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /raftmetrics /usr/local/bin/raftmetrics
 USER raftmetrics
 ENV DATA_DIR=/data

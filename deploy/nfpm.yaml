@@ -12,6 +12,7 @@ description: |
 homepage: https://github.com/raftmetrics/raftmetrics
 depends:
   - adduser
+  - ca-certificates # for https webhooks, Alertmanagers and targets
   - libc6 (>= ${LIBC})
   - libstdc++6 # of the same release of Debian, so of a sufficient version
 contents:

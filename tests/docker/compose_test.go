@@ -26,6 +26,7 @@ func TestCompose(t *testing.T) {
 	ctx, compose := engine(t)
 	requirePorts(ctx, t)
 	s := newStack(ctx, t, compose)
+	t.Run("notification over https", func(t *testing.T) { checkHTTPS(ctx, t, s) }) // here, to build the image once
 	ctx, cancel := context.WithTimeout(ctx, stackMax)
 	defer cancel()
 	s.up(ctx, t)
