@@ -58,6 +58,7 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsLinkDown":             {`raftmetrics_links_down`: 2},
 	"RaftMetricsMonitoringDiffers":    {`raftmetrics_monitoring_config_differs`: 1},
 	"RaftMetricsMonitoringUnassigned": {`raftmetrics_monitoring_unassigned_tasks`: 5},
+	"RaftMetricsRestarts":             {`process_start_time_seconds`: 4e9},
 	"RaftMetricsElections":            {`raftmetrics_shard_term{shard="0"}`: 1e6},
 }
 

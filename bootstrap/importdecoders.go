@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/samplejson"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -18,7 +17,11 @@ func importDecoders() commands.Decoders {
 	return commands.Decoders{
 		Rules: func(file string, text []byte) (groups, rules int, err error) {
 			// Only the server knows which features it has enabled.
-			found, err := rulefile.ParseWhole(file, text, features.Set{ExperimentalFunctions: true})
+			parser := ruleFileParser{features.Set{ExperimentalFunctions: true}}
+			if err := parser.Check(file, text); err != nil {
+				return 0, 0, err
+			}
+			found, err := parser.Parse(file, text)
 			for _, g := range found {
 				rules += len(g.Rules)
 			}

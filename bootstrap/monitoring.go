@@ -16,10 +16,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/ruleengine"
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/application/intake"
+	"github.com/raftmetrics/raftmetrics/application/reserve"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/running"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -45,7 +48,7 @@ func (m *member) buildMonitoring() error {
 			of := writev2.FromFloatHistogram(0, 0, h)
 			return payload.AppendHistogram(values, &of)
 		},
-		Surroundings: m.surroundings,
+		Surroundings: m.surroundings, TextBytesMax: int(memoryBytes() / alertTextsDivisor),
 	})
 	mon.evaluator = rules.New(rules.Config{
 		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
@@ -56,6 +59,9 @@ func (m *member) buildMonitoring() error {
 	m.buildHistorian(engine)
 	return nil
 }
+
+// alertTextsDivisor: long labels and annotations of alerts may take this fraction of the memory.
+const alertTextsDivisor = 32
 
 // ruleQueryMax bounds the time of a query. The evaluator bounds that of a rule, which is shorter.
 const ruleQueryMax = 30 * time.Second
@@ -123,10 +129,20 @@ func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (
 }
 
 // ownRecorder returns what stores samples that the cluster makes itself. They say nothing about whether its clocks are right, so nobody
-// looks at their times. more are further checks.
-func (m *member) ownRecorder(more ...intake.Check) *intake.Filter {
+// looks at their times.
+func (m *member) ownRecorder() *intake.Filter {
+	return m.ownFilter(reserve.Series{Recorder: m.writer, OwnJob: setup.OwnJob})
+}
+
+// scrapeRecorder is ownRecorder for scraped samples.
+func (m *member) scrapeRecorder() *intake.Filter {
+	next := reserve.Series{Recorder: m.writer, OwnJob: setup.OwnJob}
+	return m.ownFilter(reserve.Scrapes{Recorder: next, OwnJob: setup.OwnJob}, intake.ClusterState)
+}
+
+func (m *member) ownFilter(next inbound.Recorder, more ...intake.Check) *intake.Filter {
 	return intake.New(intake.Config{
-		Next: m.writer, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh,
+		Next: next, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh,
 		Look: func([]metric.Observation, outbound.Times) {}, Expired: func(int) {},
 		Checks: append([]intake.Check{intake.Expired(m.view.Retention)}, more...),
 	})

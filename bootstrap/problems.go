@@ -58,6 +58,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "file_refused", Find: n.findRefusedFile},
 		{Code: "prometheus_left_out", Notice: true, Find: n.findLeftOut},
 		{Code: "secrets_exposed", Find: n.findExposedFile},
+		{Code: "development_token_exposed", Find: n.findExposedToken},
 		{Code: "token_ends", Find: n.findTokenEnd},
 		{Code: "flush_failed", Find: n.ofMember((*member).findFlushFailed)},
 		{Code: "merge_failed", Find: n.ofMember((*member).findMergeFailed)},
@@ -249,6 +250,14 @@ func (m *member) findKeysFull() string {
 }
 
 // findCertificateExpiry finds nothing while clients use plain HTTP.
+func (n *Node) findExposedToken() string {
+	if !n.server.DevelopmentTokenExposed() {
+		return ""
+	}
+	return "a request with the public development token came through a proxy, so every client of the proxy can " +
+		"administer this node; set AUTH_TOKEN and restart it"
+}
+
 func (n *Node) findCertificateExpiry() string {
 	if n.certificate == nil {
 		return ""

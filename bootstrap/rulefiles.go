@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
@@ -35,7 +37,15 @@ func (n *Node) useRuleFiles(s *setup.Setup) error {
 	return errors.Join(errs...)
 }
 
-// parseRuleFile reads a rule file that was set through the API.
-func (c Config) parseRuleFile(name string, text []byte) ([]rule.Group, error) {
-	return rulefile.ParseWhole(name, text, c.features)
+// ruleFileParser implements rulefiles.Parser for the files that are set through the API.
+type ruleFileParser struct{ features features.Set }
+
+// Parse implements rulefiles.Parser.
+func (p ruleFileParser) Parse(name string, text []byte) ([]rule.Group, error) {
+	return rulefile.ParseWhole(name, text, p.features)
+}
+
+// Check implements rulefiles.Parser.
+func (p ruleFileParser) Check(name string, text []byte) error {
+	return rulefile.Check(name, text, promql.RuleParser(p.features.Parser()))
 }

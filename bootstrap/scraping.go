@@ -16,7 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/application/intake"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
@@ -30,7 +29,7 @@ func (m *member) buildScraper() error {
 	if m.targets = n.setup; m.targets == nil {
 		m.targets = setup.NewSource("", n.slogger())
 	}
-	storage, err := readings.NewAppendable(m.ownRecorder(intake.ClusterState), func(samples int, why error) {
+	storage, err := readings.NewAppendable(m.scrapeRecorder(), func(samples int, why error) {
 		n.logger.Warn().Err(why).Int("samples", samples).Msg("scraped samples can't be stored")
 	})
 	if err != nil {

@@ -217,7 +217,7 @@ func (m *member) buildAdministration() {
 		},
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat.Refresh)
-	m.ruleFiles.Keeper = rulefiles.New(m.documents, n.config.parseRuleFile)
+	m.ruleFiles.Keeper = rulefiles.New(m.documents, ruleFileParser{n.config.features})
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
 	m.monitors = monitor.New(m.nodes, m.members)
@@ -225,6 +225,7 @@ func (m *member) buildAdministration() {
 	m.retention = retain.NewAdmin(retain.AdminConfig{
 		Known: m.admin.Policy, Replace: m.admin.ReplacePolicy, Shards: shards, Policy: m.view, Time: m.heartbeat, Refresh: m.heartbeat.Refresh,
 		Proposer: m.writer, Timer: n.clock, Confirm: m.heartbeat.Confirm, ClusterTime: m.heartbeat.ClusterTime, Questions: m.queries,
+		Selectors: selectorParser{},
 	})
 	m.witness = retain.NewWitness(retain.WitnessConfig{Clock: n.clock, Times: m.heartbeat.Times})
 	m.intake = intake.New(intake.Config{
@@ -295,6 +296,12 @@ func (m *member) ports() httpapi.Ports {
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 	}
 }
+
+// selectorParser implements retain.SelectorParser.
+type selectorParser struct{}
+
+// ParseSelector implements retain.SelectorParser.
+func (selectorParser) ParseSelector(text string) (metric.Part, error) { return promql.PartOf(text) }
 
 // clusterPort implements inbound.Cluster.
 type clusterPort struct {

@@ -153,7 +153,13 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "one in a hundred writes to the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }}"}
+      - alert: RaftMetricsRestarts
+        expr: changes(process_start_time_seconds{job="raftmetrics"}[15m]) > 4
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes"}
+      # A node that restarts hands its shards over and takes them back, which are elections, too.
       - alert: RaftMetricsElections
-        expr: sum by (shard) (changes(raftmetrics_shard_term[15m])) > 6
+        expr: max by (shard) (changes(raftmetrics_shard_term[15m])) > 3 unless on () delta(process_start_time_seconds{job="raftmetrics"}[20m]) > 2
+        for: 2m
         labels: {severity: warning}
         annotations: {summary: "shard {{ $labels.shard }} changes its leader again and again"}

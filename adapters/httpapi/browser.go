@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -46,3 +47,14 @@ func isLocalName(host string) bool {
 	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return err == nil || !strings.Contains(host, ".")
 }
+
+// proxyHeaders are those that reverse proxies add.
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+
+func isForwarded(header http.Header) bool {
+	return slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(header[name]) > 0 })
+}
+
+// DevelopmentTokenExposed reports whether a request with the development token has come through a proxy. A proxy may
+// rewrite Host, so isLocalName does not keep its clients out.
+func (s *Server) DevelopmentTokenExposed() bool { return s.exposed.Load() }

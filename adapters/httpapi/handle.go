@@ -67,6 +67,9 @@ func (s *Server) answer(x *response.Exchange, r *http.Request, found routes.Rout
 		x.Header().Set("Connection", "close")
 		return admission.ErrTooManyConnections
 	}
+	if x.Caller.Public() && isForwarded(r.Header) {
+		s.exposed.Store(true)
+	}
 	if x.Caller.Public() && !isLocalName(r.Host) {
 		return errHostName
 	}

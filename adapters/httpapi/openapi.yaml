@@ -1233,6 +1233,17 @@ components:
               from: {type: string, format: date-time}
               to: {type: string, format: date-time, description: Samples at this time are kept}
               samples: {type: integer}
+              metrics:
+                type: array
+                description: The metrics that lose samples, those that lose most first
+                items:
+                  type: object
+                  required: [name, samples]
+                  additionalProperties: false
+                  properties:
+                    name: {type: string}
+                    samples: {type: integer}
+        unmatched_rules: {type: array, items: {type: string}, description: The patterns of the rules that apply to no metric}
     Health:
       type: object
       required: [status, message, node_id, role, shards, under_replicated]

@@ -78,22 +78,34 @@ type (
 		Samples       int64             `json:"samples"`
 		Exact         bool              `json:"exact"`
 		Spans         []backlogSpanJSON `json:"spans"`
+		Unmatched     []string          `json:"unmatched_rules,omitempty"`
 	}
 	backlogSpanJSON struct {
-		Metric  string `json:"metric"` // a pattern
-		Keep    string `json:"keep"`
-		From    string `json:"from"`
-		To      string `json:"to"`
+		Metric  string               `json:"metric"` // a pattern
+		Keep    string               `json:"keep"`
+		From    string               `json:"from"`
+		To      string               `json:"to"`
+		Samples int64                `json:"samples"`
+		Metrics []expiringMetricJSON `json:"metrics,omitempty"`
+	}
+	expiringMetricJSON struct {
+		Name    string `json:"name"`
 		Samples int64  `json:"samples"`
 	}
 )
 
 func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 	answer := backlogJSON{ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial, Spans: []backlogSpanJSON{}}
+	answer.Unmatched = b.Unmatched
 	for _, s := range b.Spans {
+		var metrics []expiringMetricJSON
+		for _, m := range s.Metrics {
+			metrics = append(metrics, expiringMetricJSON(m))
+		}
 		answer.Samples += s.Samples
 		answer.Spans = append(answer.Spans, backlogSpanJSON{
 			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatKeep(s.Keep), From: s.From.String(), To: s.To.String(), Samples: s.Samples,
+			Metrics: metrics,
 		})
 	}
 	return answer

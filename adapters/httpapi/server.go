@@ -58,6 +58,7 @@ type Server struct {
 	ids      response.RequestIDs
 	console  map[string]console.File
 	stopping atomic.Bool
+	exposed  atomic.Bool // see DevelopmentTokenExposed
 
 	influx       *influx.API
 	prometheus   *prometheus.API

@@ -41,6 +41,7 @@ func (s stub) ProposeEach(ctx context.Context, commands []outbound.ShardCommand,
 
 func (stub) Claim(context.Context, shard.ID, []byte) ([]byte, error) { return nil, nil }
 func (stub) Admit(context.Context, int) error                        { return nil }
+func (stub) AdmitToReserve(context.Context, int) error               { return nil }
 func (stub) Now() time.Time                                          { return time.UnixMicro(1_700_000_000_000_000) }
 func (stub) Monotonic() time.Duration                                { return 0 }
 func (stub) Uint64() uint64                                          { return 1 }

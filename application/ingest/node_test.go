@@ -106,12 +106,13 @@ func (n *node) Shard(id shard.ID) (outbound.ShardStatus, bool) {
 	return outbound.ShardStatus{Shard: id, Leader: true, Term: 1}, true
 }
 
-func (n *node) Monotonic() time.Duration               { return n.Now().Sub(time.Unix(0, 0)) }
-func (n *node) Uint64() uint64                         { return 1 }
-func (n *node) Admit(context.Context, int) error       { return nil }
-func (n *node) WantsCut(shard.ID) bool                 { return false }
-func (n *node) Cut(shard.ID, outbound.AppliedState)    {}
-func (n *node) After(d time.Duration) <-chan time.Time { return time.After(d) }
+func (n *node) Monotonic() time.Duration                  { return n.Now().Sub(time.Unix(0, 0)) }
+func (n *node) Uint64() uint64                            { return 1 }
+func (n *node) Admit(context.Context, int) error          { return nil }
+func (n *node) AdmitToReserve(context.Context, int) error { return nil }
+func (n *node) WantsCut(shard.ID) bool                    { return false }
+func (n *node) Cut(shard.ID, outbound.AppliedState)       {}
+func (n *node) After(d time.Duration) <-chan time.Time    { return time.After(d) }
 
 func (n *node) received() metric.Timestamp { return metric.Timestamp(n.Now().UnixMicro()) }
 

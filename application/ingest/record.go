@@ -31,6 +31,8 @@ const (
 	TimeoutDefault = 4 * time.Second
 	// WritesMaxDefault bounds the writes in flight.
 	WritesMaxDefault = 16_384
+	// reserveSeriesMin is the least margin by which writes with UseReserve may exceed a series limit.
+	reserveSeriesMin = 10_000
 	// sampleBytes estimates the memory of a sample until it is flushed.
 	sampleBytes = 24
 )
@@ -101,7 +103,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	defer r.leave()
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
 	defer cancel()
-	if err := r.admit(ctx, len(req.Observations)); err != nil {
+	if err := r.admit(ctx, req); err != nil {
 		return inbound.RecordReply{}, err
 	}
 	var keys KeyForm
@@ -120,20 +122,38 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	c.write.limits = r.options.Limits
 	c.write.keepValues = req.Special && req.Replace && req.Idempotency == nil &&
 		r.options.View != nil && r.options.View.State().FormatLevel() >= meta.LevelKeepValues
+	if req.UseReserve {
+		c.write.limits.Shard = withReserve(c.write.limits.Shard)
+		c.write.limits.Metric = withReserve(c.write.limits.Metric)
+	}
 	reply, err := c.run(ctx)
 	r.recycle(c)
 	return reply, err
 }
 
-// admit waits until there is room for so many samples. A quarter of the write's time is left for the rest: a write that is
+// admit waits until there is room for the samples. A quarter of the write's time is left for the rest: a write that is
 // admitted at the last moment would end with a part of it stored, one that is refused can be sent again.
-func (r *Recorder) admit(ctx context.Context, samples int) error {
+func (r *Recorder) admit(ctx context.Context, req inbound.RecordRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout-r.options.Timeout/4)
 	defer cancel()
-	if err := r.options.WriteGate.Admit(ctx, sampleBytes*samples); err != nil {
+	var err error
+	if bytes := sampleBytes * len(req.Observations); req.UseReserve {
+		err = r.options.WriteGate.AdmitToReserve(ctx, bytes)
+	} else {
+		err = r.options.WriteGate.Admit(ctx, bytes)
+	}
+	if err != nil {
 		return fmt.Errorf("admit write: %w", err)
 	}
 	return nil
+}
+
+// withReserve returns a series limit raised by a tenth, and by at least reserveSeriesMin. No limit stays none.
+func withReserve(limit int) int {
+	if limit == 0 {
+		return 0
+	}
+	return limit + max(limit/10, reserveSeriesMin)
 }
 
 func check(req inbound.RecordRequest) error {

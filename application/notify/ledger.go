@@ -139,7 +139,9 @@ func (l *Ledger) write(ctx context.Context, about subject, p notice.Progress, la
 	if err != nil {
 		return unsaved, err
 	}
-	_, err = l.Recorder.Record(ctx, inbound.RecordRequest{Observations: []metric.Observation{o}, Replace: true})
+	_, err = l.Recorder.Record(ctx, inbound.RecordRequest{
+		Observations: []metric.Observation{o}, Replace: true, UseReserve: true,
+	})
 	if err != nil {
 		return unsaved, err
 	}

@@ -42,6 +42,7 @@ type AdminConfig struct {
 	// ClusterTime returns the cluster time, or false if this node does not know it.
 	ClusterTime func() (metric.Timestamp, bool)
 	Questions   inbound.Questions
+	Selectors   SelectorParser
 }
 
 // Admin is the part of inbound.Cluster that concerns retention. It changes it so that all shards go by it once the change is answered. A Keeper would get there too,
@@ -57,8 +58,11 @@ func (a *Admin) Retention(ctx context.Context) (metric.RetentionPolicy, error) {
 }
 
 // SetRetention implements inbound.Cluster. In addition to the errors of Replace it returns Unavailable with code
-// retention_pending where the policy is changed and some shards do not go by it yet.
+// retention_pending where the policy is changed and some shards do not go by it yet, and the errors of checkPatterns.
 func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy) error {
+	if err := a.checkPatterns(ctx, policy); err != nil {
+		return err
+	}
 	if err := a.config.Replace(ctx, policy); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package retain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -36,6 +37,9 @@ func (a *Admin) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
 func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
 	b, err := a.times(ctx)
 	if err != nil {
+		return b, err
+	}
+	if err := a.checkPatterns(ctx, policy); err != nil {
 		return b, err
 	}
 	after := policy.Cutoffs(b.RetentionTime)
@@ -74,11 +78,7 @@ func (a *Admin) between(ctx context.Context, b inbound.RetentionBacklog, policy 
 func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inbound.RetentionBacklog) error {
 	ctx, cancel := context.WithTimeout(ctx, countMax)
 	defer cancel()
-	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics, Limit: metric.ListingMax})
-	if err != nil {
-		return err
-	}
-	listed, err := a.config.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+	listed, err := a.metrics(ctx, metric.Part{})
 	if err != nil {
 		return err
 	}
@@ -88,13 +88,16 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 		errs  []error
 		wg    sync.WaitGroup
 		turns = make(chan struct{}, countsMax)
+		used  = make([]bool, len(b.Spans))
 	)
 	for _, text := range listed.Items {
 		name, err := metric.New(text)
 		if err != nil {
 			return err
 		}
-		span := &b.Spans[policy.RuleOf(name)]
+		rule := policy.RuleOf(name)
+		used[rule] = true
+		span := &b.Spans[rule]
 		if span.From == span.To {
 			continue
 		}
@@ -104,12 +107,26 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 			samples, err := a.countOne(ctx, name, span.To)
 			mu.Lock()
 			defer mu.Unlock()
-			if span.Samples += samples; err != nil {
+			if err != nil {
 				errs = append(errs, err)
+			}
+			if samples > 0 {
+				span.Samples += samples
+				span.Metrics = append(span.Metrics, inbound.ExpiringMetric{Name: text, Samples: samples})
 			}
 		})
 	}
 	wg.Wait()
+	for i, rule := range policy.Rules {
+		if !used[i] && !listed.Truncated {
+			b.Unmatched = append(b.Unmatched, rule.Pattern)
+		}
+	}
+	for _, span := range b.Spans {
+		slices.SortFunc(span.Metrics, func(x, y inbound.ExpiringMetric) int {
+			return cmp.Or(cmp.Compare(y.Samples, x.Samples), cmp.Compare(x.Name, y.Name))
+		})
+	}
 	if ctx.Err() != nil {
 		b.Partial = true
 		return nil

@@ -15,17 +15,23 @@ import (
 // kind is the kind of the documents.
 const kind = "rule file"
 
-// Parser returns the groups of a rule file. file is what their File is. Errors name the line.
-type Parser func(file string, text []byte) ([]rule.Group, error)
+// Parser reads rule files. file is the File of their groups, and errors name it.
+type Parser interface {
+	// Parse returns the groups of a file. It accepts whatever an earlier release has stored.
+	Parse(file string, text []byte) ([]rule.Group, error)
+	// Check returns an error if a new file has something that could never be evaluated. It does so before Parse would take
+	// long.
+	Check(file string, text []byte) error
+}
 
 // Keeper keeps rule files. Its methods are those of inbound.Rules that are about files.
 type Keeper struct {
 	documents outbound.Documents
-	parse     Parser
+	parser    Parser
 }
 
 // New returns a keeper.
-func New(documents outbound.Documents, parse Parser) *Keeper { return &Keeper{documents, parse} }
+func New(documents outbound.Documents, parser Parser) *Keeper { return &Keeper{documents, parser} }
 
 // Files returns all files by name.
 func (k *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
@@ -58,7 +64,7 @@ func (k *Keeper) File(ctx context.Context, name string) (inbound.RuleFile, error
 }
 
 func (k *Keeper) fileOf(d outbound.Document) (inbound.RuleFile, error) {
-	groups, err := k.parse(rule.FileOfAPI(d.Name), d.Content)
+	groups, err := k.parser.Parse(rule.FileOfAPI(d.Name), d.Content)
 	return inbound.RuleFile{Name: d.Name, Text: d.Content, Groups: groups}, err
 }
 
@@ -67,7 +73,10 @@ var errNoGroups = fault.New(fault.Invalid, "invalid_rules", "there are no groups
 
 // SetFile replaces a file, or adds it.
 func (k *Keeper) SetFile(ctx context.Context, name string, text []byte) (f inbound.RuleFile, added bool, err error) {
-	groups, err := k.parse(rule.FileOfAPI(name), text)
+	if err := k.parser.Check(rule.FileOfAPI(name), text); err != nil {
+		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
+	}
+	groups, err := k.parser.Parse(rule.FileOfAPI(name), text)
 	if err != nil {
 		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
 	}

@@ -38,8 +38,17 @@ func (s *shelf) Put(_ context.Context, d outbound.Document) (outbound.Document, 
 	return d, nil
 }
 
-// parse takes each file for a group that is called as its text, unless that is wrong.
-func parse(file string, text []byte) ([]rule.Group, error) {
+type parser struct{}
+
+func (parser) Check(file string, text []byte) error {
+	if bytes.HasPrefix(text, []byte("never")) {
+		return errors.New(file + ": it could never be evaluated")
+	}
+	return nil
+}
+
+// Parse takes each file for a group that is called as its text, unless that is wrong.
+func (parser) Parse(file string, text []byte) ([]rule.Group, error) {
 	if bytes.HasPrefix(text, []byte("wrong")) {
 		return nil, errors.New(file + ": line 1 is wrong")
 	}
@@ -51,7 +60,7 @@ func parse(file string, text []byte) ([]rule.Group, error) {
 
 func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	s := &shelf{}
-	k := rulefiles.New(s, parse)
+	k := rulefiles.New(s, parser{})
 	reader := k.Reader()
 	if _, changed, err := reader.Read(); changed || err != nil {
 		t.Fatalf("no files: %v, %v", changed, err)
@@ -79,5 +88,15 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	s.kept = nil
 	if groups, changed, err := reader.Read(); err != nil || !changed || len(groups) != 0 {
 		t.Fatalf("read %v, %v, %v", groups, changed, err)
+	}
+}
+
+func TestOnlyNewFilesAreChecked(t *testing.T) {
+	k := rulefiles.New(&shelf{kept: []outbound.Document{{Name: "old", Content: []byte("never")}}}, parser{})
+	if _, _, err := k.SetFile(t.Context(), "new", []byte("never")); fault.KindOf(err) != fault.Invalid {
+		t.Errorf("SetFile: %v, want Invalid", err)
+	}
+	if groups, _, err := k.Reader().Read(); err != nil || len(groups) != 1 {
+		t.Errorf("Read=%v, %v, want the stored group", groups, err)
 	}
 }

@@ -18,7 +18,7 @@ type early struct {
 }
 
 // remember stores the alerts that people are notified of before they are evaluated, so that a node that takes the group over goes on with
-// them. Notices of what cannot be stored, because a disk is full, it may repeat.
+// them. Notices of what cannot be stored, because the disk's reserve is used up, it may repeat.
 func (f *follower) remember(ctx context.Context, at time.Time) {
 	var batch []metric.Observation
 	for key, alerts := range f.early.alerts {
@@ -36,7 +36,9 @@ func (f *follower) remember(ctx context.Context, at time.Time) {
 	}
 	for len(batch) > 0 {
 		n := min(len(batch), metric.BatchSamplesMax)
-		_, err := f.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch[:n], Replace: true, Refusals: &inbound.Refusals{}})
+		_, err := f.config.Recorder.Record(ctx, inbound.RecordRequest{
+			Observations: batch[:n], Replace: true, Refusals: &inbound.Refusals{}, UseReserve: true,
+		})
 		if err != nil {
 			return
 		}

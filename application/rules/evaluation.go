@@ -19,6 +19,8 @@ type State struct {
 	series map[string]seriesSet   // by rule: those that it has written
 	heavy  map[string]bool        // rules that took too long, or too much memory
 	blind  map[string]time.Time   // by rule: the last evaluation without anything to read, see bridge
+	streak map[string]time.Time   // by rule: since when gaps in scrapes affect it, see holder.held
+	down   downtime
 }
 
 // seriesSet has series by their keys.
@@ -55,7 +57,11 @@ func (e *Evaluator) Evaluate(ctx context.Context, g rule.Group, before *State, a
 func (e *Evaluator) evaluate(p *plan, before *State, at time.Time) *evaluation {
 	return &evaluation{
 		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{}, rules: make([]rule.Status, len(p.keys)),
-		after: &State{last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{}, blind: map[string]time.Time{}},
+		after: &State{
+			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{},
+			blind:  map[string]time.Time{},
+			streak: map[string]time.Time{}, down: before.down.observe(&p.group, before.last, at, e.config.Clock.Now()),
+		},
 	}
 }
 
@@ -80,6 +86,7 @@ type outcome struct {
 	readings []rule.Reading
 	alerts   rule.Alerts
 	blind    time.Time
+	streak   time.Time
 	err      error
 	took     time.Duration
 	known    bool // as it will stay
@@ -94,9 +101,10 @@ func (v *evaluation) next(ctx context.Context) error {
 	if v.outcomes == nil {
 		v.outcomes = make([]outcome, end-first)
 	}
+	holder := v.newHolder(&v.plan.group, v.after.last, v.after.down)
 	v.each(ctx, len(v.outcomes), func(i int) {
 		if o := &v.outcomes[i]; !o.known {
-			*o = v.ask(ctx, first+i)
+			*o = v.ask(ctx, first+i, holder)
 		}
 	})
 	if err := ctx.Err(); err != nil {
@@ -137,7 +145,7 @@ func (e *Evaluator) each(ctx context.Context, n int, do func(i int)) {
 }
 
 // ask evaluates the rule with an index.
-func (v *evaluation) ask(ctx context.Context, i int) outcome {
+func (v *evaluation) ask(ctx context.Context, i int, holder *holder) outcome {
 	g, r, key := &v.plan.group, &v.plan.group.Rules[i], v.plan.keys[i]
 	o := outcome{alerts: v.before.alerts[key]}
 	began := v.config.Clock.Monotonic()
@@ -149,17 +157,31 @@ func (v *evaluation) ask(ctx context.Context, i int) outcome {
 			o.readings, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d series", g.Limit, n)
 		}
 	} else {
-		var found rule.Alerts
-		if found, o.err = v.config.Engine.Alert(own, g, r, v.after.last); o.err == nil {
-			o.blind, o.err = v.bridge(own, i, found)
-		}
-		if o.err == nil {
-			o.alerts, o.err = r.Follow(o.alerts, found, v.after.last, g.Limit)
-		}
+		o.err = v.alert(own, i, holder, &o)
 	}
 	o.took = v.config.Clock.Monotonic() - began
 	o.known = !passes(o.err) || isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
 	return o
+}
+
+// alert evaluates the alerting rule with an index. o has the alerts of the evaluation before, and gets those of this
+// one.
+func (v *evaluation) alert(ctx context.Context, i int, holder *holder, o *outcome) error {
+	g, r, at := &v.plan.group, &v.plan.group.Rules[i], v.after.last
+	found, err := v.config.Engine.Alert(ctx, g, r, at)
+	if err != nil {
+		return err
+	}
+	hold := rule.Hold{Elapsed: at.Sub(v.before.last)}
+	hold.Alerts, o.streak, err = holder.held(ctx, r, rule.Unsettled(o.alerts, found), v.before.streak[v.plan.keys[i]])
+	if err != nil {
+		return err
+	}
+	if o.blind, err = v.bridge(ctx, i, found, hold.Alerts); err != nil {
+		return err
+	}
+	o.alerts, err = r.FollowExcept(hold, o.alerts, found, at, g.Limit)
+	return err
 }
 
 const (
@@ -172,14 +194,13 @@ const (
 // sightMax is how long it takes, after an outage, until all samples come again.
 const sightMax = 2 * time.Minute
 
-// bridge adds to what an alerting rule has found the alerts that are missing because nobody took samples: the evaluation is made up for
-// after an outage in which targets were not scraped. They have not ended, as far as anybody knows. It returns when the rule had nothing to
-// read for the last time.
-func (v *evaluation) bridge(ctx context.Context, i int, found rule.Alerts) (blind time.Time, err error) {
+// bridge adds to found the alerts that are missing because the rule has no samples at all while it catches up: clients
+// could not push any during the outage. It skips held alerts. It returns when the rule last had nothing to read.
+func (v *evaluation) bridge(ctx context.Context, i int, found, held rule.Alerts) (blind time.Time, err error) {
 	g, at := &v.plan.group, v.after.last
 	blind = v.before.blind[v.plan.keys[i]]
 	missing := rule.Alerts{}
-	for key, a := range v.before.alerts[v.plan.keys[i]] {
+	for key, a := range v.before.alerts[v.plan.keys[i]].Without(held) {
 		if _, there := found[key]; !there && a.State != rule.Inactive && a.KeepFiringSince.IsZero() {
 			missing[key] = a
 		}

@@ -87,9 +87,10 @@ func (f *follower) foresee(ctx context.Context, now time.Time) {
 			maps.DeleteFunc(alerts[i], func(_ string, a rule.Alert) bool { return a.State == rule.Pending })
 		}
 	}
+	holder := f.newHolder(g, at, downtime{from: f.state.last, until: now})
 	f.each(own, len(g.Rules), func(i int) {
 		if g.Rules[i].Alert != "" {
-			alerts[i] = f.glance(own, &g.Rules[i], alerts[i], at)
+			alerts[i] = f.glance(own, &g.Rules[i], alerts[i], at, holder)
 		}
 	})
 	if newest, err := f.newest(ctx, f.key, now); err != nil || newest.After(f.state.last) {
@@ -104,7 +105,9 @@ func (f *follower) foresee(ctx context.Context, now time.Time) {
 }
 
 // glance returns the alerts of a rule as of a time, with all that fired before.
-func (f *follower) glance(ctx context.Context, r *rule.Rule, before rule.Alerts, at time.Time) rule.Alerts {
+func (f *follower) glance(
+	ctx context.Context, r *rule.Rule, before rule.Alerts, at time.Time, holder *holder,
+) rule.Alerts {
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
 	found, err := f.config.Engine.Alert(ctx, &f.plan.group, r, at)
@@ -116,7 +119,11 @@ func (f *follower) glance(ctx context.Context, r *rule.Rule, before rule.Alerts,
 			found[key] = a
 		}
 	}
-	after, err := r.Follow(before, found, at, f.plan.group.Limit)
+	held, _, err := holder.held(ctx, r, rule.Unsettled(before, found), time.Time{})
+	if err != nil {
+		return before
+	}
+	after, err := r.FollowExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, f.plan.group.Limit)
 	if err != nil {
 		return before
 	}

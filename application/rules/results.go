@@ -19,6 +19,7 @@ import (
 func (v *evaluation) take(i int, o outcome) {
 	key := v.plan.keys[i]
 	v.after.alerts[key], v.after.series[key], v.after.blind[key] = o.alerts, seriesSet{}, o.blind
+	v.after.streak[key] = o.streak
 	if passes(o.err) {
 		v.after.heavy[key] = true
 	}
@@ -117,7 +118,10 @@ func (v *evaluation) store(ctx context.Context) error {
 		n := min(len(v.batch), metric.BatchSamplesMax)
 		var refusals inbound.Refusals
 		special := slices.ContainsFunc(v.batch[:n], isSpecial)
-		_, err := v.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: v.batch[:n], Replace: true, Special: special, Refusals: &refusals})
+		_, err := v.config.Recorder.Record(ctx, inbound.RecordRequest{
+			Observations: v.batch[:n], Replace: true, Special: special, Refusals: &refusals,
+			UseReserve: v.plan.group.MonitorsCluster(),
+		})
 		if special && isLevel(err) {
 			v.leaveOut(err)
 			continue
@@ -170,7 +174,10 @@ func (v *evaluation) journal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = v.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: []metric.Observation{done}, Replace: true, Refusals: &inbound.Refusals{}})
+	_, err = v.config.Recorder.Record(ctx, inbound.RecordRequest{
+		Observations: []metric.Observation{done}, Replace: true, Refusals: &inbound.Refusals{},
+		UseReserve: v.plan.group.MonitorsCluster(),
+	})
 	return err
 }
 

@@ -185,6 +185,9 @@ const (
 // Reads implements outbound.RuleEngine.
 func (n *node) Reads(r *rule.Rule) ([]string, bool) { return []string{"steps"}, r.Record != "" }
 
+// Inputs implements outbound.RuleEngine.
+func (engine) Inputs(*rule.Rule) []rule.Input { return nil }
+
 // Blind implements outbound.RuleEngine.
 func (e engine) Blind(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
 	return false, e.ask(func() {})

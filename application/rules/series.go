@@ -2,6 +2,7 @@ package rules
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -13,6 +14,11 @@ const (
 	alertsName   = "ALERTS"           // 1 for each alert, with its state
 	forStateName = "ALERTS_FOR_STATE" // since when it is active, in seconds since 1970
 )
+
+// IsBookkeeping reports whether evaluations write a metric to keep or show the state of groups and alerts.
+func IsBookkeeping(name metric.Metric) bool {
+	return slices.Contains([]string{rule.JournalName, rule.StateName, alertsName, forStateName}, name.String())
+}
 
 // Names of tags.
 const (

@@ -140,6 +140,9 @@ type switched struct{ *site }
 // Reads implements outbound.RuleEngine.
 func (s switched) Reads(*rule.Rule) ([]string, bool) { return nil, true }
 
+// Inputs implements outbound.RuleEngine.
+func (s switched) Inputs(*rule.Rule) []rule.Input { return nil }
+
 // Blind implements outbound.RuleEngine.
 func (s switched) Blind(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
 	return false, nil

@@ -23,6 +23,9 @@ type RetentionRule struct {
 	Keep    time.Duration // whole hours; 0: for good
 }
 
+// Matches reports whether the rule's pattern matches the name of a metric.
+func (r RetentionRule) Matches(name string) bool { return matchPattern(r.Pattern, name) }
+
 // RetentionPolicy says how long samples are kept: the first rule whose pattern matches the metric's
 // name decides, else Default. The zero policy keeps everything.
 type RetentionPolicy struct {
@@ -32,7 +35,7 @@ type RetentionPolicy struct {
 	Rules   []RetentionRule
 }
 
-const retentionForm = "a whole number of hours, days or weeks at least 1h, such as 30d, or 0 to keep everything; rules for metrics behind it, such as 30d,debug_*=7d"
+const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything; rules for metrics behind it, such as 30d,debug_*=7d"
 
 // ParseRetentionPolicy reads a policy such as "30d,debug_*=7d"; the empty text keeps everything. field
 // names it in errors.
@@ -74,7 +77,8 @@ func parseKeep(text string) (time.Duration, error) {
 	if text == "0" {
 		return 0, nil
 	}
-	for suffix, unit := range map[string]time.Duration{"h": time.Hour, "d": 24 * time.Hour, "w": 7 * 24 * time.Hour} {
+	const day = 24 * time.Hour
+	for suffix, unit := range map[string]time.Duration{"h": time.Hour, "d": day, "w": 7 * day, "y": 365 * day} {
 		if digits, ok := strings.CutSuffix(text, suffix); ok {
 			n, err := strconv.ParseUint(digits, 10, 32)
 			if err != nil || n == 0 || n > uint64(retentionMax/unit) {
@@ -96,7 +100,8 @@ func (p RetentionPolicy) Check(field string) error {
 	}
 	keeps := []time.Duration{p.Default}
 	for _, r := range p.Rules {
-		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" || len(r.Pattern) > RetentionPatternBytesMax {
+		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" ||
+			len(r.Pattern) > RetentionPatternBytesMax {
 			return fault.Field(field, "has the pattern "+strconv.Quote(r.Pattern), "a metric's name with * and ? as wildcards")
 		}
 		keeps = append(keeps, r.Keep)

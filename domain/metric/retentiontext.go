@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const keepForm = "a whole number of hours, days or weeks at least 1h, such as 30d, or 0 to keep everything"
+const keepForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything"
 
 // ParseKeep reads how long samples are kept, such as "30d"; "0" is for good. field names it in errors.
 func ParseKeep(field, text string) (time.Duration, error) {

@@ -71,6 +71,62 @@ func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, er
 	return after, nil
 }
 
+// Unsettled returns the alerts that an evaluation which has found those in found would start, advance or resolve.
+func Unsettled(before, found Alerts) Alerts {
+	unsettled := Alerts{}
+	for key, a := range found {
+		if before[key].State != Firing {
+			unsettled[key] = a
+		}
+	}
+	for key, a := range before {
+		if _, again := found[key]; !again && a.State != Inactive {
+			unsettled[key] = a
+		}
+	}
+	return unsettled
+}
+
+// Hold names alerts about which an evaluation knows nothing.
+type Hold struct {
+	Alerts  Alerts
+	Elapsed time.Duration // since the evaluation before
+}
+
+// FollowExcept is Follow for all alerts but the held ones. Those neither start nor resolve, and the elapsed time does
+// not count towards For and KeepFiringFor.
+func (r *Rule) FollowExcept(hold Hold, before, found Alerts, at time.Time, limit int) (Alerts, error) {
+	if len(hold.Alerts) == 0 {
+		return r.Follow(before, found, at, limit)
+	}
+	after, err := r.Follow(before.Without(hold.Alerts), found.Without(hold.Alerts), at, limit)
+	if err != nil {
+		return before, err
+	}
+	for key := range hold.Alerts {
+		a, known := before[key]
+		switch {
+		case !known:
+			continue
+		case a.State == Pending:
+			a.ActiveAt = a.ActiveAt.Add(hold.Elapsed)
+		case a.State == Firing && !a.KeepFiringSince.IsZero():
+			a.KeepFiringSince = a.KeepFiringSince.Add(hold.Elapsed)
+		}
+		after[key] = a
+	}
+	return after, nil
+}
+
+// Without returns a copy of the alerts without the keys of others.
+func (a Alerts) Without(others Alerts) Alerts {
+	rest := maps.Clone(a)
+	for key := range others {
+		delete(rest, key)
+	}
+	return rest
+}
+
 // settle makes an active alert pending or firing, by how long it is active.
 func (r *Rule) settle(a Alert, at time.Time) Alert {
 	long := at.Sub(a.ActiveAt) >= r.For

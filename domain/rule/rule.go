@@ -20,6 +20,12 @@ type Group struct {
 // apiFolder is where the files that are set over the API seem to be.
 const apiFolder = "api/"
 
+// MonitorName is the name of the rule file with the alerts about the cluster itself.
+const MonitorName = "raftmetrics"
+
+// MonitorsCluster reports whether the group has the alerts about the cluster itself.
+func (g *Group) MonitorsCluster() bool { return g.File == FileOfAPI(MonitorName) }
+
 // FileOfAPI returns the File of groups that were set over the API under a name.
 func FileOfAPI(name string) string { return apiFolder + name }
 
@@ -32,6 +38,9 @@ type Rule struct {
 	For           time.Duration // how long an alert is pending before it fires
 	KeepFiringFor time.Duration // how long it goes on after the expression has selected it for the last time
 }
+
+// TemplateActionsMax bounds the actions in one template. Nested ones take stack in the parser.
+const TemplateActionsMax = 10_000
 
 // RecordedMetric returns the metric that a recording rule writes, or an error if it may not write one of that name.
 func (r *Rule) RecordedMetric() (metric.Metric, error) {

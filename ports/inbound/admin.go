@@ -115,6 +115,8 @@ type RetentionBacklog struct {
 	// Spans has what would be deleted by the cluster time, for each rule of the policy, and last for all other metrics. Rules
 	// by which nothing would be deleted are missing.
 	Spans []BacklogSpan
+	// Unmatched has the patterns of the rules that apply to no metric.
+	Unmatched []string
 	// Partial reports that there was no time to count all samples: there are more.
 	Partial bool
 }
@@ -125,6 +127,13 @@ type BacklogSpan struct {
 	Keep     time.Duration
 	From, To metric.Timestamp // without To
 	Samples  int64
+	Metrics  []ExpiringMetric // those that lose most samples first
+}
+
+// ExpiringMetric is a metric with the number of samples that it loses.
+type ExpiringMetric struct {
+	Name    string
+	Samples int64
 }
 
 // ReplicaVerification is the answer of one replica to Storage.Verify.

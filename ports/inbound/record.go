@@ -33,6 +33,9 @@ type RecordRequest struct {
 	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole cluster
 	// can read them.
 	Special bool
+	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free. It
+	// is for the small writes of the cluster itself on which alerts depend.
+	UseReserve bool
 	// Refusals makes Record store all samples that it can, and note the others there. Otherwise one that can never be stored
 	// keeps it from storing any.
 	Refusals *Refusals

@@ -28,6 +28,9 @@ type RuleEngine interface {
 	Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error)
 	// Blind reports whether none of what r selects has a sample as of a time, so that it could find nothing.
 	Blind(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error)
+	// Inputs returns the selectors of r's expression. It omits those with the modifier @, and those that cannot be
+	// evaluated.
+	Inputs(r *rule.Rule) []rule.Input
 	// Reads returns the metrics that r reads, or false if it may read any.
 	Reads(r *rule.Rule) (metrics []string, known bool)
 }

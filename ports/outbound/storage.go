@@ -175,6 +175,8 @@ type ShardWriter interface {
 	// (memtable_full) with a time after which to retry. It returns DiskFull (disk_full) at once while free disk
 	// space is below the low-water mark.
 	Admit(ctx context.Context, bytes int) error
+	// AdmitToReserve is Admit with a much lower low-water mark, for the writes on which alerts depend.
+	AdmitToReserve(ctx context.Context, bytes int) error
 }
 
 // ShardReader reads what shards hold.

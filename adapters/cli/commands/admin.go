@@ -173,8 +173,9 @@ func (c connector) retention() cli.Command {
 			})},
 			{
 				Name: "set", Arguments: []string{"KEEP", "[PATTERN=KEEP...]"}, Short: "set how long samples are kept",
-				Long: "KEEP is hours, days or weeks such as 30d, or 0 for ever. Rules for metrics may follow, such as 'debug_*=7d'; the first one\n" +
-					"that matches applies. What is too old by then is deleted at once: it says how much that is, and in a terminal it asks before.",
+				Long: "KEEP is hours, days, weeks or years such as 30d, or 0 for ever. Rules for metrics may follow,\n" +
+					"such as 'debug_*=7d'; the first one that matches applies. What is too old by then is deleted at once:\n" +
+					"it says how much that is, and in a terminal it asks before.",
 				Options: shown(yes()), Run: c.run(runSetRetention),
 			},
 			{
@@ -221,6 +222,9 @@ func runSetRetention(ctx context.Context, s *session) error {
 // previewRetention says what a new policy deletes at once, and asks in a terminal, if that is anything or unknown.
 func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 	b, err := ask[backlogAnswer](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
+	for _, pattern := range b.Unmatched {
+		s.note("The rule %s applies to no metric.", show.Plain(pattern))
+	}
 	switch {
 	case fault.KindOf(err) == fault.Invalid && err != nil:
 		return err
@@ -232,6 +236,13 @@ func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 	}
 	for _, span := range b.Spans {
 		s.note("%s: %s from before %s will be deleted.", span.Metric, countOf(span.Samples, b.Exact), span.To)
+		const shownMax = 20
+		for _, m := range span.Metrics[:min(len(span.Metrics), shownMax)] {
+			s.note("  %s: %s", show.Plain(m.Name), plural(m.Samples, "sample"))
+		}
+		if len(span.Metrics) > shownMax {
+			s.note("  and %s", plural(len(span.Metrics)-shownMax, "other metric"))
+		}
 	}
 	return s.confirmHere(ctx, "Delete what is too old? There is no way back.")
 }
@@ -252,7 +263,12 @@ type backlogAnswer struct {
 	Spans         []struct {
 		Metric, Keep, From, To string
 		Samples                int
+		Metrics                []struct {
+			Name    string
+			Samples int
+		}
 	}
+	Unmatched []string `json:"unmatched_rules"`
 }
 
 func runConfirmRetention(ctx context.Context, s *session) error {

@@ -8,10 +8,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
 // OwnRules is the name of the rule file with the alerts about the cluster. The cluster scrapes itself while it has this file.
-const OwnRules = "raftmetrics"
+const OwnRules = rule.MonitorName
 
 func (c connector) monitor() cli.Command {
 	return cli.Command{

@@ -159,7 +159,8 @@ func TestPointsAreCounted(t *testing.T) {
 	body := `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}},
 	 {"key":"process.command_line","value":{"stringValue":"java ` + strings.Repeat("é", 5000) + `"}}]},
 	 "scopeMetrics":[{"metrics":[{"name":"latency","histogram":{"aggregationTemporality":2,"dataPoints":[` + fmt.Sprintf(point, "") + "," +
-		fmt.Sprintf(point, `,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) + `]}}]}]}]}`
+		fmt.Sprintf(point, `,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) +
+		`]}}]}]}]}`
 	if err := rg.decode([]byte(body), true); err != nil || rg.batch.Lost() != 1 {
 		t.Errorf("%v: %d of 2 data points are lost, want 1", err, rg.batch.Lost())
 	}

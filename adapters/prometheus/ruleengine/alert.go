@@ -6,18 +6,12 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/timestamp"
-	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/template"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/ports/ending"
 )
-
-// variables are what Prometheus defines in front of each template.
-const variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}"
 
 // asks reports whether a template may ask a query.
 func asks(text string) bool { return strings.Contains(text, "{{") && strings.Contains(text, "query") }
@@ -32,8 +26,11 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		return nil, err
 	}
 	alerts := make(rule.Alerts, len(found))
+	t := &templates{engine: e, rule: r, at: at, around: e.config.Surroundings(), instrumented: map[string]string{}}
+	end := e.texts.begin(r, g.Interval)
+	defer end()
 	for _, f := range found {
-		expand := e.expander(ctx, r, at, f)
+		expand := t.expander(ctx, f)
 		a := rule.Alert{Labels: f.Metric.Map(), Annotations: make(map[string]string, len(r.Annotations)), Value: f.F}
 		delete(a.Labels, model.MetricNameLabel)
 		for key, text := range r.Labels {
@@ -55,27 +52,6 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		alerts[key] = a
 	}
 	return alerts, nil
-}
-
-// expander returns what expands the templates of an alert.
-func (e *Engine) expander(ctx context.Context, r *rule.Rule, at time.Time, f promql.Sample) func(string) string {
-	around := e.config.Surroundings()
-	address := ""
-	if around.ExternalURL != nil {
-		address = around.ExternalURL.String()
-	}
-	data := template.AlertTemplateData(f.Metric.Map(), around.ExternalLabels, address, f)
-	return func(text string) string {
-		if !strings.Contains(text, "{{") {
-			return text
-		}
-		expander := template.NewTemplateExpander(ctx, variables+text, "__alert_"+r.Alert, data, model.Time(timestamp.FromTime(at)), e.config.Query, around.ExternalURL, nil)
-		expanded, err := expander.Expand()
-		if err != nil {
-			return "<error expanding template: " + err.Error() + ">"
-		}
-		return expanded
-	}
 }
 
 // Blind implements outbound.RuleEngine.

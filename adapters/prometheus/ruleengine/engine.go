@@ -30,6 +30,8 @@ type Config struct {
 	Range func(ctx context.Context, text string, from, to time.Time, step time.Duration, use func(promql.Matrix) error) error
 	// Histogram appends the values that are stored of a histogram.
 	Histogram func(values []float64, h *histogram.FloatHistogram) ([]float64, error)
+	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
+	TextBytesMax int
 	// Surroundings returns what templates know of the cluster. It may change.
 	Surroundings func() Surroundings
 }
@@ -44,11 +46,15 @@ type Surroundings struct {
 type Engine struct {
 	config Config
 	parser parser.Parser
+	texts  *textMemory
 }
 
 // New returns an engine. Its parser only analyses expressions that were accepted, so it allows all functions.
 func New(c Config) *Engine {
-	return &Engine{config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true})}
+	return &Engine{
+		config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
+		texts: &textMemory{bytesMax: max(c.TextBytesMax, textMemoryMin)},
+	}
 }
 
 // errTwice refuses results that differ only in what the rule's labels replace.

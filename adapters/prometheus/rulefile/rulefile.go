@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
+	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
@@ -28,10 +29,17 @@ type Defaults struct {
 
 // Parse returns the groups of a rule file, in their order. name is what their File is. An error names the file and the line of each mistake.
 func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
+	return parse(name, text, d, d.Features.Parser())
+}
+
+func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]rule.Group, error) {
 	if d.Interval == 0 {
 		d.Interval = time.Minute
 	}
-	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, d.Features.Parser(), slog.New(slog.DiscardHandler))
+	if err := checkTemplateSizes(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {
 		// The parser decodes a file twice, and then has the same mistake twice, but for the case of a type's name.
 		errs = slices.CompactFunc(errs, func(a, b error) bool { return strings.EqualFold(a.Error(), b.Error()) })

@@ -133,13 +133,25 @@ func (s *Store) Short() <-chan struct{} { return s.short }
 // Admit implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed its
 // limit by the writes in flight. With empty memtables any size is admitted.
 func (s *Store) Admit(ctx context.Context, bytes int) error {
+	return s.admit(ctx, bytes, s.options.DiskFreeBytesMin)
+}
+
+// reserveDivisor: AdmitToReserve keeps this fraction of DiskFreeBytesMin free.
+const reserveDivisor = 8
+
+// AdmitToReserve implements outbound.ShardWriter.
+func (s *Store) AdmitToReserve(ctx context.Context, bytes int) error {
+	return s.admit(ctx, bytes, s.options.DiskFreeBytesMin/reserveDivisor)
+}
+
+func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error {
 	free, err := s.options.Disk.FreeBytes()
 	if err != nil {
 		return err
 	}
-	if free < s.options.DiskFreeBytesMin {
+	if free < freeBytesMin {
 		return fault.Newf(fault.DiskFull, "disk_full",
-			"the disk has %d bytes left, fewer than the %d that are kept free; free some space", free, s.options.DiskFreeBytesMin)
+			"the disk has %d bytes left, fewer than the %d that are kept free; free some space", free, freeBytesMin)
 	}
 	for {
 		s.mu.RLock()

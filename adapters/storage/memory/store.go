@@ -393,6 +393,9 @@ func (s *Store) Admit(ctx context.Context, bytes int) error {
 	return nil
 }
 
+// AdmitToReserve implements outbound.ShardWriter. There is no disk, so it is Admit.
+func (s *Store) AdmitToReserve(ctx context.Context, bytes int) error { return s.Admit(ctx, bytes) }
+
 // MemtableBytes returns the memory of the samples and series of all shards.
 func (s *Store) MemtableBytes() (total int64) {
 	s.mu.RLock()

@@ -3124,6 +3124,44 @@ func (c *MockShardWriterAdmitCall) DoAndReturn(f func(context.Context, int) erro
 	return c
 }
 
+// AdmitToReserve mocks base method.
+func (m *MockShardWriter) AdmitToReserve(ctx context.Context, bytes int) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "AdmitToReserve", ctx, bytes)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// AdmitToReserve indicates an expected call of AdmitToReserve.
+func (mr *MockShardWriterMockRecorder) AdmitToReserve(ctx, bytes any) *MockShardWriterAdmitToReserveCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "AdmitToReserve", reflect.TypeOf((*MockShardWriter)(nil).AdmitToReserve), ctx, bytes)
+	return &MockShardWriterAdmitToReserveCall{Call: call}
+}
+
+// MockShardWriterAdmitToReserveCall wrap *gomock.Call
+type MockShardWriterAdmitToReserveCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterAdmitToReserveCall) Return(arg0 error) *MockShardWriterAdmitToReserveCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterAdmitToReserveCall) Do(f func(context.Context, int) error) *MockShardWriterAdmitToReserveCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterAdmitToReserveCall) DoAndReturn(f func(context.Context, int) error) *MockShardWriterAdmitToReserveCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Append mocks base method.
 func (m *MockShardWriter) Append(ctx context.Context, id shard.ID, columns outbound.Columns) error {
 	m.ctrl.T.Helper()

@@ -1,0 +1,93 @@
+package rules
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+const (
+	// openGapGrace is how long a gap lasts without any sign of its target while the cluster runs. After that the target
+	// counts as removed: it gets no stale marker if that happens during an outage.
+	openGapGrace = 2 * time.Minute
+	// lateMax is the delay from which an evaluation indicates an outage, unless its interval is shorter.
+	lateMax = time.Minute
+	// logLookback is how far before a time the last scrape of a target is searched, unless there was an outage.
+	logLookback = 15 * time.Minute
+)
+
+// downtime is the last period in which a group's evaluations were due and did not run. The zero value is none.
+type downtime struct{ from, until time.Time }
+
+// observe returns the downtime after an evaluation at a time has begun now. last is the evaluation before.
+func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
+	// A group that is always late must not extend its downtime, or open gaps would never end.
+	if now.Sub(at) <= min(g.Interval, lateMax) || at.Sub(d.until) <= openGapGrace {
+		return d
+	}
+	return downtime{from: last, until: now}
+}
+
+// end returns when an open gap ends, unless its target is scraped again before.
+func (d downtime) end(gap target.Gap) time.Time {
+	grace := 2*gap.Interval + openGapGrace
+	end := gap.Until.Add(grace)
+	if end.After(d.from) && d.until.After(gap.Until) {
+		return d.until.Add(grace)
+	}
+	return end
+}
+
+// oldest returns how far back the scrape log matters at a time.
+func (d downtime) oldest(at time.Time) time.Time {
+	if !d.from.IsZero() && d.from.Before(at) && at.Sub(d.until) < logLookback {
+		at = d.from
+	}
+	return at.Add(-logLookback)
+}
+
+// scrapeGaps returns the gaps that may matter at a time, by target.
+func (e *Evaluator) scrapeGaps(
+	ctx context.Context, at time.Time, down downtime,
+) (map[target.Identity][]target.Gap, error) {
+	name, err := metric.New(metric.ScrapeLogName)
+	if err != nil {
+		return nil, err
+	}
+	// All entries of the recent past are needed, and the newest one of the periods before and after it.
+	now := e.config.Clock.Now()
+	bounds := []time.Time{down.oldest(at), at.Add(-rule.GapEffectMax - lateMax), at, now}
+	var selectors []rawdata.Selector
+	for i := 1; i < len(bounds) && bounds[i].Sub(bounds[i-1]) >= time.Millisecond; i++ {
+		from, to := metric.Timestamp(bounds[i-1].UnixMicro()+1), metric.Timestamp(bounds[i].UnixMicro())
+		times, err := aggregate.NewTimeRange(&from, &to)
+		if err != nil {
+			return nil, err
+		}
+		selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: i != 2})
+	}
+	logs := map[target.Identity][]target.LogEntry{}
+	err = e.selected(ctx, selectors, func(_ int, s rawdata.Series) {
+		id := target.IdentityOf(s.Series.Tags())
+		for _, column := range s.Columns {
+			for k, value := range column.Values() {
+				logs[id] = append(logs[id], target.LogEntry{At: time.UnixMicro(column.At(k)), Value: value})
+			}
+		}
+	})
+	gaps := map[target.Identity][]target.Gap{}
+	for id, log := range logs {
+		for _, gap := range target.Gaps(log, now) {
+			if gap.Open {
+				gap.Until = down.end(gap)
+			}
+			gaps[id] = append(gaps[id], gap)
+		}
+	}
+	return gaps, err
+}
