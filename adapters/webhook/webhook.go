@@ -5,11 +5,14 @@ package webhook
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"html"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -132,19 +135,36 @@ func (w *Webhook) judge(answer *http.Response, said []byte) error {
 	return refusal
 }
 
-// hide takes those parts of the address out of a text that may be secrets.
+// hide takes those parts of the address out of a text that may be secrets, in the forms in which a receiver may repeat
+// them: as they were sent, decoded, or encoded again for a URL, JSON or HTML.
 func (w *Webhook) hide(text string) string {
-	parts := strings.Split(w.address.Path, "/")
-	for _, values := range w.address.Query() {
-		parts = append(parts, values...)
+	parts := slices.Concat(strings.Split(w.address.Path, "/"), strings.Split(w.address.EscapedPath(), "/"))
+	for pair := range strings.SplitSeq(w.address.RawQuery, "&") {
+		value := pair[strings.IndexByte(pair, '=')+1:]
+		decoded, _ := url.QueryUnescape(value) // empty after an error
+		parts = append(parts, value, decoded)
 	}
+	user := w.address.User.Username()
 	password, _ := w.address.User.Password()
-	for _, part := range append(parts, password, w.address.User.Username()) {
-		if len(part) >= hiddenLeast {
-			text = strings.ReplaceAll(text, part, "(hidden)")
-		}
+	parts = slices.DeleteFunc(append(parts, user), func(part string) bool { return len(part) < hiddenLeast })
+	if w.address.User != nil {
+		parts = append(parts, base64.StdEncoding.EncodeToString([]byte(user+":"+password)))
 	}
-	return text
+	if password != "" {
+		parts = append(parts, password)
+	}
+	var forms []string
+	for _, part := range parts {
+		quoted, _ := json.Marshal(part) // never fails
+		forms = append(forms, part, url.QueryEscape(part), url.PathEscape(part), html.EscapeString(part),
+			string(quoted[1:len(quoted)-1]), strings.ReplaceAll(part, "/", `\/`))
+	}
+	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // One secret may contain another.
+	var pairs []string
+	for _, form := range forms {
+		pairs = append(pairs, form, "(hidden)")
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
 }
 
 // body returns the request's body and its type.

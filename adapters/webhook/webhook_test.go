@@ -149,3 +149,16 @@ func TestUnreached(t *testing.T) {
 		t.Errorf("a wrong address: %v", err)
 	}
 }
+
+// TestEchoedSecretsAreHidden has a receiver that repeats the request in its error.
+func TestEchoedSecretsAreHidden(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ := r.BasicAuth()
+		http.Error(w, r.RequestURI+" "+r.FormValue("k")+" "+r.Header.Get("Authorization")+" "+password, http.StatusForbidden)
+	}))
+	defer server.Close()
+	err := post(t, "http://me:pw1@"+server.Listener.Addr().String()+"/SECRET%2fa?k=SECRET%2fb%3D&SECRET-c", "", disk())
+	if want := `"/(hidden)?k=(hidden)&(hidden) (hidden) Basic (hidden) (hidden)"`; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("%v, want %s", err, want)
+	}
+}
