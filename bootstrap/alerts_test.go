@@ -60,6 +60,9 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsMonitoringUnassigned": {`raftmetrics_monitoring_unassigned_tasks`: 5},
 	"RaftMetricsRestarts":             {`process_start_time_seconds`: 4e9},
 	"RaftMetricsElections":            {`raftmetrics_shard_term{shard="0"}`: 1e6},
+
+	"RaftMetricsPrometheusConfigFails": {`raftmetrics_prometheus_config_failures{part="job"}`: 1},
+	"RaftMetricsScrapedSamplesDropped": {`raftmetrics_scrape_samples_dropped_total`: 60},
 }
 
 // TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires while all is well, and each one does

@@ -28,6 +28,7 @@ type watchedFiles struct {
 	// more returns the paths of further files that the first one names; nil: there are none.
 	more func(content []byte) (paths []string)
 	// use takes the contents in the order of paths and named. If it returns an error, what was used before stays in use.
+	// The content of a named file that cannot be read is nil: it does not keep the others from being used.
 	use func(contents [][]byte) error
 	// later says that use only checks them: the next start uses them.
 	later bool
@@ -44,7 +45,7 @@ func (w *watchedFiles) read() (contents [][]byte, digest [sha256.Size]byte, err 
 	add := func(path, option string) {
 		content, readErr := readSmall(path)
 		if readErr != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", option, readErr))
+			content, err = nil, errors.Join(err, fmt.Errorf("%s: %w", option, readErr))
 		}
 		part := sha256.Sum256(content)
 		sum.Write(part[:])
@@ -73,10 +74,12 @@ func (w *watchedFiles) load() error {
 	return w.take(contents, err)
 }
 
-// take uses the contents, unless reading them failed, and keeps the error.
+// take uses the contents, unless reading one of paths failed, and keeps the error.
 func (w *watchedFiles) take(contents [][]byte, err error) error {
 	if err == nil {
 		err = w.use(contents)
+	} else if len(contents) > len(w.paths) { // Named files are only read after all of paths.
+		err = errors.Join(err, w.use(contents))
 	}
 	if err != nil {
 		w.refused.Store(&err)

@@ -151,6 +151,7 @@ func (m *member) showMetrics() {
 	m.showLimits()
 	m.showMonitoring()
 	m.showOwnership()
+	m.showFailures()
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.retentionBehind().Seconds() })
 	m.storage.showMetrics(t)

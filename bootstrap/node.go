@@ -53,6 +53,7 @@ type Node struct {
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	files          []*watchedFiles
 	setup          *setup.Source // nil without PROMETHEUS_CONFIG
+	setupFiles     *watchedFiles // likewise
 	ruleBook       *rules.Book
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one

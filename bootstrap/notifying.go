@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // notifying sends people what rules find.
@@ -126,6 +127,9 @@ func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
 func (m *member) delivering(ctx context.Context) error {
 	if unassigned := m.findUnassigned(); unassigned != "" {
 		return errors.New(unassigned)
+	}
+	if failure, found := target.Uncovered(m.failures()); found {
+		return errors.New("a part of PROMETHEUS_CONFIG fails: " + failure.String())
 	}
 	return m.monitoring.notifying.notifier.Delivering(ctx)
 }

@@ -28,6 +28,7 @@ func (l localMonitoring) Status() ownership.Status {
 	n := l.member.node
 	s := ownership.Status{
 		Delivery: l.member.monitoring.notifying.notifier.Delivery(),
+		Failures: l.member.ownFailures(),
 		Settings: map[string]string{
 			optionPrometheus: n.setupDigest(),
 			optionWebhook:    digestOf(string(n.config.AlertWebhook)),

@@ -56,6 +56,8 @@ func (n *Node) checks() []health.Check {
 		{Code: "idempotency_window_full", Find: n.ofMember((*member).findKeysFull)},
 		{Code: "certificate_expires", Find: n.findCertificateExpiry},
 		{Code: "file_refused", Find: n.findRefusedFile},
+		{Code: "prometheus_failing", After: clusterAfter, Find: n.ofMember((*member).findFailures)},
+		{Code: "jobs_without_targets", After: downAfter, Notice: true, Find: n.ofMember((*member).findEmptyJobs)},
 		{Code: "prometheus_left_out", Notice: true, Find: n.findLeftOut},
 		{Code: "secrets_exposed", Find: n.findExposedFile},
 		{Code: "development_token_exposed", Find: n.findExposedToken},

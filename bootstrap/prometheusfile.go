@@ -1,19 +1,50 @@
 package bootstrap
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"strings"
 
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // leftOutMax bounds what /health lists of a configuration file. The log has all of it.
 const leftOutMax = 5
 
 // slogger returns the logger that packages of Prometheus write to.
-func (n *Node) slogger() *slog.Logger { return slog.New(zerolog.NewSlogHandler(n.logger)) }
+func (n *Node) slogger() *slog.Logger {
+	return slog.New(redactingHandler{zerolog.NewSlogHandler(n.logger)})
+}
+
+// redactingHandler hides the secrets of URLs in the attributes of records, and bounds their length.
+type redactingHandler struct{ slog.Handler }
+
+// Handle implements slog.Handler.
+func (h redactingHandler) Handle(ctx context.Context, r slog.Record) error {
+	redacted := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
+	r.Attrs(func(a slog.Attr) bool {
+		if kind := a.Value.Kind(); kind == slog.KindString || kind == slog.KindAny {
+			a.Value = slog.StringValue(target.ErrorText(a.Value.String()))
+		}
+		redacted.AddAttrs(a)
+		return true
+	})
+	return h.Handler.Handle(ctx, redacted)
+}
+
+// WithAttrs implements slog.Handler.
+func (h redactingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return redactingHandler{h.Handler.WithAttrs(attrs)}
+}
+
+// WithGroup implements slog.Handler.
+func (h redactingHandler) WithGroup(name string) slog.Handler {
+	return redactingHandler{h.Handler.WithGroup(name)}
+}
 
 // watchPrometheus reads PROMETHEUS_CONFIG, and again when it changes or a file that it names. A wrong file is a problem in /health
 // and changes nothing.
@@ -30,8 +61,9 @@ func (n *Node) watchPrometheus() {
 		for _, part := range n.setup.Current().LeftOut {
 			n.logger.Warn().Str("options", "PROMETHEUS_CONFIG").Msg(part)
 		}
-		return n.useRuleFiles(n.setup.Current())
+		return errors.Join(n.setup.Current().Err, n.useRuleFiles(n.setup.Current()))
 	}
+	n.setupFiles = w
 	if err := n.watch(w); err != nil {
 		n.logger.Error().Err(err).Str("options", "PROMETHEUS_CONFIG").Msg("a file cannot be used; the node starts without it")
 	}

@@ -1,11 +1,14 @@
 package bootstrap
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rs/zerolog"
 )
 
 // TestPrometheusFileIsReadAgain starts a node with a wrong file, and mends it. Then rule files appear, one of which gets a mistake.
@@ -54,7 +57,8 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
 	look(0)
-	if found := n.findLeftOut(); found != "parts of PROMETHEUS_CONFIG are left out: line 2: storage has no effect here" {
+	if found := n.findLeftOut(); found != "parts of PROMETHEUS_CONFIG are left out: line 2: storage has no effect here; "+
+		"no file matches rule*.yml" {
 		t.Errorf("found %q", found)
 	}
 	evaluated(0)
@@ -74,5 +78,59 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	n.lookAtFiles()
 	if before := n.setup.Current(); before == nil || before.Digest == "" {
 		t.Errorf("setup %+v", before)
+	}
+}
+
+// TestBrokenFilesCostNothingThatRan breaks an included file and a rule file in several ways.
+func TestBrokenFilesCostNothingThatRan(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	put := func(name, content string) { check(os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600)) }
+	dangle := func(name string) {
+		check(errors.Join(os.RemoveAll(filepath.Join(folder, name)), os.Symlink("nowhere", filepath.Join(folder, name))))
+	}
+	check(os.Mkdir(filepath.Join(folder, "jobs"), 0o750))
+	put("prometheus.yml", "rule_files: [rule*.yml]\nscrape_config_files: [jobs/*.yml]")
+	put("jobs/a.yml", "scrape_configs: [{job_name: a, bearer_token_file: token}]")
+	put("rules.yml", "groups: [{name: g}]")
+	dangle("rules-lock.yml")
+	n := newNode(t, map[string]string{"STORAGE": "memory", "PROMETHEUS_CONFIG": filepath.Join(folder, "prometheus.yml")})
+	defer func() { check(n.close.run()) }()
+	expect := func(reason string) {
+		t.Helper()
+		n.lookAtFiles()
+		n.lookAtFiles()
+		jobs := n.setup.Current().Config.ScrapeConfigs
+		groups, _ := n.ruleBook.Groups()
+		if found := n.findRefusedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
+			t.Fatalf("%d jobs, %d groups, problem %q, want 1, 1 and %s", len(jobs), len(groups), found, reason)
+		}
+		if got, want := jobs[0].HTTPClientConfig.Authorization.CredentialsFile, filepath.Join(folder, "jobs/token"); got != want {
+			t.Errorf("the token is in %s, want %s", got, want)
+		}
+	}
+	expect("rules-lock.yml")
+	put("jobs/a.yml", "scrape_configs: [")
+	expect("jobs/a.yml: line 1")
+	put("jobs/a.yml", "scrape_config: []")
+	expect("expected scrape_configs")
+	dangle("jobs/a.yml")
+	expect("jobs/a.yml: no such file")
+	dangle("rules.yml")
+	expect("rules.yml: no such file")
+}
+
+func TestLogOfPrometheusHasNoPasswords(t *testing.T) {
+	var log strings.Builder
+	n := &Node{logger: zerolog.New(&log)}
+	n.slogger().With("job", "a").Error("failed", "err", errors.New(`Get "http://me:hunter2@host/?token=hunter2": EOF`))
+	if got := log.String(); strings.Contains(got, "hunter2") || !strings.Contains(got, "me:xxxxx@host") {
+		t.Errorf("logged %s", got)
 	}
 }

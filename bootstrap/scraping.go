@@ -1,26 +1,26 @@
 package bootstrap
 
 import (
-	"bytes"
 	"context"
-	"io"
-	"net/http"
+	"runtime/debug"
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
 	prompromql "github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // buildScraper builds what scrapes the targets of PROMETHEUS_CONFIG, and the nodes.
@@ -29,21 +29,22 @@ func (m *member) buildScraper() error {
 	if m.targets = n.setup; m.targets == nil {
 		m.targets = setup.NewSource("", n.slogger())
 	}
-	storage, err := readings.NewAppendable(m.scrapeRecorder(), func(samples int, why error) {
-		n.logger.Warn().Err(why).Int("samples", samples).Msg("scraped samples can't be stored")
-	})
+	memory := scrapeMemoryOf(memoryBytes(), debug.SetMemoryLimit(-1))
+	bodies := admission.NewBodies(memory.bodies)
+	storage, err := readings.NewAppendable(m.scrapeRecorder(), memory.refs)
 	if err != nil {
 		return err
 	}
 	m.scraper = scraping.New(scraping.Config{
-		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Commit: storage.CommitAll, Nodes: nodeMetrics{m.members}, Logger: n.slogger(),
+		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Commit: storage.CommitAll,
+		Nodes: nodeMetrics{m}, SeriesBytesMax: memory.series, Logger: n.slogger(),
 		Ownership: m.owners,
 		Alone:     func() bool { return len(m.view.State().Nodes()) == 1 },
 		Slots:     func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
 		Now:       func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
-		Recent:    recentScrapes(promql.New(m.queries, promql.Options{}), m.clock.Now),
+		History:   scrapeHistory{engine: promql.New(m.queries, promql.Options{}), book: n.ruleBook},
 		Room: func(cut func()) (scraping.Share, bool) {
-			share, free := n.server.Bodies().Admit(0, cut)
+			share, free := bodies.Admit(0, cut)
 			return share, free
 		},
 	})
@@ -62,40 +63,61 @@ func (m *member) chooseTargets(groups []rule.Group) bool {
 	return m.node.setup != nil || len(nodes) > 0
 }
 
-// nodeMetrics answers requests for the metrics of nodes, over the connections between them: these need no tokens or certificates.
-type nodeMetrics struct{ nodes outbound.Peers }
-
-// RoundTrip implements http.RoundTripper.
-func (n nodeMetrics) RoundTrip(r *http.Request) (*http.Response, error) {
-	id, err := cluster.NewNodeID(r.URL.Host)
-	if err != nil {
-		return nil, err
-	}
-	text, err := n.nodes.At(id).Metrics(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	return &http.Response{
-		StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"text/plain; version=0.0.4"}}, Body: io.NopCloser(bytes.NewReader(text)), Request: r,
-	}, nil
+// scrapeMemory is what scrapes may take of a node's memory, in bytes.
+type scrapeMemory struct {
+	bodies int64 // while they are read; not shared with writes, which a target must not crowd out
+	series int64 // see scraping.Config.SeriesBytesMax
+	refs   int64 // see readings.NewAppendable
 }
 
-// recentScrapes returns a function that asks when each target was scraped last. It waits for no leader: after a failure some shards
-// have none yet.
-func recentScrapes(engine *promql.Engine, now func() time.Time) func(context.Context) (map[string]time.Time, error) {
+// scrapeMemoryOf divides the memory of the machine, or the soft limit of Go's memory if that is lower.
+func scrapeMemoryOf(machine, goLimit int64) scrapeMemory {
+	series := min(machine, goLimit)
+	return scrapeMemory{bodies: min(machine/4, httpapi.BodyBytesInFlightMaxDefault), series: series, refs: series / 3}
+}
+
+// scrapeHistory implements scraping.History.
+type scrapeHistory struct {
+	engine *promql.Engine
+	book   *rules.Book
+}
+
+// LastScrapes waits for no leader: after a failure some shards have none yet.
+func (h scrapeHistory) LastScrapes(ctx context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error) {
 	const ifUp = "timestamp(" + target.HealthMetric + ") * " + target.HealthMetric
-	return func(ctx context.Context) (map[string]time.Time, error) {
-		at := now()
-		result, err := engine.Ask(ctx, promql.Question{Text: ifUp, Start: at, End: at, Requirement: consistency.Of(consistency.None)})
-		if err != nil {
-			return nil, err
+	q := promql.Question{Text: ifUp, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None)}
+	found := map[string]time.Time{}
+	err := h.each(ctx, q, func(s prompromql.Sample) { found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5)) })
+	return found, err
+}
+
+// SamplesAt looks back one millisecond, the resolution of scrapes.
+func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.Time) (found prompromql.Vector, err error) {
+	ofRules := map[string]bool{"ALERTS": true, "ALERTS_FOR_STATE": true}
+	groups, _ := h.book.Groups()
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			ofRules[r.Record] = true
 		}
-		defer result.Close()
-		vector, _ := result.Value.(prompromql.Vector)
-		found := make(map[string]time.Time, len(vector))
-		for _, s := range vector {
-			found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5))
-		}
-		return found, nil
 	}
+	q := promql.Question{Text: selector, Start: at, End: at, Lookback: time.Millisecond}
+	err = h.each(ctx, q, func(s prompromql.Sample) {
+		if !ofRules[s.Metric.Get(model.MetricNameLabel)] {
+			found = append(found, prompromql.Sample{Metric: s.Metric, F: s.F})
+		}
+	})
+	return found, err
+}
+
+func (h scrapeHistory) each(ctx context.Context, q promql.Question, use func(prompromql.Sample)) error {
+	result, err := h.engine.Ask(ctx, q)
+	if err != nil {
+		return err
+	}
+	defer result.Close()
+	vector, _ := result.Value.(prompromql.Vector)
+	for _, s := range vector {
+		use(s)
+	}
+	return nil
 }

@@ -141,6 +141,16 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is cut off from {{ $value }} nodes that are up; GET /health names them"}
+      - alert: RaftMetricsPrometheusConfigFails
+        expr: raftmetrics_prometheus_config_failures > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "a part of the Prometheus configuration ({{ $labels.part }}) fails on {{ $labels.instance }}; GET /health says which"}
+      - alert: RaftMetricsScrapedSamplesDropped
+        expr: increase(raftmetrics_scrape_samples_dropped_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} drops samples of its targets; raftmetrics targets says which and why"}
       - alert: RaftMetricsMixedVersions
         expr: count(count by (version) (raftmetrics_build_info)) > 1
         for: 1d

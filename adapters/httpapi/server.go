@@ -226,6 +226,3 @@ func (l serverLog) Write(line []byte) (int, error) {
 	l.logger.Warn().Msg(strings.TrimSpace(string(line)))
 	return len(line), nil
 }
-
-// Bodies returns the memory for bodies that arrive, of which scrapes use a part, too.
-func (s *Server) Bodies() *admission.Bodies { return s.bodies }

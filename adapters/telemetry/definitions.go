@@ -71,6 +71,8 @@ const (
 	QueriesInFlight    Metric = "raftmetrics_queries_in_flight"
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
 	Targets            Metric = "raftmetrics_targets"
+	ConfigFailures     Metric = "raftmetrics_prometheus_config_failures"
+	ScrapeDropped      Metric = "raftmetrics_scrape_samples_dropped_total"
 
 	LinksDown            Metric = "raftmetrics_links_down"
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
@@ -177,6 +179,9 @@ var definitions = map[Metric]definition{
 	LinksDown:            {gauge, "Nodes that are up and from which this node is cut off.", nil, nil},
 	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
 	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},
+
+	ConfigFailures: {gauge, "Parts of PROMETHEUS_CONFIG that fail on this node: job, alerting or file.", []string{"part"}, nil},
+	ScrapeDropped:  {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},
 
 	DiskFreeBytes:     {gauge, "Free bytes on the disk of the data directory.", nil, nil},
 	DiskReservedBytes: {gauge, "Bytes of the disk that must stay free: with less, writes are refused.", nil, nil},

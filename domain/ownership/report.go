@@ -3,6 +3,7 @@ package ownership
 import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // Receiver is a kind of receiver of notifications. Nodes exchange its values.
@@ -37,6 +38,8 @@ type Status struct {
 	Files int
 	// Rejected says that a configuration file is invalid, so the node works with an older version or without it.
 	Rejected bool
+	// Failures are the parts of the Prometheus configuration that do not work on the node.
+	Failures []target.Failure
 }
 
 // Report is what a node publishes about its ability to own tasks. It is immutable.

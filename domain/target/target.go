@@ -1,4 +1,5 @@
-// Package target has what people see of the targets that the cluster scrapes, and what remains of two scrapes in one interval.
+// Package target has what people see of the targets that the cluster scrapes and of the parts of its Prometheus
+// configuration that fail, and what remains of two scrapes in one interval.
 package target
 
 import "time"
@@ -21,7 +22,7 @@ type Status struct {
 	Discovered map[string]string // what it was found with, before relabeling
 	Node       string            // that scrapes it
 	Health     Health
-	Error      string        // why it is down
+	Error      string        // why it is down, or why samples of a target that is up were dropped
 	Since      time.Time     // when Health began, as far as the node knows; zero while it is unknown
 	LastScrape time.Time     // when it began
 	Took       time.Duration // the last scrape

@@ -15,7 +15,8 @@ type Alertmanagers interface {
 	Try(ctx context.Context, n notice.Notice) []notice.Answer
 	// Count returns, at once, how many there are.
 	Count() int
-	// Failing returns, at once, those of them that did not take what was sent last.
+	// Failing returns, at once, those of them that did not take what was sent last. If some are configured and none
+	// is found, it returns one item that says so.
 	Failing() []notice.Answer
 }
 

@@ -27,6 +27,8 @@ import (
 const (
 	// refsMax bounds the series that Appendable remembers by number. Beyond it all are forgotten and numbered anew.
 	refsMax = 1 << 22
+	// refBytes is the memory that a numbered series takes besides its key.
+	refBytes = 100
 	// From refsKeptMin series on those without a sample for endedAfter are forgotten if they are most, as where pods come and go.
 	refsKeptMin = 1 << 14
 	endedAfter  = 15 * time.Minute
@@ -39,16 +41,15 @@ const (
 // Appendable stores what packages of Prometheus append. It is safe for concurrent use.
 type Appendable struct {
 	recorder inbound.Recorder
-	refused  func(samples int, why error)
 	batches  sync.Pool // of *Batch
 	refs     refs
 }
 
-// NewAppendable returns an appendable that records with recorder. refused is called for samples that Append has taken and that can never be
-// stored all the same, as when there are too many series; the others of the same Commit are stored.
-func NewAppendable(recorder inbound.Recorder, refused func(samples int, why error)) (*Appendable, error) {
+// NewAppendable returns an appendable that records with recorder. It remembers series in up to refBytesMax of memory,
+// or without a limit if that is 0.
+func NewAppendable(recorder inbound.Recorder, refBytesMax int64) (*Appendable, error) {
 	known, err := NewKnown()
-	a := &Appendable{recorder: recorder, refused: refused, refs: refs{byKey: map[string]storage.SeriesRef{}}}
+	a := &Appendable{recorder: recorder, refs: refs{byKey: map[string]storage.SeriesRef{}, bytesMax: refBytesMax}}
 	a.batches.New = func() any { return NewBatch(known) }
 	return a, err
 }
@@ -57,7 +58,8 @@ func NewAppendable(recorder inbound.Recorder, refused func(samples int, why erro
 type refs struct {
 	sync.RWMutex
 	numbered
-	byKey map[string]storage.SeriesRef
+	byKey           map[string]storage.SeriesRef
+	bytes, bytesMax int64
 }
 
 // entry is a numbered series, with the time of its newest sample from here.
@@ -100,26 +102,28 @@ func (r *refs) add(series metric.Series, at int64) (storage.SeriesRef, *entry) {
 
 func (r *refs) number(e *entry) storage.SeriesRef {
 	r.entries = append(r.entries, e)
+	r.bytes += refBytes + int64(len(e.series.Key()))
 	ref := storage.SeriesRef(r.generation)<<32 | storage.SeriesRef(len(r.entries))
 	r.byKey[e.series.Key()] = ref
 	return ref
 }
 
-// forgetEnded looks for ended series whenever there are twice as many series.
+// forgetEnded looks for ended series whenever there are twice as many series, and when their memory is full.
 func (r *refs) forgetEnded(now int64) {
 	count := len(r.entries)
-	if count < refsKeptMin || count&(count-1) != 0 {
+	full := count >= refsMax || r.bytesMax > 0 && r.bytes >= r.bytesMax
+	if !full && (count < refsKeptMin || count&(count-1) != 0) {
 		return
 	}
 	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.newest.Load() < now-endedAfter.Milliseconds() })
 	if 2*len(live) >= count {
-		if count < refsMax {
+		if !full {
 			return
 		}
 		live = nil
 	}
 	r.generation++
-	r.entries, r.byKey = nil, make(map[string]storage.SeriesRef, len(live))
+	r.entries, r.byKey, r.bytes = nil, make(map[string]storage.SeriesRef, len(live)), 0
 	for _, e := range live {
 		r.number(e)
 	}
@@ -269,7 +273,8 @@ func (a *appender) appendMore(series metric.Series, opts storage.AOptions) error
 	return a.batch.Metadata(prompb.MetricMetadata{Type: prompb.FromMetadataType(m.Type), MetricFamilyName: opts.MetricFamilyName, Help: m.Help, Unit: m.Unit})
 }
 
-// Commit implements storage.AppenderV2. The samples are durable and visible when it returns.
+// Commit implements storage.AppenderV2. The samples are durable and visible when it returns. If some that
+// Append has taken can never be stored, as when there are too many series, it returns a *target.RejectedError.
 func (a *appender) Commit() (err error) {
 	lost, why := -a.early, error(nil)
 	for _, b := range append(a.full, a.batch) {
@@ -279,8 +284,8 @@ func (a *appender) Commit() (err error) {
 		counts, first := b.Refused()
 		lost, why = lost+counts[Number]+counts[Histogram], cmp.Or(why, first)
 	}
-	if lost > 0 {
-		a.to.refused(lost, why)
+	if err == nil && lost > 0 {
+		err = &target.RejectedError{Samples: lost, Reason: why}
 	}
 	_ = a.Rollback() // never fails
 	return err

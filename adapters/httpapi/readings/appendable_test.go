@@ -49,14 +49,25 @@ func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.R
 	return inbound.RecordReply{}, nil
 }
 
-func openAppendable(t *testing.T) (a *readings.Appendable, to *ledger, refused *int) {
+func openAppendable(t *testing.T) (a *readings.Appendable, to *ledger) {
 	t.Helper()
-	to, refused = &ledger{}, new(int)
-	a, err := readings.NewAppendable(to, func(samples int, _ error) { *refused += samples })
+	to = &ledger{}
+	a, err := readings.NewAppendable(to, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return a, to, refused
+	return a, to
+}
+
+// rejected returns how many samples the error of a commit names, or -1 for another error.
+func rejected(err error) int {
+	if partly, ok := errors.AsType[*target.RejectedError](err); ok {
+		return partly.Samples
+	}
+	if err != nil {
+		return -1
+	}
+	return 0
 }
 
 func add(t *testing.T, to storage.AppenderV2, ref storage.SeriesRef, name string, at int64, v float64) storage.SeriesRef {
@@ -71,7 +82,7 @@ func add(t *testing.T, to storage.AppenderV2, ref storage.SeriesRef, name string
 // TestNothingIsStoredBeforeCommit appends more than one write holds, takes it back, and appends it again.
 func TestNothingIsStoredBeforeCommit(t *testing.T) {
 	t.Parallel()
-	a, to, _ := openAppendable(t)
+	a, to := openAppendable(t)
 	const many = metric.BatchSamplesMax + 10
 	for _, whole := range []bool{false, true} {
 		p := a.Appender(t.Context(), target.Slot{})
@@ -101,12 +112,12 @@ func TestCommitsWaitForLeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := func(failure error, failures int, stored bool) {
 			t.Helper()
-			a, to, refused := openAppendable(t)
+			a, to := openAppendable(t)
 			to.failures = slices.Repeat([]error{failure}, failures)
 			p := a.Appender(t.Context(), target.Slot{})
 			add(t, p, 0, "a", 1, 1)
-			if err := p.Commit(); (err == nil) != stored || (to.samples == 1) != stored || *refused > 0 {
-				t.Errorf("after %d times %v: %v, %d samples stored and %d refused", failures, failure, err, to.samples, *refused)
+			if err := p.Commit(); (err == nil) != stored || (to.samples == 1) != stored || rejected(err) > 0 {
+				t.Errorf("after %d times %v: %v, %d samples stored", failures, failure, err, to.samples)
 			}
 		}
 		f(fault.New(fault.Unavailable, "no_leader", ""), 50, true)
@@ -121,16 +132,16 @@ func TestAppendersShareWrites(t *testing.T) {
 	t.Parallel()
 	f := func(slots []metric.Timestamp, failures []error, writes int) {
 		t.Helper()
-		a, to, refused := openAppendable(t)
+		a, to := openAppendable(t)
 		to.failures = failures
 		var all []storage.AppenderV2
 		for i, until := range slots {
 			all = append(all, a.Appender(t.Context(), target.Slot{Until: until}))
 			add(t, all[i], 0, []string{"a", "full", "b"}[i], 1, 1)
 		}
-		errs := slices.DeleteFunc(a.CommitAll(all), func(err error) bool { return err == nil })
-		if to.writes != writes || to.samples != 2 || len(errs) > 0 || *refused != 1 {
-			t.Errorf("slots %v: %d writes with %d samples, %d refused, %v; want %d with 2, and 1", slots, to.writes, to.samples, *refused, errs, writes)
+		errs := a.CommitAll(all)
+		if to.writes != writes || to.samples != 2 || errs[0] != nil || rejected(errs[1]) != 1 || errs[2] != nil {
+			t.Errorf("slots %v: %d writes with %d samples, %v; want %d with 2", slots, to.writes, to.samples, errs, writes)
 		}
 	}
 	f([]metric.Timestamp{1, 1, 1}, nil, 1)
@@ -140,22 +151,22 @@ func TestAppendersShareWrites(t *testing.T) {
 
 func TestRefusedSamplesAreReported(t *testing.T) {
 	t.Parallel()
-	a, to, refused := openAppendable(t)
+	a, to := openAppendable(t)
 	p := a.Appender(t.Context(), target.Slot{})
 	add(t, p, 0, "full", 1, 1)
 	add(t, p, 0, "a", 1, 1)
 	if _, err := p.Append(0, labels.FromStrings("__name__", "a", "far", "ahead"), 0, math.MaxInt64, 1, nil, nil, storage.AOptions{}); err == nil {
 		t.Error("a sample beyond all times was taken")
 	}
-	if err := p.Commit(); err != nil || to.samples != 1 || *refused != 1 {
-		t.Errorf("%v, %d samples are stored and %d refused, want 1 of each", err, to.samples, *refused)
+	if err := p.Commit(); to.samples != 1 || rejected(err) != 1 {
+		t.Errorf("%v, %d samples are stored and %d refused, want 1 of each", err, to.samples, rejected(err))
 	}
 }
 
 // TestStaleMarkersHideNothingNewer refuses one that comes late.
 func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	t.Parallel()
-	a, _, _ := openAppendable(t)
+	a, _ := openAppendable(t)
 	p := a.Appender(t.Context(), target.Slot{})
 	ref := add(t, p, 0, "a", 1000, 1)
 	for _, at := range []int64{999, 1000, 1001} {
@@ -172,7 +183,7 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 // TestEndedSeriesAreForgotten has a series go on while others come, first to stay and then to go: only then it gets another number.
 func TestEndedSeriesAreForgotten(t *testing.T) {
 	for step, forgotten := range map[int64]bool{0: false, 1000: true} {
-		a, _, _ := openAppendable(t)
+		a, _ := openAppendable(t)
 		to := a.Appender(t.Context(), target.Slot{})
 		first := add(t, to, 0, "stays", 0, 1)
 		const others = 20_000
@@ -181,6 +192,20 @@ func TestEndedSeriesAreForgotten(t *testing.T) {
 		}
 		if next := add(t, a.Appender(t.Context(), target.Slot{}), first, "stays", others*step, 1); (next != first) != forgotten {
 			t.Errorf("a new series every %d ms: the number was %d and is %d", step, first, next)
+		}
+	}
+}
+
+// TestRememberedSeriesAreBounded appends more series than the memory for their numbers holds.
+func TestRememberedSeriesAreBounded(t *testing.T) {
+	a, err := readings.NewAppendable(&ledger{}, 10_000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	to := a.Appender(t.Context(), target.Slot{})
+	for i := range 1000 {
+		if number := uint32(add(t, to, 0, fmt.Sprint("a", i), 0, 1)); number > 100 {
+			t.Fatalf("%d series are remembered, want at most 100", number)
 		}
 	}
 }

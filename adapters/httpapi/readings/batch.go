@@ -68,7 +68,7 @@ type Batch struct {
 
 	stored  Counts
 	refused Counts
-	lost    map[int32]struct{} // units with refused numbers or histograms
+	lost    map[int32]int // refused numbers and histograms, by unit
 	refusal error
 }
 
@@ -131,9 +131,9 @@ func (b *Batch) refuse(kind Kind, unit int32, why error) {
 	b.refused[kind]++
 	if unit > 0 && (kind == Number || kind == Histogram) {
 		if b.lost == nil {
-			b.lost = map[int32]struct{}{}
+			b.lost = map[int32]int{}
 		}
-		b.lost[unit] = struct{}{}
+		b.lost[unit]++
 	}
 	if b.refusal == nil {
 		b.refusal = why

@@ -1,7 +1,7 @@
 package readings
 
 import (
-	"errors"
+	"cmp"
 	"maps"
 	"sync"
 
@@ -35,10 +35,10 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 	atOnce(len(groups), func(n int) {
 		g := groups[n]
 		if len(g.members) > 1 {
-			if err := a.share(g.members); err == nil || isPassing(err) { // any other reason may be in one of them
+			if results, err := a.share(g.members); err == nil || isPassing(err) { // any other reason may be in one of them
 				for k, p := range g.members {
-					p.batch.empty()
-					*g.errs[k] = errors.Join(err, p.Commit()) // which only reports what Append has refused
+					*g.errs[k] = cmp.Or(err, results[k])
+					_ = p.Rollback() // never fails
 				}
 				return
 			}
@@ -60,21 +60,31 @@ func atOnce(count int, do func(int)) {
 	others.Wait()
 }
 
-// share stores the readings of several appenders with one write, and leaves them as they are.
-func (a *Appendable) share(members []*appender) error {
+// share stores the readings of several appenders with one write, and leaves them as they are. rejected has, for each,
+// a *target.RejectedError or nil.
+func (a *Appendable) share(members []*appender) (rejected []error, err error) {
 	all := a.appender(members[0].record)
-	for _, p := range members {
-		all.batch.addAll(p.batch)
+	defer all.Rollback() //nolint:errcheck // never fails
+	for k, p := range members {
+		all.batch.addAll(p.batch, int32(k+1))
 	}
-	return all.Commit()
+	err = all.batch.Flush()
+	rejected = make([]error, len(members))
+	for unit, samples := range all.batch.lost {
+		rejected[unit-1] = &target.RejectedError{Samples: samples, Reason: all.batch.refusal}
+	}
+	return rejected, err
 }
 
-// addAll adds the readings of another batch, for which there must be room.
-func (b *Batch) addAll(other *Batch) {
+// addAll adds the readings of another batch, for which there must be room, as one unit.
+func (b *Batch) addAll(other *Batch, unit int32) {
 	for _, owner := range other.owners {
 		b.owners = append(b.owners, int32(len(b.kinds))+owner)
 	}
-	b.observations, b.kinds, b.units = append(b.observations, other.observations...), append(b.kinds, other.kinds...), append(b.units, other.units...)
+	b.observations, b.kinds = append(b.observations, other.observations...), append(b.kinds, other.kinds...)
+	for range other.units {
+		b.units = append(b.units, unit)
+	}
 	b.special = b.special || other.special
 	if b.announced == nil && other.announced != nil {
 		b.announced = map[string]struct{}{}

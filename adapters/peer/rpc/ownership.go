@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // Ownership implements workerpb.WorkerHandler.
@@ -61,6 +62,9 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 	for _, id := range r.Cut {
 		m.Cut = append(m.Cut, id.String())
 	}
+	for _, f := range r.Failures {
+		m.Failures = append(m.Failures, &workerpb.ConfigFailure{Part: string(f.Part), Name: f.Name, Reason: f.Reason})
+	}
 	return m
 }
 
@@ -78,6 +82,10 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.Leads = make(map[shard.ID]uint64, len(m.GetLeads()))
 	for id, term := range m.GetLeads() {
 		r.Leads[shard.ID(id)] = term
+	}
+	for _, f := range m.GetFailures() {
+		failure := target.Failure{Part: target.Part(f.GetPart()), Name: f.GetName(), Reason: f.GetReason()}
+		r.Failures = append(r.Failures, failure)
 	}
 	for _, name := range m.GetCut() {
 		id, invalid := cluster.NewNodeID(name)

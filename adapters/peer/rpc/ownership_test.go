@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 func TestOwnershipOfAnotherNode(t *testing.T) {
@@ -21,6 +22,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true,
+			Failures: []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 		},
 	}}}
 	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)

@@ -4281,6 +4281,7 @@ type OwnershipReport struct {
 	Leads           map[uint32]uint64      `protobuf:"bytes,9,rep,name=leads,proto3" json:"leads,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // terms by shard
 	Cut             []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
 	Files           uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
+	Failures        []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4392,6 +4393,74 @@ func (x *OwnershipReport) GetFiles() uint32 {
 	return 0
 }
 
+func (x *OwnershipReport) GetFailures() []*ConfigFailure {
+	if x != nil {
+		return x.Failures
+	}
+	return nil
+}
+
+// ConfigFailure is target.Failure.
+type ConfigFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Part          string                 `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfigFailure) Reset() {
+	*x = ConfigFailure{}
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfigFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfigFailure) ProtoMessage() {}
+
+func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
+func (*ConfigFailure) Descriptor() ([]byte, []int) {
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *ConfigFailure) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *ConfigFailure) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ConfigFailure) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type TaskIDs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ids           []uint64               `protobuf:"fixed64,1,rep,packed,name=ids,proto3" json:"ids,omitempty"` // ascending
@@ -4401,7 +4470,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4482,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4495,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -4444,7 +4513,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4456,7 +4525,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4469,7 +4538,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 type TestAlertResponse struct {
@@ -4481,7 +4550,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4493,7 +4562,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4506,7 +4575,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -4526,7 +4595,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4538,7 +4607,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4551,7 +4620,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -4576,7 +4645,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4657,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4670,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 type MetricsResponse struct {
@@ -4613,7 +4682,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +4694,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_peer_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +4707,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_peer_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5028,7 +5097,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xb2\x04\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xf4\x04\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5041,14 +5110,19 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x05leads\x18\t \x03(\v21.raftmetrics.worker.v1.OwnershipReport.LeadsEntryR\x05leads\x12\x10\n" +
 	"\x03cut\x18\n" +
 	" \x03(\tR\x03cut\x12\x14\n" +
-	"\x05files\x18\v \x01(\rR\x05files\x1a;\n" +
+	"\x05files\x18\v \x01(\rR\x05files\x12@\n" +
+	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"LeadsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x1b\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"O\n" +
+	"\rConfigFailure\x12\x12\n" +
+	"\x04part\x18\x01 \x01(\tR\x04part\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x1b\n" +
 	"\aTaskIDs\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\x06R\x03ids\"\x12\n" +
 	"\x10TestAlertRequest\"U\n" +
@@ -5098,7 +5172,7 @@ func file_adapters_peer_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_peer_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_peer_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_adapters_peer_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_adapters_peer_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),               // 1: raftmetrics.worker.v1.Fault
@@ -5162,22 +5236,23 @@ var file_adapters_peer_workerpb_worker_proto_goTypes = []any{
 	(*OwnershipRequest)(nil),    // 59: raftmetrics.worker.v1.OwnershipRequest
 	(*OwnershipResponse)(nil),   // 60: raftmetrics.worker.v1.OwnershipResponse
 	(*OwnershipReport)(nil),     // 61: raftmetrics.worker.v1.OwnershipReport
-	(*TaskIDs)(nil),             // 62: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),    // 63: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),   // 64: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),     // 65: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),      // 66: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),     // 67: raftmetrics.worker.v1.MetricsResponse
-	nil,                         // 68: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                         // 69: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                         // 70: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                         // 71: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                         // 72: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                         // 73: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                         // 74: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                         // 75: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                         // 76: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                         // 77: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	(*ConfigFailure)(nil),       // 62: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),             // 63: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),    // 64: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),   // 65: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),     // 66: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),      // 67: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),     // 68: raftmetrics.worker.v1.MetricsResponse
+	nil,                         // 69: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                         // 70: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                         // 71: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                         // 72: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                         // 73: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                         // 74: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                         // 75: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                         // 76: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                         // 77: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                         // 78: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
 }
 var file_adapters_peer_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -5217,64 +5292,65 @@ var file_adapters_peer_workerpb_worker_proto_depIdxs = []int32{
 	47, // 34: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
 	52, // 35: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
 	53, // 36: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	68, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	69, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	69, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	70, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
 	54, // 39: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	70, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	71, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	71, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	72, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
 	57, // 42: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
 	58, // 43: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	72, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	73, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	74, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	75, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	73, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	74, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	75, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	76, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
 	61, // 48: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	76, // 49: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	62, // 50: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	77, // 51: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	65, // 52: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 53: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	8,  // 54: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	13, // 55: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	17, // 56: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	24, // 57: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	22, // 58: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	28, // 59: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	33, // 60: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	35, // 61: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	38, // 62: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	40, // 63: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	42, // 64: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	44, // 65: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	48, // 66: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	50, // 67: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	55, // 68: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	66, // 69: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	59, // 70: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	63, // 71: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	9,  // 72: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	14, // 73: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	19, // 74: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	25, // 75: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	23, // 76: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	32, // 77: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	34, // 78: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	36, // 79: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	39, // 80: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	41, // 81: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	43, // 82: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	45, // 83: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	49, // 84: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	51, // 85: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	56, // 86: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	67, // 87: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	60, // 88: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	64, // 89: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	72, // [72:90] is the sub-list for method output_type
-	54, // [54:72] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	77, // 49: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	63, // 50: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	78, // 51: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	62, // 52: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	66, // 53: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 54: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	8,  // 55: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	13, // 56: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	17, // 57: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	24, // 58: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	22, // 59: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	28, // 60: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	33, // 61: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	35, // 62: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	38, // 63: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	40, // 64: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	42, // 65: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	44, // 66: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	48, // 67: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	50, // 68: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	55, // 69: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	67, // 70: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	59, // 71: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	64, // 72: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	9,  // 73: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	14, // 74: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	19, // 75: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	25, // 76: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	23, // 77: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	32, // 78: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	34, // 79: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	36, // 80: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	39, // 81: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	41, // 82: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	43, // 83: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	45, // 84: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	49, // 85: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	51, // 86: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	56, // 87: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	68, // 88: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	60, // 89: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	65, // 90: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	73, // [73:91] is the sub-list for method output_type
+	55, // [55:73] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_adapters_peer_workerpb_worker_proto_init() }
@@ -5290,7 +5366,7 @@ func file_adapters_peer_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_peer_workerpb_worker_proto_rawDesc), len(file_adapters_peer_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   77,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -20,8 +22,11 @@ type Sender struct {
 		sync.Mutex
 		feeds   map[string]*running // by address
 		stopped bool
-		found   bool            // Use was called
+		found   bool            // Use was called, with Alertmanagers if any are expected
 		early   []notice.Notice // sent before
+		// expected says that the configuration asks for at least one Alertmanager.
+		expected bool
+		failures []target.Failure // of clients and discoveries
 	}
 }
 
@@ -57,7 +62,10 @@ func (s *Sender) Use(servers []Server) {
 		f.queue.add(s.mu.early)
 		next[key] = start(f)
 	}
-	s.mu.feeds, s.mu.found, s.mu.early = next, true, nil
+	s.mu.feeds, s.mu.found = next, len(next) > 0 || !s.mu.expected
+	if s.mu.found {
+		s.mu.early = nil
+	}
 	s.mu.Unlock()
 	for _, f := range left {
 		f.stop()
@@ -67,7 +75,7 @@ func (s *Sender) Use(servers []Server) {
 	}
 }
 
-// keep keeps the newest notices for Use, unless it was called.
+// keep keeps the newest notices for Use, unless it has found the Alertmanagers.
 func (s *Sender) keep(notices []notice.Notice) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,10 +153,50 @@ func (s *Sender) Count() int { return len(s.feeds()) }
 
 // Failing implements outbound.Alertmanagers.
 func (s *Sender) Failing() (failing []notice.Answer) {
+	if missing, ok := s.missing(); ok {
+		err := fault.New(fault.Unavailable, "alertmanager_missing", missing.Reason)
+		return []notice.Answer{{Receiver: "the Alertmanagers", Err: err}}
+	}
 	for _, f := range s.feeds() {
 		if err := f.failure.Load(); err != nil {
 			failing = append(failing, notice.Answer{Receiver: f.server.Name(), Err: *err})
 		}
 	}
 	return failing
+}
+
+func (s *Sender) expect(expected bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.expected = expected
+}
+
+func (s *Sender) setFailures(failures []target.Failure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.failures = failures
+}
+
+// missing returns a failure if the configuration asks for an Alertmanager and there is none.
+func (s *Sender) missing() (target.Failure, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.mu.expected || len(s.mu.feeds) > 0 {
+		return target.Failure{}, false
+	}
+	reason := "alerting finds no Alertmanager"
+	if len(s.mu.failures) > 0 {
+		reason += ": " + s.mu.failures[0].Reason
+	}
+	return target.Failure{Part: target.PartAlerting, Reason: reason}, true
+}
+
+// Failures returns, at once, why configured Alertmanagers are not found or have no client.
+func (s *Sender) Failures() []target.Failure {
+	if missing, ok := s.missing(); ok {
+		return []target.Failure{missing}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.failures
 }

@@ -1,6 +1,7 @@
 package alertmanagers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -8,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"slices"
 	"time"
 
 	promconfig "github.com/prometheus/common/config"
@@ -21,93 +21,110 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/finder"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // pathLabel is the label by which relabel_configs see and set the path of the API.
 const pathLabel = "__alerts_path__"
 
+// clientRetry is the time between two attempts to build the client of an entry, as when its ca_file is missing.
+const clientRetry = 5 * time.Second
+
 // Run sends to the Alertmanagers that the configuration names, until ctx ends.
 func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Logger) error {
 	defer s.Stop() //nolint:contextcheck // feeds end by Stop
-	servers, err := finder.New(logger)
+	discoveries, err := finder.New(logger)
 	if err != nil {
 		return fmt.Errorf("find Alertmanagers: %w", err)
 	}
-	defer servers.Close()
-	var sets map[string]*set
-	for {
+	defer discoveries.Close()
+	for ctx.Err() == nil {
 		changed := source.Changed()
-		sets = newSets(source.Current().Config, logger)
-		where := make(map[string]discovery.Configs, len(sets))
-		for key, one := range sets {
-			where[key] = one.config.ServiceDiscoveryConfigs
-		}
-		if err := servers.Use(ctx, where); err != nil {
-			logger.Error("cannot find Alertmanagers", "err", err)
-		}
-		if servers.IsEmpty() {
-			s.Use(nil) //nolint:contextcheck // likewise
-		}
-		for same := true; same; {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-changed:
-				same = false
-			case <-servers.News():
-				s.Use(found(sets, servers.Groups(), logger)) //nolint:contextcheck // likewise
+		s.follow(ctx, source.Current(), discoveries, changed)
+	}
+	return nil
+}
+
+// follow sends to the Alertmanagers of one setup, until ctx ends or changed is closed.
+func (s *Sender) follow(ctx context.Context, current *setup.Setup, discoveries *finder.Finder, changed <-chan struct{}) {
+	sets, where := []*set{}, map[string]discovery.Configs{}
+	for i, c := range current.Config.AlertingConfig.AlertmanagerConfigs {
+		one := &set{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c}
+		sets, where[one.name] = append(sets, one), c.ServiceDiscoveryConfigs
+	}
+	discoveries.Use(ctx, where)
+	s.expect(current.WantsAlertmanager())
+	var groups map[string][]*targetgroup.Group // nil until a discovery has answered
+	for {
+		var (
+			servers  []Server
+			failures []target.Failure
+			retry    <-chan time.Time
+		)
+		failed := discoveries.Failures()
+		for _, one := range sets {
+			found, err := one.servers(groups[one.name])
+			servers = append(servers, found...)
+			if err = cmp.Or(err, failed[one.name]); err != nil {
+				failures = append(failures, target.NewFailure(target.PartAlerting, "", "%s: %v", one.name, err))
 			}
+			if one.client == nil {
+				retry = time.After(clientRetry)
+			}
+		}
+		if groups != nil || discoveries.IsEmpty() {
+			s.Use(servers) //nolint:contextcheck // feeds end by Stop
+		}
+		s.setFailures(failures)
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+			return
+		case <-retry:
+		case <-discoveries.News():
+			groups = discoveries.Groups()
 		}
 	}
 }
 
 // set are the Alertmanagers of one entry of the configuration.
 type set struct {
+	name   string
 	config *config.AlertmanagerConfig
-	client *http.Client
+	client *http.Client // nil until it can be built
 }
 
-func newSets(c *config.Config, logger *slog.Logger) map[string]*set {
-	sets := map[string]*set{}
-	for key, one := range c.AlertingConfig.AlertmanagerConfigs.ToMap() {
-		client, err := promconfig.NewClientFromConfig(one.HTTPClientConfig, "alertmanager")
+// servers returns the usable Alertmanagers among the discovered ones, and why the first of the others is not usable.
+func (s *set) servers(groups []*targetgroup.Group) (servers []Server, failure error) {
+	if s.client == nil {
+		client, err := promconfig.NewClientFromConfig(s.config.HTTPClientConfig, "alertmanager")
 		if err != nil {
-			logger.Error("an entry of alertmanagers cannot be used", "entry", key, "err", err)
-			continue
+			return nil, err
 		}
-		sets[key] = &set{config: one, client: client}
+		s.client = client
 	}
-	return sets
-}
-
-// found returns the Alertmanagers of all sets.
-func found(sets map[string]*set, groups map[string][]*targetgroup.Group, logger *slog.Logger) (servers []Server) {
-	for _, key := range slices.Sorted(maps.Keys(groups)) {
-		one := sets[key]
-		if one == nil {
-			continue // of the configuration before
-		}
-		for _, group := range groups[key] {
-			for _, target := range group.Targets {
-				address, err := one.locate(target, group.Labels)
-				if err != nil {
-					logger.Error("an Alertmanager cannot be used", "entry", key, "err", err)
-				}
-				if address != nil {
-					servers = append(servers, Server{URL: address, Client: one.client, Timeout: time.Duration(one.config.Timeout), Relabel: relabeling(one.config.AlertRelabelConfigs)})
-				}
+	for _, group := range groups {
+		for _, found := range group.Targets {
+			address, err := s.locate(found, group.Labels)
+			failure = cmp.Or(failure, err)
+			if address != nil {
+				servers = append(servers, Server{
+					URL: address, Client: s.client, Timeout: time.Duration(s.config.Timeout),
+					Relabel: relabeling(s.config.AlertRelabelConfigs),
+				})
 			}
 		}
 	}
-	return servers
+	return servers, failure
 }
 
 // locate returns the address of a target, or nil if relabel_configs drop it.
-func (s *set) locate(target, common model.LabelSet) (*url.URL, error) {
+func (s *set) locate(own, common model.LabelSet) (*url.URL, error) {
 	b := labels.NewBuilder(labels.EmptyLabels())
 	b.Set(model.SchemeLabel, s.config.Scheme)
 	b.Set(pathLabel, path.Join("/", s.config.PathPrefix, "api", string(s.config.APIVersion), "alerts"))
-	for _, from := range []model.LabelSet{common, target} {
+	for _, from := range []model.LabelSet{common, own} {
 		for name, value := range from {
 			b.Set(string(name), string(value))
 		}
@@ -119,7 +136,11 @@ func (s *set) locate(target, common model.LabelSet) (*url.URL, error) {
 	if err := config.CheckTargetAddress(model.LabelValue(host)); err != nil {
 		return nil, err
 	}
-	return &url.URL{Scheme: b.Get(model.SchemeLabel), Host: host, Path: b.Get(pathLabel)}, nil
+	address := &url.URL{Scheme: b.Get(model.SchemeLabel), Host: host, Path: b.Get(pathLabel)}
+	if _, err := url.Parse(address.String()); err != nil {
+		return nil, err
+	}
+	return address, nil
 }
 
 // relabeling returns what alert_relabel_configs do, nil if there are none.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 const (
@@ -93,7 +94,8 @@ func (s Server) post(ctx context.Context, notices []notice.Notice) error {
 		if ctx.Err() != nil {
 			return fault.Newf(fault.Timeout, "alertmanager_silent", "%s did not answer within %v", s.Name(), s.Timeout)
 		}
-		return fault.Newf(fault.Unavailable, "alertmanager_silent", "%s is not reached: %v", s.Name(), err)
+		return fault.Newf(fault.Unavailable, "alertmanager_silent", "%s is not reached: %s", s.Name(),
+			target.ErrorText(err.Error()))
 	}
 	defer func() { _ = answer.Body.Close() }()
 	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, answerBytesMax)) // so that the connection is used again

@@ -6,7 +6,6 @@ package finder
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -32,17 +31,9 @@ type Finder struct {
 	news    *time.Timer
 
 	mu struct {
-		sync.Mutex      // also guards the groups of sources
+		sync.Mutex      // also guards the groups and failures of sources
 		announced  bool // news is set, or has fired, since Groups was called
 	}
-}
-
-// source is a running discovery. Sets with equal configurations share one.
-type source struct {
-	config discovery.Config
-	sets   map[string]bool
-	stop   context.CancelFunc
-	groups map[string]*targetgroup.Group // by their Source
 }
 
 // New returns a finder without sets.
@@ -53,18 +44,15 @@ func New(logger *slog.Logger) (*Finder, error) {
 	return f, err
 }
 
-// Use replaces the sets. Discoveries that stay the same go on with what they have found; new ones run until ctx ends. The error
-// names those that cannot start.
-func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) (failed error) {
+// Use replaces the sets. Discoveries that stay the same go on with what they have found; new ones run until ctx ends.
+func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) {
 	first := f.IsEmpty()
 	for _, s := range f.sources {
 		clear(s.sets)
 	}
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
 		for _, config := range sets[name] {
-			if err := f.subscribe(ctx, name, config); err != nil {
-				failed = errors.Join(failed, fmt.Errorf("start the discovery %s of %s: %w", config.Name(), name, err))
-			}
+			f.subscribe(ctx, name, config)
 		}
 	}
 	f.sources = slices.DeleteFunc(f.sources, func(s *source) bool {
@@ -74,77 +62,58 @@ func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) (fa
 		return len(s.sets) == 0
 	})
 	if first { // That nothing is found yet is no news.
-		return failed
+		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.announced = true
 	f.news.Reset(settle) // News that wait would lack what new sources are about to find.
-	return failed
 }
 
-func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Config) error {
+func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Config) {
 	if i := slices.IndexFunc(f.sources, func(s *source) bool { return reflect.DeepEqual(s.config, config) }); i >= 0 {
 		f.sources[i].sets[set] = true
-		return nil
-	}
-	kind := config.Name()
-	discoverer, err := config.NewDiscoverer(discovery.DiscovererOptions{
-		Logger: f.logger.With("discovery", kind, "config", set), Metrics: f.metrics.MechanismMetrics[kind], SetName: set,
-	})
-	if err != nil {
-		return err
+		return
 	}
 	ctx, stop := context.WithCancel(ctx)
-	s := &source{config: config, sets: map[string]bool{set: true}, stop: stop, groups: map[string]*targetgroup.Group{}}
-	f.sources = append(f.sources, s)
-	updates, ended := make(chan []*targetgroup.Group), make(chan struct{})
-	f.running.Go(func() {
-		discoverer.Run(ctx, updates)
-		<-ctx.Done()
-		close(ended)
-	})
-	f.running.Go(func() { f.follow(s, updates, ended) })
-	return nil
-}
-
-// follow notes the updates of a source until it has ended.
-func (f *Finder) follow(s *source, updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
-	for {
-		select {
-		case <-ended:
-			return
-		case groups, open := <-updates:
-			if !open {
-				return
-			}
-			f.note(s, groups)
-		}
+	s := &source{
+		finder: f, config: config, name: set, sets: map[string]bool{set: true}, stop: stop,
+		groups: map[string]*targetgroup.Group{},
 	}
+	f.sources = append(f.sources, s)
+	f.running.Go(func() { s.run(ctx) })
 }
 
-func (f *Finder) note(s *source, groups []*targetgroup.Group) {
+// update changes what a source has found, and announces it.
+func (f *Finder) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, g := range groups {
-		switch {
-		case g == nil:
-		case len(g.Targets) == 0:
-			delete(s.groups, g.Source)
-		default:
-			s.groups[g.Source] = g
-		}
-	}
+	change()
 	if !f.mu.announced {
 		f.mu.announced = true
 		f.news.Reset(settle)
 	}
 }
 
+// Failures returns, by set, the error of the first of its discoveries that fails. It changes only with News.
+func (f *Finder) Failures() map[string]error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	failures := map[string]error{}
+	for _, s := range f.sources {
+		for set := range s.sets {
+			if s.failure != nil && failures[set] == nil {
+				failures[set] = fmt.Errorf("%s_sd_configs: %w", s.config.Name(), s.failure)
+			}
+		}
+	}
+	return failures
+}
+
 // IsEmpty reports whether no discovery runs.
 func (f *Finder) IsEmpty() bool { return len(f.sources) == 0 }
 
-// News has a value when Groups may return something else than the last time. Call it then.
+// News has a value when Groups or Failures may return something else than the last time. Call Groups then.
 func (f *Finder) News() <-chan time.Time { return f.news.C }
 
 // Groups returns what is found, by set.

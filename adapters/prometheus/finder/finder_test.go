@@ -2,8 +2,6 @@ package finder_test
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -18,16 +16,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/finder"
 )
 
-// scripted is a discovery that finds what the test sends it. Without a channel it cannot start.
+// scripted is a discovery that finds what the test sends it.
 type scripted struct {
 	discovery.StaticConfig
 	groups chan []*targetgroup.Group
 }
 
 func (d scripted) NewDiscoverer(discovery.DiscovererOptions) (discovery.Discoverer, error) {
-	if d.groups == nil {
-		return nil, errors.New("no channel")
-	}
 	return d, nil
 }
 
@@ -73,25 +68,22 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 			}
 		}
 		shared := scripted{groups: make(chan []*targetgroup.Group)}
-		_ = f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
 		select {
 		case <-f.News():
 			t.Fatal("news before a discovery has answered")
 		case <-time.After(time.Hour):
 		}
-		err = f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {scripted{}, shared}})
-		if !strings.Contains(fmt.Sprint(err), "of b: no channel") {
-			t.Errorf("err=%v, want one that names the set", err)
-		}
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {shared}})
 		expect("a/0")
 		shared.groups <- []*targetgroup.Group{group("x"), nil}
 		shared.groups <- []*targetgroup.Group{group("y")}
 		expect("a/0 a/x a/y b/x b/y")
 		shared.groups <- []*targetgroup.Group{{Source: "x"}}
 		expect("a/0 a/y b/y")
-		_ = f.Use(t.Context(), map[string]discovery.Configs{"c": {shared}})
+		f.Use(t.Context(), map[string]discovery.Configs{"c": {shared}})
 		expect("c/y")
-		_ = f.Use(t.Context(), nil)
+		f.Use(t.Context(), nil)
 		expect("")
 		<-shared.groups // It has ended.
 	})

@@ -31,6 +31,7 @@ var (
 	errSamples = errors.New("sample limit exceeded")
 	errBuckets = errors.New("histogram bucket limit exceeded")
 	errName    = errors.New("a series has no metric name (label __name__)")
+	errAhead   = fmt.Errorf("the timestamp is more than %v ahead", model.Duration(aheadMax))
 	staleValue = math.Float64frombits(value.StaleNaN)
 )
 
@@ -44,15 +45,26 @@ type counts struct {
 // answer reads the samples of one answer into an appender.
 type answer struct {
 	*found
-	cache *cache
-	to    storage.AppenderV2
-	at    int64 // milliseconds since 1970
+	cache  *cache
+	report *report
+	memory *reservation
+	to     storage.AppenderV2
+	at     int64 // milliseconds since 1970
+
+	seen        map[sampleID]struct{} // nil if the answer is skimmed: the one that it equals had no duplicates
+	sampleBytes int64                 // the memory of the appended samples
 
 	counts
 	limit error    // that was exceeded
 	used  int      // of the sample limit
 	fresh []*known // series that the last scrape did not have
 	next  exemplar.Exemplar
+}
+
+// sampleID identifies a sample by the hash of its labels after relabeling, and its timestamp.
+type sampleID struct {
+	series uint64
+	at     int64
 }
 
 // read appends everything. After an error nothing may be stored.
@@ -70,7 +82,12 @@ func (a *answer) read(body []byte, contentType string) error {
 		}
 		return a.limit
 	}
+	if !a.memory.fits(c.bytes + parserBytes(body, contentType)) {
+		return errSeriesMemory
+	}
+	a.seen = make(map[sampleID]struct{}, len(c.series))
 	err := a.parse(body, contentType)
+	c.reports = a.report.among(a.seen, a.at)
 	if c.form, c.parsed = 0, c.round; err == nil && a.refused == 0 && a.scraped == len(*values) && !a.converts() {
 		c.form = form
 	}
@@ -97,6 +114,10 @@ func (a *answer) parse(body []byte, contentType string) error {
 		name  []byte
 	)
 	for {
+		if !a.memory.grow(a.cache.bytes + a.sampleBytes) {
+			a.cache.overflowed = true
+			return errSeriesMemory
+		}
 		entry, err := p.Next()
 		if errors.Is(err, io.EOF) {
 			return a.limit
@@ -114,16 +135,12 @@ func (a *answer) parse(body []byte, contentType string) error {
 			var help []byte
 			name, help = p.Help()
 			about = a.cache.about(name)
-			if about.Help != string(help) {
-				about.Help, about.stored = string(help), 0
-			}
+			a.cache.describe(about, &about.Help, help)
 		case textparse.EntryUnit:
 			var unit []byte
 			name, unit = p.Unit()
 			about = a.cache.about(name)
-			if about.Unit != string(unit) {
-				about.Unit, about.stored = string(unit), 0
-			}
+			a.cache.describe(about, &about.Unit, unit)
 		case textparse.EntrySeries, textparse.EntryHistogram:
 			if err := a.sample(p, entry == textparse.EntryHistogram, name, about); err != nil {
 				return err
@@ -209,11 +226,11 @@ func (a *answer) add(k *known, own *int64, r reading) bool {
 		at = *own
 	}
 	if again && own == nil {
-		a.refuse(storage.ErrDuplicateSampleForTimestamp)
+		a.refuse(k, storage.ErrDuplicateSampleForTimestamp)
 		return false
 	}
 	if at > a.at+aheadMax.Milliseconds() {
-		a.refuse(storage.ErrOutOfBounds)
+		a.refuse(k, errAhead)
 		return false
 	}
 	if a.used++; job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
@@ -226,15 +243,30 @@ func (a *answer) add(k *known, own *int64, r reading) bool {
 			return false
 		}
 	}
+	if a.repeats(sampleID{k.hash, at}) {
+		a.refuse(k, storage.ErrDuplicateSampleForTimestamp)
+		return true // Prometheus counts its series as added.
+	}
 	ref, err := a.to.Append(k.ref, k.labels, 0, at, r.number, r.exact, r.float, r.options)
 	if err != nil {
-		a.refuse(err)
+		a.refuse(k, err)
 		return false
 	}
+	a.sampleBytes += r.bytes()
 	if k.ref = ref; !k.tracked && (own == nil || job.TrackTimestampsStaleness) {
 		k.tracked, a.fresh = true, append(a.fresh, k)
 	}
 	return true
+}
+
+// repeats notes a sample, and reports whether the answer had it before. Then the first one counts, as in Prometheus.
+func (a *answer) repeats(id sampleID) bool {
+	if a.seen == nil {
+		return false
+	}
+	before := len(a.seen)
+	a.seen[id] = struct{}{}
+	return len(a.seen) == before
 }
 
 // undo forgets what was appended: it is not stored.
@@ -245,9 +277,9 @@ func (a *answer) undo() {
 }
 
 // refuse counts a sample that cannot be stored; the others are.
-func (a *answer) refuse(why error) {
+func (a *answer) refuse(k *known, why error) {
 	if a.refused++; a.refusal == nil {
-		a.refusal = why
+		a.refusal = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), why)
 	}
 }
 

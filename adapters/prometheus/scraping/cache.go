@@ -1,7 +1,6 @@
 package scraping
 
 import (
-	"maps"
 	"strings"
 
 	"github.com/prometheus/common/model"
@@ -30,6 +29,12 @@ type cache struct {
 	// form is that of the answer which was parsed last, in the round parsed; 0 if answers like it must be parsed, too. See skim.
 	form, parsed uint64
 	skimmed      bool // the current answer was not parsed
+	// reports are those that the answer which was parsed last has among its own series.
+	reports reportSet
+	// bytes estimates the memory that the series and families take on this node, see budget.
+	bytes int64
+	// overflowed says that the current answer exceeded the budget, so that its series are forgotten.
+	overflowed bool
 	// former are the series of an earlier configuration of the target. Those that do not come again have ended.
 	former []*known
 }
@@ -38,6 +43,7 @@ type cache struct {
 type known struct {
 	name    string // as in the answer
 	labels  labels.Labels
+	hash    uint64 // of labels
 	ref     storage.SeriesRef
 	round   uint64 // in which it was last there
 	dropped bool   // by relabeling
@@ -79,7 +85,8 @@ func (c *cache) pass(k *known) {
 }
 
 func (c *cache) add(name []byte, ls labels.Labels) *known {
-	k := &known{name: string(name), labels: ls, dropped: ls.IsEmpty()}
+	k := &known{name: string(name), labels: ls, hash: ls.Hash(), dropped: ls.IsEmpty()}
+	c.bytes += k.bytes()
 	c.series[k.name] = k
 	c.added++
 	return k
@@ -115,9 +122,18 @@ func (c *cache) about(name []byte) *family {
 	if f == nil {
 		f = &family{Metadata: metadata.Metadata{Type: model.MetricTypeUnknown}}
 		c.families[string(name)] = f
+		c.bytes += familyBytes + int64(len(name))
 	}
 	f.round = c.round
 	return f
+}
+
+// describe sets the help or the unit of a family.
+func (c *cache) describe(f *family, field *string, text []byte) {
+	if *field != string(text) {
+		c.bytes += int64(len(text) - len(*field))
+		*field, f.stored = string(text), 0
+	}
 }
 
 // begin begins a scrape.
@@ -129,7 +145,8 @@ func (c *cache) begin() {
 // ended returns the series that the last scrape had and this one has not. complete says that this one has answered, and that the
 // others are forgotten. So they are when there are too many: answers that always exceed a limit may have new ones each time.
 func (c *cache) ended(complete bool) (gone []*known) {
-	forget := complete || len(c.series)+len(c.families) > 2*c.whole+spareMax
+	forget := complete || c.overflowed || len(c.series)+len(c.families) > 2*c.whole+spareMax
+	c.overflowed = false
 	if c.seen != len(c.series) {
 		for name, k := range c.series {
 			if k.round == c.round {
@@ -141,12 +158,21 @@ func (c *cache) ended(complete bool) (gone []*known) {
 			}
 			if forget {
 				delete(c.series, name)
+				c.bytes -= k.bytes()
 				k.name = "" // so that next does not find it
 			}
 		}
 	}
 	if forget && !c.skimmed {
-		maps.DeleteFunc(c.families, func(_ string, f *family) bool { return f.round != c.round })
+		for name, f := range c.families {
+			if f.round != c.round {
+				delete(c.families, name)
+				c.bytes -= familyBytes + int64(len(name)+len(f.Help)+len(f.Unit))
+			}
+		}
+	}
+	if forget && len(c.series)+len(c.families) == 0 { // Maps do not shrink.
+		c.series, c.families, c.before = map[string]*known{}, map[string]*family{}, nil
 	}
 	if complete {
 		c.whole = len(c.series) + len(c.families)

@@ -2,6 +2,7 @@ package scraping
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	httpconfig "github.com/prometheus/common/config"
@@ -54,10 +56,18 @@ func newClient(job *config.ScrapeConfig, socket string) (*http.Client, error) {
 	return httpconfig.NewClientFromConfig(job.HTTPClientConfig, job.JobName, options...)
 }
 
-func newFetcher(f *found, room func(cut func()) (Share, bool)) (*fetcher, error) {
-	request, err := http.NewRequest(http.MethodGet, f.target.URL().String(), http.NoBody) //nolint:noctx // each scrape has its own
+// newFetcher returns a fetcher for a target. One that is the /metrics of a node is not fetched over HTTP.
+func newFetcher(ctx context.Context, f *found, c *Config) (*fetcher, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, f.target.URL().String(), http.NoBody)
 	if err != nil {
 		return nil, err
+	}
+	client, err := f.job.client(f.target.GetValue(scrape.UnixSocketLabel))
+	if err != nil {
+		return nil, err
+	}
+	if node, ok := f.node(ctx, c.Nodes); ok {
+		client, request.URL.Host = &http.Client{Transport: c.Nodes}, node
 	}
 	job := f.job.config
 	escaping, err := config.ToEscapingScheme(job.MetricNameEscapingScheme, job.MetricNameValidationScheme)
@@ -71,7 +81,24 @@ func newFetcher(f *found, room func(cut func()) (Share, bool)) (*fetcher, error)
 	}
 	request.Header.Set("User-Agent", scrape.UserAgent)
 	request.Header.Set("X-Prometheus-Scrape-Timeout-Seconds", strconv.FormatFloat(f.timeout.Seconds(), 'f', -1, 64))
-	return &fetcher{client: f.job.clientOf(f.target), request: request, bytesMax: int64(job.BodySizeLimit), room: room}, nil
+	return &fetcher{client: client, request: request, bytesMax: int64(job.BodySizeLimit), room: c.Room}, nil
+}
+
+// node returns the name of the node whose /metrics the target is, if it is one.
+func (f *found) node(ctx context.Context, nodes Nodes) (name string, ok bool) {
+	address := f.target.URL()
+	if f.job.ofNodes {
+		return address.Host, true
+	}
+	direct := f.job.config.HTTPClientConfig.ProxyURL.URL == nil && f.target.GetValue(scrape.UnixSocketLabel) == ""
+	if nodes == nil || !direct || address.Path != "/metrics" {
+		return "", false
+	}
+	defaultPort := "80"
+	if address.Scheme == "https" {
+		defaultPort = "443"
+	}
+	return nodes.NodeAt(ctx, address.Hostname(), cmp.Or(address.Port(), defaultPort))
 }
 
 // accepted returns the formats that a target may answer in, the most wanted first.
@@ -126,34 +153,56 @@ func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType st
 	return answer.Header.Get("Content-Type"), share, nil
 }
 
-// read reads everything, and reserves memory as it comes.
+// chunk is a part of a body that is longer than expected.
+type chunk [256 << 10]byte
+
+// chunks has those of earlier bodies, so that a target that answers without end uses the same memory each time.
+var chunks = sync.Pool{New: func() any { return new(chunk) }}
+
+// read reads everything, and reserves memory as it comes. What exceeds the expected length is collected in chunks and
+// copied once the body is complete: a buffer that grows would take several times the memory that is reserved.
 func (f *fetcher) read(from io.Reader, into *bytes.Buffer, share Share) error {
 	reserved, ok := share.Reach(int64(f.last))
 	if !ok {
 		return errMemory
 	}
-	into.Grow(f.last + bytes.MinRead)
-	for {
-		into.Grow(bytes.MinRead)
-		free := into.AvailableBuffer()
-		n, err := from.Read(free[:cap(free)])
-		into.Write(free[:n])
-		if size := int64(into.Len()); size > reserved {
-			if reserved, ok = share.Reach(size); !ok {
+	into.Grow(f.last + f.last/16 + bytes.MinRead)
+	free := into.AvailableBuffer()
+	free = free[:cap(free)]
+	expected := free
+	var more []*chunk
+	defer func() {
+		for _, c := range more {
+			chunks.Put(c)
+		}
+	}()
+	size := 0
+	for complete := false; !complete; {
+		if len(free) == 0 {
+			c, _ := chunks.Get().(*chunk)
+			more, free = append(more, c), c[:]
+		}
+		n, err := from.Read(free)
+		free, size, complete = free[n:], size+n, errors.Is(err, io.EOF)
+		if int64(size) > reserved {
+			if reserved, ok = share.Reach(int64(size)); !ok {
 				return errMemory
 			}
 		}
-		if f.bytesMax > 0 && int64(into.Len()) >= f.bytesMax {
+		if f.bytesMax > 0 && int64(size) >= f.bytesMax {
 			return errBodySize
 		}
-		if errors.Is(err, io.EOF) {
-			if !share.End() {
-				return errMemory
-			}
-			return nil
-		}
-		if err != nil {
+		if err != nil && !complete {
 			return err
 		}
 	}
+	if !share.End() {
+		return errMemory
+	}
+	into.Write(expected[:min(size, len(expected))])
+	into.Grow(size - into.Len())
+	for _, c := range more {
+		into.Write(c[:min(size-into.Len(), len(c))])
+	}
+	return nil
 }

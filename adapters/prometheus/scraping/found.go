@@ -2,9 +2,10 @@ package scraping
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
-	"reflect"
+	"net/url"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -19,40 +20,40 @@ import (
 // job is a job of the configuration, with the clients of its targets.
 type job struct {
 	config  *config.ScrapeConfig
-	client  *http.Client
-	sockets map[string]*http.Client // by path
-	failure error                   // why there is no client
+	ofNodes bool // its targets are the names of the cluster's nodes
+
+	// Only Run uses these.
+	usable  bool  // it has a client
+	invalid error // why some discovered targets cannot be scraped
+
+	mu struct {
+		sync.Mutex
+		clients map[string]*http.Client // by the path of a Unix socket, "" for TCP
+	}
 }
 
-// newJob returns a job. It returns before if that has the same configuration, so that its scrapes go on.
-func newJob(c *config.ScrapeConfig, before *job) *job {
-	if before != nil && before.failure == nil && reflect.DeepEqual(c, before.config) {
-		return before
+// client returns the client for a Unix socket, or for TCP if socket is empty. After an error the next call tries again.
+func (j *job) client(socket string) (*http.Client, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if client := j.mu.clients[socket]; client != nil {
+		return client, nil
 	}
-	j := &job{config: c, sockets: map[string]*http.Client{}}
-	j.client, j.failure = newClient(c, "")
-	return j
-}
-
-// clientOf returns the client of a target. Only one goroutine may call it.
-func (j *job) clientOf(t *scrape.Target) *http.Client {
-	path := t.GetValue(scrape.UnixSocketLabel)
-	if path == "" {
-		return j.client
+	client, err := newClient(j.config, socket)
+	if err != nil {
+		return nil, fmt.Errorf("create the HTTP client: %w", err)
 	}
-	if j.sockets[path] == nil {
-		if client, err := newClient(j.config, path); err == nil { // as for client
-			j.sockets[path] = client
-		}
+	if j.mu.clients == nil {
+		j.mu.clients = map[string]*http.Client{}
 	}
-	return j.sockets[path]
+	j.mu.clients[socket] = client
+	return client, nil
 }
 
 func (j *job) close() {
-	if j.client != nil {
-		j.client.CloseIdleConnections()
-	}
-	for _, client := range j.sockets {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, client := range j.mu.clients {
 		client.CloseIdleConnections()
 	}
 }
@@ -62,7 +63,7 @@ type found struct {
 	job      *job
 	target   *scrape.Target
 	key      string // job, labels and URL
-	url      string // without a password
+	url      string // without secrets
 	health   string // the labels of its health
 	hash     uint64
 	interval time.Duration
@@ -70,28 +71,36 @@ type found struct {
 	failure  error // why it is not even asked
 }
 
-// findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report.
-func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, report *target.Report, logger *slog.Logger) {
+// findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report. The error
+// names those that are invalid.
+func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, report *target.Report) error {
+	var invalid []string
 	b := labels.NewBuilder(labels.EmptyLabels())
 	name := j.config.JobName
 	own := map[string]*found{}
 	for _, g := range groups {
 		all, failures := scrape.TargetsFromGroup(g, j.config, nil, b)
 		for _, err := range failures {
-			logger.Error("a target cannot be scraped", "job", name, "err", err)
+			invalid = append(invalid, err.Error())
 		}
 		for _, t := range all {
 			public := t.Labels(b)
 			if public.IsEmpty() && t.GetValue(model.AddressLabel) == "" {
 				report.DroppedCount[name]++
 				if most := j.config.KeepDroppedTargets; most == 0 || report.DroppedCount[name] <= int(most) {
-					report.Dropped = append(report.Dropped, target.Dropped{Job: name, Discovered: t.DiscoveredLabels(b).Map()})
+					discovered := target.RedactLabels(t.DiscoveredLabels(b).Map())
+					report.Dropped = append(report.Dropped, target.Dropped{Job: name, Discovered: discovered})
 				}
 				continue
 			}
-			f := &found{job: j, target: t, url: t.URL().Redacted(), health: public.String()}
-			f.key = name + "\x00" + f.health + "\x00" + t.URL().String()
-			f.hash = hashOf(name, f.health, t.URL().String())
+			address := t.URL().String()
+			if _, err := url.Parse(address); err != nil {
+				invalid = append(invalid, err.Error())
+				continue
+			}
+			f := &found{job: j, target: t, url: target.Redact(address), health: public.String()}
+			f.key = name + "\x00" + f.health + "\x00" + address
+			f.hash = hashOf(name, f.health, address)
 			f.interval, f.timeout = durationOf(t, model.ScrapeIntervalLabel, j.config.ScrapeInterval), durationOf(t, model.ScrapeTimeoutLabel, j.config.ScrapeTimeout)
 			own[f.key] = f
 		}
@@ -103,6 +112,10 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, re
 		}
 		into[key] = f
 	}
+	if len(invalid) > 0 { // Groups come in any order, and all nodes should name the same target.
+		return fmt.Errorf("%d of its targets are invalid: %s", len(invalid), slices.Min(invalid))
+	}
+	return nil
 }
 
 // durationOf returns a duration that relabeling may have changed. Prometheus has checked it.

@@ -273,9 +273,9 @@ func runOurs(ctx context.Context, t *testing.T, source *setup.Source, to *shelf)
 	t.Helper()
 	s := scraping.New(scraping.Config{
 		Node: "one", Setup: source, Appender: to.inSlot, Logger: slog.New(slog.DiscardHandler),
-		Now:    func() (time.Time, bool) { return time.Now(), true },
-		Recent: func(context.Context) (map[string]time.Time, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
-		Room:   func(func()) (scraping.Share, bool) { return room{}, true },
+		Now:     func() (time.Time, bool) { return time.Now(), true },
+		History: history{},
+		Room:    func(func()) (scraping.Share, bool) { return room{}, true },
 	})
 	if err := s.Run(ctx); err != nil {
 		t.Error(err)

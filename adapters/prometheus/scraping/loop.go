@@ -2,11 +2,14 @@ package scraping
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -24,7 +27,8 @@ const (
 type loop struct {
 	*found
 	s       *Scraper
-	fetcher *fetcher
+	fetcher *fetcher // nil before the first scrape, and after a failed request
+	memory  reservation
 	cache   *cache
 	report  *report
 	body    *bytes.Buffer // during a scrape
@@ -33,15 +37,35 @@ type loop struct {
 	waiting chan struct{} // has an item for each scrape that is being stored
 	ended   chan struct{} // closed after the last scrape
 
+	inherited chan []labels.Labels // gets the series of the previous owner's last scrape, at most once
+	firstAt   int64                // the timestamp of this loop's first scrape, in milliseconds
+
 	mu struct {
 		sync.Mutex
 		status target.Status
+		lost   string // which samples the last write did not store, and why
 	}
+}
+
+func newLoop(s *Scraper, f *found) *loop {
+	l := &loop{
+		found: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
+		waiting: make(chan struct{}, commitsMax), ended: make(chan struct{}), inherited: make(chan []labels.Labels, 1),
+	}
+	b := labels.NewBuilder(labels.EmptyLabels())
+	l.mu.status = target.Status{
+		Job: f.job.config.JobName, URL: f.url, Node: s.c.Node, Health: target.Unknown,
+		Interval: f.interval, Timeout: f.timeout,
+		Labels:     target.RedactLabels(f.target.Labels(b).Map()),
+		Discovered: target.RedactLabels(f.target.DiscoveredLabels(b).Map()),
+	}
+	return l
 }
 
 // run scrapes until ctx ends. What it has scraped is stored until store ends, also if another node owns the target by then.
 func (l *loop) run(ctx, store context.Context) {
 	defer close(l.ended)
+	defer l.memory.resize(0)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -51,9 +75,15 @@ func (l *loop) run(ctx, store context.Context) {
 			continue
 		}
 		timer.Reset(max(l.done.Add(l.interval).Sub(now), time.Millisecond))
+		inherited := l.inherited
+		if l.firstAt == 0 {
+			inherited = nil // Only a scrape shows which of them have ended.
+		}
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
+		case series := <-inherited:
+			l.markInherited(store, series)
 		}
 	}
 }
@@ -82,17 +112,26 @@ func (l *loop) scrape(ctx, store context.Context) {
 	}
 	l.done = due
 	at, appender := l.stamp(store, due, now)
+	l.firstAt = cmp.Or(l.firstAt, at)
 	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
-	l.note(now, took, c, err)
 	all, health := scraped{by: l, samples: to}, to
+	if err == nil {
+		all.count = c.kept - c.refused
+	}
 	if !l.s.c.Alone() {
 		health = appender(err == nil)
 		all.health = health
 	}
-	if refused := l.report.append(to, health, l.values(took, c, size, err == nil), at); refused != nil {
-		l.s.c.Logger.Warn("reports of a scrape are refused", "target", l.url, "err", refused)
+	var exposed reportSet
+	if err == nil && size > 0 {
+		exposed = l.cache.reports
 	}
+	if refused := l.report.append(to, health, l.values(took, c, size, err == nil), at, exposed); refused != nil {
+		c.refusal = cmp.Or(c.refusal, refused)
+		c.refused++
+	}
+	l.note(now, took, c, err)
 	if together.add(all) {
 		l.s.running.Go(func() { l.s.store(store, together.gather(store, l.interval/2)) })
 	}
@@ -120,7 +159,16 @@ func (l *loop) ask(ctx context.Context) (contentType string, share Share, err er
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	return l.fetcher.fetch(ctx, l.body)
+	if l.fetcher == nil {
+		if l.fetcher, err = newFetcher(ctx, l.found, &l.s.c); err != nil {
+			return "", nil, err
+		}
+	}
+	contentType, share, err = l.fetcher.fetch(ctx, l.body)
+	if err != nil { // Its address may be that of a node by now.
+		l.fetcher = nil
+	}
+	return contentType, share, err
 }
 
 // enter waits until few enough scrapes of the target are being stored.
@@ -137,7 +185,7 @@ func (l *loop) enter(ctx context.Context) bool {
 func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
 	size = l.body.Len()
 	to = appender(true)
-	a := &answer{found: l.found, cache: l.cache, to: to, at: at}
+	a := &answer{found: l.found, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
 	l.cache.begin()
 	if err = failed; err == nil && size > 0 {
 		err = a.read(l.body.Bytes(), contentType)
@@ -154,10 +202,11 @@ func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, 
 			size = -1
 		}
 	}
-	if a.refused > 0 && err == nil {
-		l.s.c.Logger.Warn("samples of a target cannot be stored", "target", l.url, "samples", a.refused, "err", a.refusal)
-	}
 	markEnded(to, l.cache.ended(err == nil && size > 0), at)
+	if err != nil {
+		a.sampleBytes = 0
+	}
+	l.memory.resize(l.cache.bytes + a.sampleBytes)
 	return to, a.counts, size, err
 }
 
@@ -185,6 +234,13 @@ func (l *loop) end(ctx context.Context) {
 			gone = append(gone, &l.report.series[i])
 		}
 	}
+	select {
+	case series := <-l.inherited: // The target vanished before this node had scraped it.
+		for _, ls := range series {
+			gone = append(gone, &known{labels: ls})
+		}
+	default:
+	}
 	markEnded(to, gone, at.UnixMilli())
 	if err := to.Commit(); err != nil && ctx.Err() == nil {
 		l.s.c.Logger.Warn("the end of a target's series could not be stored", "target", l.url, "err", err)
@@ -193,22 +249,55 @@ func (l *loop) end(ctx context.Context) {
 
 // note keeps what people see of the last scrape.
 func (l *loop) note(began time.Time, took time.Duration, c counts, err error) {
+	health, why := target.Up, ""
+	switch {
+	case err != nil:
+		health, why = target.Down, target.ErrorText(err.Error())
+	case c.refused > 0:
+		why = l.drop(c.refused, c.refusal)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := &l.mu.status
-	health, why := target.Up, ""
-	if err != nil {
-		health, why = target.Down, err.Error()
-	}
 	if s.Health != health {
 		s.Since = began
 	}
 	s.Health, s.Error, s.LastScrape, s.Took, s.Samples = health, why, began, took, c.kept
 }
 
+// noteStored keeps the result of writing a scrape with so many samples. It reports whether the scrape is stored, if
+// perhaps without some samples. Any goroutine may call it.
+func (l *loop) noteStored(samples int, err error) bool {
+	lost := ""
+	rejected, partly := errors.AsType[*target.RejectedError](err)
+	switch {
+	case partly:
+		lost = l.drop(rejected.Samples, rejected.Reason)
+	case err != nil:
+		lost = l.drop(samples, err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.lost = lost
+	return err == nil || partly
+}
+
+// drop counts and logs samples that are not stored, and returns what the target shows of them.
+func (l *loop) drop(samples int, why error) string {
+	reason := target.ErrorText(why.Error())
+	l.s.dropped.Add(int64(samples))
+	l.s.c.Logger.Warn("samples of a target cannot be stored", "target", l.url, "samples", samples, "err", reason)
+	return fmt.Sprintf("dropped %d of the samples: %s", samples, reason)
+}
+
 // status returns what people see of the target.
 func (l *loop) status() target.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.status
+	status := l.mu.status
+	if status.Error != "" && l.mu.lost != "" {
+		status.Error += "; "
+	}
+	status.Error += l.mu.lost
+	return status
 }

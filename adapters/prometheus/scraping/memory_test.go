@@ -43,12 +43,11 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a 1\n") }))
 	defer server.Close()
 	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &counted{}
-	s := New(Config{Appender: toNowhere, Logger: slog.New(slog.DiscardHandler), Now: func() (time.Time, bool) { return time.Now(), true }})
-	fetcher, err := newFetcher(f, func(func()) (Share, bool) { return share, true })
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &loop{found: f, s: s, fetcher: fetcher, waiting: make(chan struct{}, 1), cache: newCache(), report: newReport(f)}
+	s := New(Config{
+		Appender: toNowhere, Logger: slog.New(slog.DiscardHandler), Now: func() (time.Time, bool) { return time.Now(), true },
+		Room: func(func()) (Share, bool) { return share, true },
+	})
+	l := newLoop(s, f)
 	l.scrape(t.Context(), t.Context())
 	s.running.Wait()
 	if l.status().Samples != 1 || !share.closed || l.body != nil {
@@ -77,6 +76,16 @@ func TestCacheIsBounded(t *testing.T) {
 	for _, complete := range []bool{false, true, false} {
 		for range 100 {
 			answer(complete)
+			var bytes int64
+			for _, k := range c.series {
+				bytes += k.bytes()
+			}
+			for name := range c.families {
+				bytes += familyBytes + int64(len(name))
+			}
+			if c.bytes != bytes {
+				t.Fatalf("the cache counts %d bytes, want %d", c.bytes, bytes)
+			}
 			if kept := len(c.series) + len(c.families); complete && kept != 2*each || kept > 4*each+spareMax {
 				t.Fatalf("after %d series, %d series and %d metrics are kept", names, len(c.series), len(c.families))
 			}

@@ -2,7 +2,6 @@ package scraping
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -19,14 +18,17 @@ var reports = []struct{ name, help, unit string }{
 	{target.HealthMetric, "Health of the scrape target. 1 means the target is healthy, 0 if the scrape failed.", "targets"},
 	{"scrape_duration_seconds", "Duration of the last scrape in seconds.", "seconds"},
 	{"scrape_samples_scraped", "Number of samples last scraped.", "samples"},
-	{"scrape_samples_post_metric_relabeling", "Number of samples remaining after metric relabeling was applied.", "samples"},
+	{reportKept, "Number of samples remaining after metric relabeling was applied.", "samples"},
 	{"scrape_series_added", "Number of series in the last scrape.", "series"},
 	{"scrape_timeout_seconds", "The configured scrape timeout for a target.", "seconds"},
 	{"scrape_sample_limit", "The configured sample limit for a target. Returns zero if there is no limit configured.", "samples"},
 	{"scrape_body_size_bytes", "The uncompressed size of the last scrape response, if successful. Scrapes failing because body_size_limit is exceeded report -1, other scrape failures report 0.", "bytes"},
 }
 
-const extraReports = 3
+const (
+	extraReports = 3
+	reportKept   = "scrape_samples_post_metric_relabeling"
+)
 
 // report has the series of reports for one target.
 type report struct {
@@ -43,8 +45,22 @@ func newReport(f *found) *report {
 		b := labels.NewBuilder(labels.FromStrings(model.MetricNameLabel, reports[i].name))
 		f.target.LabelsRange(func(l labels.Label) { b.Set(l.Name, l.Value) })
 		r.series[i].labels = b.Labels()
+		r.series[i].hash = r.series[i].labels.Hash()
 	}
 	return r
+}
+
+// reportSet has a bit for each of reports.
+type reportSet uint16
+
+// among returns the reports that the target exposes itself, given the samples of its scrape at a time.
+func (r *report) among(seen map[sampleID]struct{}, at int64) (exposed reportSet) {
+	for i := range r.series {
+		if _, ok := seen[sampleID{r.series[i].hash, at}]; ok {
+			exposed |= 1 << i
+		}
+	}
+	return exposed
 }
 
 // values returns the values of the reports.
@@ -58,9 +74,13 @@ func (l *loop) values(took time.Duration, c counts, bytes int, healthy bool) []f
 	}[:len(l.report.series)]
 }
 
-// append appends the health of the target to last, and the other reports to first.
-func (r *report) append(first, last storage.AppenderV2, values []float64, at int64) (err error) {
+// append appends the health of the target to last, and the other reports to first. Of those that the target exposes
+// itself, its own sample counts, as in Prometheus.
+func (r *report) append(first, last storage.AppenderV2, values []float64, at int64, exposed reportSet) (err error) {
 	for i, value := range values {
+		if exposed&(1<<i) != 0 {
+			continue
+		}
 		to := first
 		if reports[i].name == target.HealthMetric {
 			to = last
@@ -74,7 +94,7 @@ func (r *report) append(first, last storage.AppenderV2, values []float64, at int
 		if failed == nil {
 			k.ref = ref
 		}
-		err = errors.Join(err, failed)
+		err = cmp.Or(err, failed)
 	}
 	return err
 }

@@ -24,6 +24,7 @@ type round struct {
 // scraped is a scrape that waits to be stored.
 type scraped struct {
 	by      *loop
+	count   int // of the target's samples
 	samples storage.AppenderV2
 	health  storage.AppenderV2 // nil: it is among the samples
 }
@@ -80,11 +81,6 @@ func (r *round) gather(ctx context.Context, most time.Duration) (all []scraped) 
 // store stores scrapes, and then the health of their targets unless that is part of them. So the health shows a node that takes over
 // that all is there.
 func (s *Scraper) store(ctx context.Context, all []scraped) {
-	failed := func(of scraped, err error) {
-		if err != nil && ctx.Err() == nil {
-			s.c.Logger.Warn("a scrape could not be stored", "target", of.by.url, "err", err)
-		}
-	}
 	appenders := make([]storage.AppenderV2, len(all))
 	for i := range all {
 		appenders[i] = all[i].samples
@@ -92,16 +88,19 @@ func (s *Scraper) store(ctx context.Context, all []scraped) {
 	}
 	var whole []scraped
 	for i, err := range s.c.Commit(appenders) {
-		switch failed(all[i], err); {
+		stored := (err == nil || ctx.Err() == nil) && all[i].by.noteStored(all[i].count, err)
+		switch {
 		case all[i].health == nil:
-		case err != nil:
+		case !stored:
 			_ = all[i].health.Rollback()
 		default:
 			appenders[len(whole)], whole = all[i].health, append(whole, all[i])
 		}
 	}
 	for i, err := range s.c.Commit(appenders[:len(whole)]) {
-		failed(whole[i], err)
+		if err != nil && ctx.Err() == nil {
+			whole[i].by.noteStored(1, err)
+		}
 	}
 }
 

@@ -31,9 +31,9 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 	}
 	s := scraping.New(scraping.Config{
 		Node: "one", Setup: source, Appender: newShelf().inSlot, Logger: slog.New(slog.DiscardHandler),
-		Now:    func() (time.Time, bool) { return time.Now(), true },
-		Recent: func(context.Context) (map[string]time.Time, error) { return nil, nil }, //nolint:nilnil // nothing was scraped
-		Room:   func(func()) (scraping.Share, bool) { return small{}, true },
+		Now:     func() (time.Time, bool) { return time.Now(), true },
+		History: history{},
+		Room:    func(func()) (scraping.Share, bool) { return small{}, true },
 	})
 	return scrapeUntil(t, s, targets)
 }

@@ -6,12 +6,15 @@ package scraping
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"net/http"
+	"reflect"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/discovery"
@@ -31,6 +34,8 @@ const (
 	recentMax = 500 * time.Millisecond
 	// partingMax is how long scrapes may still be stored when the scraper stops.
 	partingMax = time.Second
+	// clientRetry is the time between two attempts to build the client of a job, as when its ca_file is missing.
+	clientRetry = 5 * time.Second
 	// bodyKeptMax bounds the memory that is used for the next answer, perhaps of another target.
 	bodyKeptMax = 1 << 20
 )
@@ -45,20 +50,30 @@ type Config struct {
 	Alone func() bool
 	// Now returns the cluster's time, or false while it is unknown.
 	Now func() (time.Time, bool)
-	// Recent returns the targets that any node has scraped in the last minutes, by the labels of their health: with the time of the last
-	// scrape, or 1970 if that failed. It may lack the newest scrapes.
-	Recent func(context.Context) (map[string]time.Time, error)
-	// Appender returns what stores the samples of a scrape in a slot, which may be none.
+	// History has what was stored of the targets that this node takes over.
+	History History
+	// Appender returns what stores the samples of a scrape in a slot, which may be none. Its Commit returns a
+	// *target.RejectedError if it has stored all samples but some that can never be stored.
 	Appender func(context.Context, target.Slot) storage.AppenderV2
 	// Commit commits some of those, and returns the error of each. nil: one after the other.
 	Commit func([]storage.AppenderV2) []error
 	// Slots reports, at once, whether all nodes read writes with slots. nil: they do.
 	Slots func() bool
-	// Nodes answers for the targets of the job by which the cluster scrapes itself.
-	Nodes http.RoundTripper
+	// Nodes answers for the targets that are nodes of the cluster. nil: no target is.
+	Nodes Nodes
+	// SeriesBytesMax is the memory for the series of all targets, see budget. 0: no limit.
+	SeriesBytesMax int64
 	// Room returns the memory for one body, or false if there is none. cut ends the reading of that body.
 	Room   func(cut func()) (Share, bool)
 	Logger *slog.Logger
+}
+
+// Nodes are the nodes of the cluster, whose metrics need neither a token nor a certificate.
+type Nodes interface {
+	// RoundTripper answers a request whose host is the name of a node with that node's metrics.
+	http.RoundTripper
+	// NodeAt returns the name of the node that listens at a host and port, if there is one. It may resolve names.
+	NodeAt(ctx context.Context, host, port string) (name string, found bool)
 }
 
 // Scraper scrapes the targets that this node owns. Run must run.
@@ -71,11 +86,16 @@ type Scraper struct {
 	running sync.WaitGroup // loops, and scrapes that are being stored
 	rounds  rounds
 	bodies  sync.Pool // of *bytes.Buffer
+	budget  budget
+	dropped atomic.Int64 // samples
 
 	mu struct {
 		sync.Mutex
 		loops  []*loop
 		report target.Report // without those that are scraped
+
+		failures []target.Failure
+		empty    []string // jobs
 	}
 }
 
@@ -96,7 +116,10 @@ func New(c Config) *Scraper {
 	if c.Slots == nil {
 		c.Slots = func() bool { return true }
 	}
-	return &Scraper{c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{}}
+	return &Scraper{
+		c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{},
+		budget: budget{bytesMax: c.SeriesBytesMax},
+	}
 }
 
 func (s *Scraper) takeBody() *bytes.Buffer {
@@ -145,10 +168,8 @@ func (s *Scraper) Run(ctx context.Context) error {
 	var groups map[string][]*targetgroup.Group
 	for {
 		changed := s.c.Setup.Changed()
-		if err := s.configure(ctx, targets); err != nil {
-			s.c.Logger.Error("some targets cannot be found", "err", err)
-		}
-		s.find(groups)
+		s.configure(ctx, targets)
+		retry := s.find(groups, targets.Failures())
 		for again := true; again; {
 			s.share(ctx, store)
 			select {
@@ -158,7 +179,9 @@ func (s *Scraper) Run(ctx context.Context) error {
 				again = false
 			case <-targets.News():
 				groups = targets.Groups()
-				s.find(groups)
+				retry = s.find(groups, targets.Failures())
+			case <-retry:
+				retry = s.noteFailures(targets.Failures())
 			case <-time.After(s.untilLook()):
 			}
 		}
@@ -166,20 +189,15 @@ func (s *Scraper) Run(ctx context.Context) error {
 }
 
 // configure uses the jobs of the current setup.
-func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) error {
+func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 	before := s.jobs
 	s.jobs = map[string]*job{}
 	where := map[string]discovery.Configs{}
-	var errs []error
 	current := s.c.Setup.Current()
 	for _, c := range current.Config.ScrapeConfigs {
-		j := newJob(c, before[c.JobName])
-		if c == current.Own {
-			j.client = &http.Client{Transport: s.c.Nodes}
-		}
-		if j.failure != nil {
-			errs = append(errs, j.failure)
-			continue
+		j := before[c.JobName]
+		if j == nil || !reflect.DeepEqual(c, j.config) { // The scrapes of an unchanged job go on.
+			j = &job{config: c, ofNodes: c == current.Own}
 		}
 		s.jobs[c.JobName], where[c.JobName] = j, c.ServiceDiscoveryConfigs
 	}
@@ -188,22 +206,74 @@ func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) error {
 			j.close()
 		}
 	}
-	return errors.Join(append(errs, targets.Use(ctx, where))...)
+	targets.Use(ctx, where)
 }
 
-// find notes the targets that there are now.
-func (s *Scraper) find(groups map[string][]*targetgroup.Group) {
+// find notes the targets that there are now, and returns what noteFailures does.
+func (s *Scraper) find(groups map[string][]*targetgroup.Group, discoveries map[string]error) <-chan time.Time {
 	report := target.Report{DroppedCount: map[string]int{}}
 	s.found = map[string]*found{}
+	var empty []string
 	for name, j := range s.jobs {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
-		findTargets(j, groups[name], s.found, &report, s.c.Logger)
+		before := len(s.found)
+		j.invalid = findTargets(j, groups[name], s.found, &report)
+		explained := j.invalid != nil || discoveries[name] != nil
+		if len(s.found) == before && !explained && setup.WantsTargets(j.config.ServiceDiscoveryConfigs) {
+			empty = append(empty, name)
+		}
+	}
+	slices.Sort(empty)
+	s.mu.Lock()
+	s.mu.report, s.mu.empty = report, empty
+	s.mu.Unlock()
+	return s.noteFailures(discoveries)
+}
+
+// noteFailures notes which jobs fail, given the errors of their discoveries, and offers the targets of those that have
+// a client. If a job has none, it returns a channel that says when to call it again.
+func (s *Scraper) noteFailures(discoveries map[string]error) (retry <-chan time.Time) {
+	var failures []target.Failure
+	before := s.Failures()
+	for _, name := range slices.Sorted(maps.Keys(s.jobs)) {
+		j := s.jobs[name]
+		_, err := j.client("")
+		j.usable = err == nil
+		if err != nil {
+			retry = time.After(clientRetry)
+		}
+		if err = cmp.Or(err, discoveries[name], j.invalid); err == nil {
+			continue
+		}
+		failure := target.NewFailure(target.PartJob, name, "job %q: %v", name, err)
+		if !slices.Contains(before, failure) {
+			s.c.Logger.Error("a job fails", "err", failure.Reason)
+		}
+		failures = append(failures, failure)
 	}
 	s.offer()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.report = report
+	s.mu.failures = failures
+	return retry
 }
+
+// Failures returns the jobs whose client or discovery fails on this node, or that have invalid targets.
+func (s *Scraper) Failures() []target.Failure {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.failures
+}
+
+// EmptyJobs returns the jobs that have no target after discovery and relabeling, although nothing fails.
+func (s *Scraper) EmptyJobs() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.empty
+}
+
+// DroppedSamples returns how many samples of successful scrapes this node has not stored since its start.
+func (s *Scraper) DroppedSamples() int64 { return s.dropped.Load() }
 
 // Targets returns what this node knows of targets.
 func (s *Scraper) Targets() target.Report {

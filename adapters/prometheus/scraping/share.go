@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/prometheus/prometheus/model/labels"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
-	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // offer publishes which targets this node can scrape.
@@ -18,7 +16,7 @@ func (s *Scraper) offer() {
 	}
 	hashes := make([]uint64, 0, len(s.found))
 	for _, f := range s.found {
-		if f.job.failure == nil {
+		if f.job.usable {
 			hashes = append(hashes, f.hash)
 		}
 	}
@@ -61,7 +59,8 @@ func (s *Scraper) share(ctx, store context.Context) {
 		}
 	}
 	if len(fresh) > 0 {
-		changed = s.begin(ctx, store, fresh, former) || changed
+		s.begin(ctx, store, fresh, former)
+		changed = true
 	}
 	if changed {
 		s.list()
@@ -70,13 +69,19 @@ func (s *Scraper) share(ctx, store context.Context) {
 
 // begin begins to scrape targets. Those that were scraped lately are due at once, unless they have all samples of the current slot; so
 // are all if that cannot be found out. A scrape too many does no harm.
-func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[string]*loop) (begun bool) {
+func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[string]*loop) {
+	lookback := lookbackOf(fresh)
 	asking, cancel := context.WithTimeout(ctx, recentMax)
-	recent, err := s.c.Recent(asking)
+	recent, err := s.c.History.LastScrapes(asking, s.now(), lookback)
 	cancel()
 	now := s.now()
+	var heirs []*loop
+	sharing := map[string]int{} // The series of targets with equal labels are indistinguishable.
+	for _, f := range s.found {
+		sharing[f.health]++
+	}
 	for _, f := range fresh {
-		l := &loop{found: f, s: s, waiting: make(chan struct{}, commitsMax), ended: make(chan struct{}), cache: newCache(), report: newReport(f)}
+		l := newLoop(s, f)
 		last, scraped := recent[f.health]
 		switch before := former[f.key]; {
 		case before != nil && before.job == f.job:
@@ -88,21 +93,16 @@ func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[s
 		case scraped && !s.c.Alone(): // a node that is alone stores the health together with the rest
 			l.done = slotAt(f.hash, f.interval, last)
 		}
-		var failure error
-		if l.fetcher, failure = newFetcher(f, s.c.Room); failure != nil {
-			s.c.Logger.Error("a target cannot be scraped", "target", f.url, "err", failure)
-			continue
-		}
-		b := labels.NewBuilder(labels.EmptyLabels())
-		l.mu.status = target.Status{
-			Job: f.job.config.JobName, URL: f.url, Labels: f.target.Labels(b).Map(), Discovered: f.target.DiscoveredLabels(b).Map(),
-			Node: s.c.Node, Health: target.Unknown, Interval: f.interval, Timeout: f.timeout,
+		if former[f.key] == nil && sharing[f.health] == 1 && (scraped || err != nil) {
+			heirs = append(heirs, l)
 		}
 		run, stop := context.WithCancel(ctx)
-		s.loops[f.key], begun = &owned{l, stop}, true
+		s.loops[f.key] = &owned{l, stop}
 		s.running.Go(func() { l.run(run, store) })
 	}
-	return begun
+	if len(heirs) > 0 { // A scrape that begins now may have a timestamp up to lateAfter ago.
+		s.running.Go(func() { s.inherit(ctx, heirs, now.Add(-lateAfter-time.Millisecond), lookback) })
+	}
 }
 
 // list notes the loops for Targets.

@@ -42,7 +42,9 @@ func someTarget(t *testing.T, setting, address string) *found {
 	}
 	all := map[string]*found{}
 	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(address)}}}
-	findTargets(newJob(c.ScrapeConfigs[0], nil), []*targetgroup.Group{group}, all, &target.Report{DroppedCount: map[string]int{}}, logger)
+	if err := findTargets(&job{config: c.ScrapeConfigs[0]}, []*targetgroup.Group{group}, all, &target.Report{}); err != nil {
+		t.Fatal(err)
+	}
 	for _, f := range all {
 		return f
 	}
@@ -60,7 +62,7 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 		targets = append(targets, someTarget(t, setting, "127.0.0.1:1"))
 	}
 	lines := []string{
-		"a V", `a{b="1"} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.", "# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
+		"a V", "up V", `a{b="1"} V`, `a{b="1",} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.", "# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
 		"# TYPE h histogram\n" + `h_bucket{le="+Inf"} 1` + "\nh_sum V\nh_count 1",
 	}
 	odd := []string{
@@ -107,8 +109,10 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 
 // readWith returns all that comes of an answer.
 func readWith(f *found, c *cache, body, contentType string) string {
-	l, to := &loop{found: f, cache: c, s: New(Config{Logger: slog.New(slog.DiscardHandler)}), body: bytes.NewBufferString(body)}, &listed{}
+	l, to := newLoop(New(Config{Logger: slog.New(slog.DiscardHandler)}), f), &listed{}
+	l.cache, l.body = c, bytes.NewBufferString(body)
 	_, counts, _, err := l.read(func(bool) storage.AppenderV2 { to = &listed{}; return to }, 5000, contentType, nil)
 	slices.Sort(to.lines)
-	return fmt.Sprint(to.lines, counts, err)
+	return fmt.Sprint(to.lines, counts.scraped, counts.kept, counts.added, counts.refused, counts.refusal, err,
+		err == nil && c.reports != 0)
 }

@@ -5,17 +5,38 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
+
+// history is what was stored before a test.
+type history struct {
+	last    map[string]time.Time
+	samples promql.Vector
+	err     error
+}
+
+func (h history) LastScrapes(_ context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error) {
+	last := maps.Clone(h.last)
+	maps.DeleteFunc(last, func(_ string, t time.Time) bool { return t.Unix() > 0 && at.Sub(t) > lookback })
+	return last, h.err
+}
+
+func (h history) SamplesAt(context.Context, string, time.Time) (promql.Vector, error) {
+	return h.samples, h.err
+}
 
 // TestTakeover begins to scrape a target in the middle of a slot, with what is known of its last scrape.
 func TestTakeover(t *testing.T) {
@@ -26,13 +47,14 @@ func TestTakeover(t *testing.T) {
 		unknown, alone, noSlots bool
 		scrapes                 bool
 	}{
-		"a new target waits":        {},
-		"the slot is scraped":       {last: now},
-		"the slot is not scraped":   {last: now.Add(-time.Hour), scrapes: true},
-		"the scrape failed":         {last: time.Unix(0, 0), scrapes: true},
-		"nobody knows":              {unknown: true, scrapes: true},
-		"it may be stored in part":  {last: now, alone: true, scrapes: true},
-		"old nodes are still there": {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
+		"a new target waits":         {},
+		"the slot is scraped":        {last: now},
+		"the slot is not scraped":    {last: now.Add(-time.Hour), scrapes: true},
+		"the scrape failed":          {last: time.Unix(0, 0), scrapes: true},
+		"the slot before is scraped": {last: now.Add(-61 * time.Minute), scrapes: true},
+		"nobody knows":               {unknown: true, scrapes: true},
+		"it may be stored in part":   {last: now, alone: true, scrapes: true},
+		"old nodes are still there":  {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -45,6 +67,13 @@ func TestTakeover(t *testing.T) {
 			if err := source.Use(fmt.Appendf(nil, text, server.Listener.Addr()), nil, nil); err != nil {
 				t.Fatal(err)
 			}
+			past := history{last: map[string]time.Time{`{instance="b", job="due"}`: time.Unix(0, 0)}}
+			if !c.last.IsZero() {
+				past.last[`{instance="b", job="a"}`] = c.last
+			}
+			if c.unknown {
+				past.err = errors.New("no answer")
+			}
 			to, slots := newShelf(), make(chan target.Slot, 10)
 			s := scraping.New(scraping.Config{
 				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scraping.Share, bool) { return room{}, true },
@@ -54,16 +83,7 @@ func TestTakeover(t *testing.T) {
 					slots <- slot
 					return to.AppenderV2(ctx)
 				},
-				Recent: func(context.Context) (map[string]time.Time, error) {
-					recent := map[string]time.Time{`{instance="b", job="due"}`: time.Unix(0, 0)}
-					if !c.last.IsZero() {
-						recent[`{instance="b", job="a"}`] = c.last
-					}
-					if c.unknown {
-						return nil, errors.New("no answer")
-					}
-					return recent, nil
-				},
+				History: past,
 			})
 			want := 1
 			if c.scrapes {
@@ -79,5 +99,30 @@ func TestTakeover(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestTakeoverMarksEndedSeries takes over a target that has lost one of its two series since its last scrape.
+func TestTakeoverMarksEndedSeries(t *testing.T) {
+	t.Parallel()
+	sample := func(name, job string, v float64) promql.Sample {
+		return promql.Sample{Metric: labels.FromStrings("__name__", name, "instance", "i", "job", job), F: v}
+	}
+	r := start(t, jobOf(t, "", exporter(t, plain, "stays 1\n")), func(c *scraping.Config) {
+		c.History = history{
+			last: map[string]time.Time{`{instance="i", job="j"}`: time.Now().Add(-time.Minute)},
+			samples: promql.Vector{
+				sample("up", "j", 1), sample("scrape_samples_post_metric_relabeling", "j", 2),
+				sample("stays", "j", 1), sample("gone", "j", 1), sample("gone", "other", 1),
+			},
+		}
+	})
+	r.await("the stale marker", func() bool { return len(r.values("gone")) > 0 })
+	r.to.mu.Lock()
+	defer r.to.mu.Unlock()
+	for series, values := range r.to.values {
+		if want := series == sample("gone", "j", 0).Metric.String(); slices.Contains(values, "ended") != want {
+			t.Errorf("%s is %q", series, values)
+		}
 	}
 }

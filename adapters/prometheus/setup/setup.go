@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,7 +16,8 @@ import (
 	_ "github.com/prometheus/prometheus/discovery/dns"  // for dns_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/file" // for file_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
-	"go.yaml.in/yaml/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // Setup is what a configuration file says, with the files that it names. Nobody changes it.
@@ -30,40 +32,57 @@ type Setup struct {
 	// LeftOut are the parts that are not known here, the jobs that are wrong, and files that are missing: one line for each, which
 	// says where it stands.
 	LeftOut []string
+	// Failures are the jobs, Alertmanagers and files that are configured and cannot work as they are written.
+	Failures []target.Failure
+	// Err says which files of scrape_config_files, or which parts of alerting, are invalid. What they defined in the
+	// previous setup is still in Config.
+	Err error
 	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
 	Digest string
+
+	included map[string][]*config.ScrapeConfig // the jobs of scrape_config_files, by path
 }
 
 // File is a file that a configuration file names.
 type File struct {
 	Name    string // relative to the folder of the configuration file, if it is in there
 	Path    string
-	Content []byte
+	Content []byte // nil if it cannot be read
 }
 
 // idle are the sections of Prometheus that change nothing here.
 var idle = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
 
-// parse reads a configuration file and the files that it names, as it stands in path.
-func parse(path string, content []byte, named []File, logger *slog.Logger) (*Setup, error) {
+// parse reads a configuration file and the files that it names, as it stands in path. A job, an included file or an
+// alerting section that has become invalid stays as it is in previous.
+func parse(path string, content []byte, named []File, previous *Setup, logger *slog.Logger) (*Setup, error) {
 	root, err := parseTree(content)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{setup: &Setup{}, folder: filepath.Dir(path), logger: logger, jobs: map[string]bool{}}
+	r := &reader{
+		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
+		folder: filepath.Dir(path), jobs: map[string]bool{},
+	}
 	jobs, _ := take(root, "scrape_configs")
+	alerting, _ := take(root, "alerting")
 	for _, section := range idle {
 		if n, line := take(root, section); n != nil {
 			r.leaveOut("line %d: %s has no effect here", line, section)
 		}
 	}
 	c := &config.Config{}
-	if err := r.decode("", root, func(text []byte) (err error) { c, err = config.Load(string(text), logger); return err }); err != nil {
+	err = r.decode(subject{part: target.PartFile}, root, func(text []byte) (err error) {
+		c, err = config.Load(string(text), logger)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	c.SetDirectory(r.folder)
 	r.setup.Config = c
-	if err := r.addJobs("", jobs); err != nil {
+	r.addAlerting(alerting)
+	if err := r.addJobs("", r.folder, jobs); err != nil {
 		return nil, err
 	}
 	for _, f := range named {
@@ -71,98 +90,107 @@ func parse(path string, content []byte, named []File, logger *slog.Logger) (*Set
 			r.addJobFile(f)
 		}
 		if matches(c.RuleFiles, f.Path) {
-			r.setup.RuleFiles = append(r.setup.RuleFiles, f)
+			r.addRuleFile(f)
 		}
 	}
-	for _, p := range slices.Concat(c.RuleFiles, c.ScrapeConfigFiles) {
-		if !strings.ContainsAny(p, `*?[\`) && !slices.ContainsFunc(named, func(f File) bool { return f.Path == p }) {
-			r.leaveOut("there is no file %s", r.nameOf(p))
-		}
-	}
+	r.checkFiles(slices.Concat(c.RuleFiles, c.ScrapeConfigFiles), named)
 	c.ScrapeConfigFiles = nil // their jobs are in ScrapeConfigs
-	r.leaveOutLogs()
+	r.leaveOutGlobals()
+	r.checkVariables(root)
 	r.setup.Digest = digest(content, named)
 	return r.setup, nil
 }
 
 // reader collects a setup.
 type reader struct {
-	setup  *Setup
-	folder string
-	logger *slog.Logger
-	jobs   map[string]bool // by name
+	setup    *Setup
+	previous *Setup
+	folder   string
+	jobs     map[string]bool // by name
 }
 
 func (r *reader) leaveOut(format string, args ...any) {
-	r.setup.LeftOut = append(r.setup.LeftOut, fmt.Sprintf(format, args...))
+	r.setup.LeftOut = append(r.setup.LeftOut, target.ErrorText(fmt.Sprintf(format, args...)))
 }
 
-// leaveOutLogs names the files that Prometheus would write.
-func (r *reader) leaveOutLogs() {
-	global := r.setup.Config.GlobalConfig
-	if global.QueryLogFile != "" {
-		r.leaveOut("query_log_file has no effect here: slow queries are in the log")
-	}
-	if global.ScrapeFailureLogFile != "" || slices.ContainsFunc(r.setup.Config.ScrapeConfigs, func(job *config.ScrapeConfig) bool { return job.ScrapeFailureLogFile != "" }) {
-		r.leaveOut("scrape_failure_log_file has no effect here: targets that are down say why")
-	}
+// subject is the part of a configuration that is being read.
+type subject struct {
+	part  target.Part
+	job   string
+	where string // begins the messages about it
 }
 
-// addJobFile adds the jobs of one of scrape_config_files.
-func (r *reader) addJobFile(f File) {
-	root, err := parseTree(f.Content)
-	if err == nil {
-		jobs, _ := take(root, "scrape_configs")
-		err = r.addJobs(f.Name+": ", jobs)
-	}
-	if err != nil {
-		r.leaveOut("%s: %v", f.Name, err)
-	}
+// fail leaves out something whose absence loses samples or alerts.
+func (r *reader) fail(of subject, format string, args ...any) {
+	failure := target.NewFailure(of.part, of.job, "%s%s", of.where, fmt.Sprintf(format, args...))
+	r.setup.LeftOut, r.setup.Failures = append(r.setup.LeftOut, failure.Reason), append(r.setup.Failures, failure)
 }
 
-// addJobs adds the jobs of a list, which stands in a file that place names. Wrong jobs are left out.
-func (r *reader) addJobs(place string, list *node) error {
-	if list == nil || isNull(list) {
-		return nil
+// addRuleFile adds a file of rule_files. One that cannot be read keeps its previous content.
+func (r *reader) addRuleFile(f File) {
+	if f.Content == nil {
+		i := slices.IndexFunc(r.previous.RuleFiles, func(old File) bool { return old.Path == f.Path })
+		if i < 0 {
+			return
+		}
+		f = r.previous.RuleFiles[i]
 	}
-	if !isList(list) {
-		return fmt.Errorf("line %d: scrape_configs is no list of jobs", list.Line)
-	}
-	for _, n := range list.Content {
-		name := textOf(n, "job_name")
-		where := fmt.Sprintf("%sjob %q, ", place, name)
-		job, err := r.job(where, n)
+	r.setup.RuleFiles = append(r.setup.RuleFiles, f)
+}
+
+// checkFiles names the paths and patterns that match no file. Only a pattern may be meant to match none yet.
+func (r *reader) checkFiles(patterns []string, named []File) {
+	for _, p := range patterns {
 		switch {
-		case err != nil:
-			r.leaveOut("%sline %d: the job is left out: %v", where, n.Line, err)
-		case r.jobs[job.JobName]:
-			r.leaveOut("%sline %d: the job is left out: another one has its name", where, n.Line)
+		case slices.ContainsFunc(named, func(f File) bool { return matches([]string{p}, f.Path) }):
+		case strings.ContainsAny(p, `*?[\`):
+			r.leaveOut("no file matches %s", r.nameOf(p))
 		default:
-			r.jobs[job.JobName] = true
-			r.setup.Config.ScrapeConfigs = append(r.setup.Config.ScrapeConfigs, job)
+			r.fail(subject{part: target.PartFile}, "there is no file %s", r.nameOf(p))
 		}
 	}
-	return nil
 }
 
-func (r *reader) job(where string, n *node) (*config.ScrapeConfig, error) {
-	var job *config.ScrapeConfig
-	err := r.decode(where, n, func(text []byte) error {
-		job = &config.ScrapeConfig{}
-		return yaml.UnmarshalStrict(text, job)
-	})
-	if err != nil {
-		return nil, err
+// leaveOutGlobals names the fields of global that Prometheus knows and that change nothing here.
+func (r *reader) leaveOutGlobals() {
+	global := r.setup.Config.GlobalConfig
+	logsFailures := func(job *config.ScrapeConfig) bool { return job.ScrapeFailureLogFile != "" }
+	const ownLimits = "queries have the node's limits"
+	for _, field := range []struct {
+		name, instead string
+		set           bool
+	}{
+		{"query_log_file", "slow queries are in the log", global.QueryLogFile != ""},
+		{"query_max_series", ownLimits, global.QueryMaxSeries != 0},
+		{"query_max_samples_read", ownLimits, global.QueryMaxSamplesRead != 0},
+		{"query_max_duration", ownLimits, global.QueryMaxDuration != 0},
+		{
+			"scrape_failure_log_file", "targets that are down say why",
+			global.ScrapeFailureLogFile != "" || slices.ContainsFunc(r.setup.Config.ScrapeConfigs, logsFailures),
+		},
+	} {
+		if field.set {
+			r.leaveOut("%s has no effect here: %s", field.name, field.instead)
+		}
 	}
-	if err := job.Validate(r.setup.Config.GlobalConfig); err != nil {
-		return nil, err
-	}
-	job.SetDirectory(r.folder)
-	return job, nil
 }
 
-// decode decodes a part of a file. Fields that are not known are left out.
-func (r *reader) decode(where string, n *node, decode func(text []byte) error) error {
+// checkVariables names the environment variables that external_labels use and that are empty on this node.
+func (r *reader) checkVariables(root *node) {
+	labels := child(child(root, "global"), "external_labels")
+	for i := 1; labels != nil && i < len(labels.Content); i += 2 {
+		value := labels.Content[i]
+		os.Expand(value.Value, func(name string) string {
+			if name != "$" && os.Getenv(name) == "" {
+				r.leaveOut("line %d: the environment variable %s is empty", value.Line, name)
+			}
+			return ""
+		})
+	}
+}
+
+// decode decodes a part of a file. Fields that are not known are left out. If one is a kind of discovery, it fails.
+func (r *reader) decode(of subject, n *node, decode func(text []byte) error) error {
 	for {
 		text, lines, err := render(n)
 		if err != nil {
@@ -179,7 +207,11 @@ func (r *reader) decode(where string, n *node, decode func(text []byte) error) e
 		for _, f := range unknown {
 			switch f.removeFrom(n) {
 			case removed:
-				r.leaveOut("%sline %d: %s is not known here", where, f.line, f.name)
+				if strings.HasSuffix(f.name, "_sd_configs") {
+					r.fail(of, "line %d: %s is not known here", f.line, f.name)
+				} else {
+					r.leaveOut("%sline %d: %s is not known here", of.where, f.line, f.name)
+				}
 			case needed:
 				return fmt.Errorf("line %d: %s is not known here", f.line, f.name)
 			case missing:
@@ -202,7 +234,7 @@ func nameIn(folder, path string) string {
 func matches(patterns []string, path string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		ok, err := filepath.Match(filepath.Clean(p), path)
-		return err == nil && ok || p == path
+		return err == nil && ok || filepath.Clean(p) == filepath.Clean(path)
 	})
 }
 

@@ -138,12 +138,12 @@ func TestWrongFilesChangeNothing(t *testing.T) {
 	}
 	before := s.Current()
 	for content, want := range map[string]string{
-		"a: [":                                  "line 1",
-		"- a":                                   "line 1: the file does not consist of sections",
-		"\nglobal: {scrape_interval: x}":        "not a valid duration",
-		"\n\nscrape_configs: {a: b}":            "line 3: scrape_configs is no list",
-		"\nalerting:\n  alertmanagers: hunter2": "line 3: cannot unmarshal !!str a value into",
-		"rule_files: ['a/*/b']":                 "invalid rule file path",
+		"a: [":                               "line 1",
+		"- a":                                "line 1: the file does not consist of sections",
+		"\nglobal: {scrape_interval: x}":     "not a valid duration",
+		"\n\nscrape_configs: {a: b}":         "line 3: scrape_configs is no list",
+		"\nglobal:\n  sample_limit: hunter2": "line 3: cannot unmarshal !!str a value into",
+		"rule_files: ['a/*/b']":              "invalid rule file path",
 	} {
 		if err := use(t, s, folder, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %s", content, err, want)
@@ -187,4 +187,24 @@ func TestDigestIsOfContents(t *testing.T) {
 	if len(digests) != 2 {
 		t.Errorf("digests %v, want two equal ones", digests)
 	}
+}
+
+func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
+	t.Parallel()
+	f := func(entries string, want int, wantsOne, fails bool) {
+		t.Helper()
+		s, folder := open(t)
+		if err := use(t, s, folder, "scrape_configs: [{job_name: a}]\nalerting:\n  alertmanagers:\n"+entries); err != nil {
+			t.Fatal(err)
+		}
+		got := s.Current()
+		if len(got.Config.ScrapeConfigs) != 1 || len(got.Config.AlertingConfig.AlertmanagerConfigs) != want ||
+			got.WantsAlertmanager() != wantsOne || (len(got.Failures) > 0) != fails {
+			t.Errorf("%s: wants an Alertmanager: %v, failures %v in\n%v", entries, got.WantsAlertmanager(), got.Failures, got.Config)
+		}
+	}
+	f("  - static_configs:\n    - targets:\n      # - alertmanager:9093\n", 1, false, false) // Prometheus' stock file
+	f("  - {api_version: v1, static_configs: [{targets: ['a:1']}]}", 1, true, false)
+	f("  - {timeout: soon}\n  - {static_configs: [{targets: ['a:1']}]}", 1, true, true)
+	f("  - {kubernetes_sd_configs: [{role: pod}]}", 0, true, true)
 }

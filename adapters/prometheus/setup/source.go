@@ -77,14 +77,17 @@ func (s *Source) Named(content []byte) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// Use uses a configuration file with this content, and the files that Named returned for it. An error names the line, and changes
-// nothing.
+// Use uses a configuration file with this content, and the files that Named returned for it. A nil content stands for
+// a file that cannot be read, of which the last version stays in use. An error names the line, and changes nothing.
 func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	named := make([]File, len(paths))
 	for i, path := range paths {
 		named[i] = File{Name: nameIn(filepath.Dir(s.path), path), Path: path, Content: contents[i]}
 	}
-	next, err := parse(s.path, content, named, s.logger)
+	s.mu.Lock()
+	previous := s.mu.file
+	s.mu.Unlock()
+	next, err := parse(s.path, content, named, previous, s.logger)
 	if err != nil {
 		return err
 	}

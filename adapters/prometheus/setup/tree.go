@@ -9,6 +9,8 @@ import (
 
 	yaml2 "go.yaml.in/yaml/v2"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // node is a part of a YAML file, which knows its line.
@@ -46,6 +48,9 @@ func expand(n *node, left *int) (*node, error) {
 		return nil, errTooLarge
 	}
 	whole := &node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line}
+	if isNull(n) && n.Value == "" { // Between braces it would be written as an empty string.
+		whole.Value = "null"
+	}
 	for _, part := range n.Content {
 		part, err := expand(part, left)
 		if err != nil {
@@ -70,12 +75,20 @@ func take(n *node, name string) (value *node, line int) {
 	return nil, 0
 }
 
+// child returns the value of a field of a mapping, or nil. The mapping may be nil.
+func child(n *node, name string) *node {
+	for i := 0; n != nil && n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == name {
+			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
 // textOf returns the text of a field.
 func textOf(n *node, name string) string {
-	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == name {
-			return n.Content[i+1].Value
-		}
+	if value := child(n, name); value != nil && !isNull(value) {
+		return value.Value
 	}
 	return ""
 }
@@ -153,7 +166,7 @@ func explain(err error, lines map[int]int) error {
 		}
 		return fmt.Sprintf("line %d: ", line)
 	})
-	return errors.New(quotedValue.ReplaceAllString(text, "a value"))
+	return errors.New(target.ErrorText(quotedValue.ReplaceAllString(text, "a value")))
 }
 
 // removal is what became of a field.

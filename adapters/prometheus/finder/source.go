@@ -1,0 +1,192 @@
+package finder
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/file"
+	"github.com/prometheus/prometheus/discovery/targetgroup"
+)
+
+const (
+	// The pause before a failed discovery is restarted doubles from retryMin to retryMax.
+	retryMin = time.Second
+	retryMax = 30 * time.Second
+	// recoveredAfter is how long a restarted discovery must stay without an error after its first result.
+	recoveredAfter = time.Second
+)
+
+// source is a running discovery. Sets with equal configurations share one.
+//
+// Prometheus' discoverers report errors only to their logger, and never report that an error is over. So a source
+// restarts its discoverer after each error, and has recovered when a new one delivers a result without logging any.
+// Until then it keeps the targets that it had.
+type source struct {
+	finder *Finder
+	config discovery.Config
+	name   string // of the first set, for the log
+	sets   map[string]bool
+	stop   context.CancelFunc
+
+	groups  map[string]*targetgroup.Group // by their Source
+	failure error
+}
+
+// run discovers targets until ctx ends.
+func (s *source) run(ctx context.Context) {
+	for pause := retryMin; ctx.Err() == nil; {
+		pause = min(2*s.attempt(ctx, pause), retryMax)
+	}
+}
+
+// attempt runs one discoverer until ctx ends, or for a pause beyond its first error. It returns that pause, which is
+// retryMin if the discoverer had worked before.
+func (s *source) attempt(ctx context.Context, pause time.Duration) time.Duration {
+	ctx, stop := context.WithCancel(ctx)
+	errs := make(errorSink, 1)
+	updates, ended := s.start(ctx, errs)
+	defer func() {
+		stop()
+		drain(updates, ended)
+	}()
+	var recovered, retry <-chan time.Time
+	if _, isFile := s.config.(*file.SDConfig); isFile {
+		recovered = time.After(recoveredAfter) // It delivers nothing if no file matches.
+	}
+	delivered := map[string]bool{}
+	for {
+		select {
+		case <-ctx.Done():
+			return pause
+		case <-retry:
+			return pause
+		case err := <-errs:
+			if retry == nil {
+				recovered, retry = nil, time.After(pause)
+				s.finder.update(func() { s.failure = err })
+			}
+		case <-recovered:
+			pause = retryMin
+			s.recover(delivered)
+		case groups, open := <-updates:
+			if !open {
+				updates = nil
+				continue
+			}
+			s.finder.update(func() { s.note(groups, delivered) })
+			errs.put(missingFile(s.config))
+			if recovered == nil && retry == nil {
+				recovered = time.After(recoveredAfter)
+			}
+		}
+	}
+}
+
+// start runs a new discoverer until ctx ends. ended is closed when it has returned.
+func (s *source) start(ctx context.Context, errs errorSink) (updates chan []*targetgroup.Group, ended chan struct{}) {
+	updates, ended = make(chan []*targetgroup.Group), make(chan struct{})
+	kind := s.config.Name()
+	logger := s.finder.logger.With("discovery", kind, "config", s.name)
+	discoverer, err := s.config.NewDiscoverer(discovery.DiscovererOptions{
+		Logger:  slog.New(slog.NewMultiHandler(logger.Handler(), errs)),
+		Metrics: s.finder.metrics.MechanismMetrics[kind], SetName: s.name,
+	})
+	if err != nil {
+		errs.put(err)
+		close(ended)
+		return updates, ended
+	}
+	errs.put(missingFile(s.config))
+	go func() {
+		defer close(ended)
+		discoverer.Run(ctx, updates)
+	}()
+	return updates, ended
+}
+
+// drain discards updates until their discoverer has ended.
+func drain(updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
+	for {
+		select {
+		case <-ended:
+			return
+		case _, open := <-updates:
+			if !open {
+				updates = nil
+			}
+		}
+	}
+}
+
+// note applies an update, and records in delivered which groups the current discoverer knows.
+func (s *source) note(groups []*targetgroup.Group, delivered map[string]bool) {
+	for _, g := range groups {
+		switch {
+		case g == nil:
+		case len(g.Targets) == 0:
+			delete(s.groups, g.Source)
+			delete(delivered, g.Source)
+		default:
+			s.groups[g.Source], delivered[g.Source] = g, true
+		}
+	}
+}
+
+// recover ends a failure, and drops the groups that only earlier discoverers delivered.
+func (s *source) recover(delivered map[string]bool) {
+	if s.failure == nil { // Only this goroutine writes it.
+		return
+	}
+	s.finder.update(func() {
+		s.failure = nil
+		maps.DeleteFunc(s.groups, func(name string, _ *targetgroup.Group) bool { return !delivered[name] })
+	})
+}
+
+// missingFile returns an error if a file_sd_configs entry names a file, not a pattern, that does not exist. The
+// discoverer ignores that.
+func missingFile(config discovery.Config) error {
+	files, ok := config.(*file.SDConfig)
+	if !ok {
+		return nil
+	}
+	for _, path := range files.Files {
+		if _, err := os.Stat(path); err != nil && !strings.ContainsAny(path, `*?[\`) {
+			return err
+		}
+	}
+	return nil
+}
+
+// errorSink is a slog.Handler that turns the records of level error into errors. It drops them while it is full.
+type errorSink chan error
+
+func (e errorSink) put(err error) {
+	if err == nil {
+		return
+	}
+	select {
+	case e <- err:
+	default:
+	}
+}
+
+func (errorSink) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelError }
+func (e errorSink) WithAttrs([]slog.Attr) slog.Handler             { return e }
+func (e errorSink) WithGroup(string) slog.Handler                  { return e }
+
+func (e errorSink) Handle(_ context.Context, r slog.Record) error {
+	parts := []string{r.Message}
+	r.Attrs(func(a slog.Attr) bool {
+		parts = append(parts, a.Value.String())
+		return true
+	})
+	e.put(errors.New(strings.Join(parts, ": ")))
+	return nil
+}

@@ -1,0 +1,34 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// failuresShownMax bounds the failures that a message names.
+const failuresShownMax = 5
+
+// ConfigurationFails judges the parts of PROMETHEUS_CONFIG that fail on any node.
+func ConfigurationFails(failures []target.SharedFailure) string {
+	if len(failures) == 0 {
+		return ""
+	}
+	var shown []string
+	for _, f := range failures[:min(len(failures), failuresShownMax)] {
+		shown = append(shown, f.String())
+	}
+	if more := len(failures) - len(shown); more > 0 {
+		shown = append(shown, fmt.Sprintf("and %d more", more))
+	}
+	return "parts of PROMETHEUS_CONFIG fail, so samples or alerts may be missing: " + strings.Join(shown, "; ")
+}
+
+// JobsWithoutTargets judges the jobs whose discovery works and leaves no target.
+func JobsWithoutTargets(jobs []string) string {
+	if len(jobs) == 0 {
+		return ""
+	}
+	return "jobs have no target after discovery and relabeling: " + first(jobs)
+}

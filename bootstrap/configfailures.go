@@ -1,0 +1,59 @@
+package bootstrap
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
+	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// failuresMax bounds the failures that a node reports to the others, which it does every second.
+const failuresMax = 32
+
+// ownFailures returns what PROMETHEUS_CONFIG asks for and this node does not do.
+func (m *member) ownFailures() (failures []target.Failure) {
+	n := m.node
+	if n.setup == nil {
+		return nil
+	}
+	if err := n.setupFiles.refused.Load(); err != nil {
+		failures = append(failures, target.NewFailure(target.PartFile, "", "%v", *err))
+	}
+	managers := m.monitoring.notifying.managers.Failures()
+	failures = slices.Concat(failures, managers, n.setup.Current().Failures, m.scraper.Failures())
+	return failures[:min(len(failures), failuresMax)]
+}
+
+// failures returns those of all live nodes.
+func (m *member) failures() (reports []target.NodeFailures) {
+	for _, r := range m.owners.View().Live {
+		if r.Node == m.node.self().ID() {
+			r.Failures = m.ownFailures() // The report may be a second old.
+		}
+		reports = append(reports, target.NodeFailures{
+			Node: r.Node.String(), Configured: r.Settings[optionPrometheus] != "", Failures: r.Failures,
+		})
+	}
+	return reports
+}
+
+func (m *member) findFailures() string {
+	return health.ConfigurationFails(target.MergeFailures(m.failures()))
+}
+func (m *member) findEmptyJobs() string { return health.JobsWithoutTargets(m.scraper.EmptyJobs()) }
+
+// showFailures adds the metrics of what is configured and not done. Call it once.
+func (m *member) showFailures() {
+	t := m.node.metrics
+	t.WatchTotal(telemetry.ScrapeDropped, func() float64 { return float64(m.scraper.DroppedSamples()) })
+	t.WatchEach(telemetry.ConfigFailures, func(show telemetry.Show) {
+		counts := map[target.Part]int{target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0}
+		for _, f := range m.ownFailures() {
+			counts[f.Part]++
+		}
+		for part, count := range counts {
+			show(float64(count), string(part))
+		}
+	})
+}

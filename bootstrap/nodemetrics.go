@@ -1,0 +1,77 @@
+package bootstrap
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+)
+
+// nodeMetrics implements scraping.Nodes. It reads this node's metrics in the process, and those of the others over the
+// connections between nodes: these need no tokens or certificates.
+type nodeMetrics struct{ member *member }
+
+// RoundTrip implements http.RoundTripper.
+func (n nodeMetrics) RoundTrip(r *http.Request) (*http.Response, error) {
+	id, err := cluster.NewNodeID(r.URL.Host)
+	if err != nil {
+		return nil, err
+	}
+	text, err := n.member.members.At(id).Metrics(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return &http.Response{
+		StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"text/plain; version=0.0.4"}},
+		Body: io.NopCloser(bytes.NewReader(text)), Request: r,
+	}, nil
+}
+
+// NodeAt compares the address with this node's listener, and with the addresses that nodes have in the cluster.
+func (n nodeMetrics) NodeAt(ctx context.Context, host, port string) (name string, found bool) {
+	self := n.member.node
+	if listensAt(ctx, self.Addr().String(), host, port) {
+		return self.self().ID().String(), true
+	}
+	if self.config.role() == cluster.Embedded { // Its address in the cluster is not in use.
+		return "", false
+	}
+	for _, node := range n.member.view.State().Nodes() {
+		if listensAt(ctx, node.Address(), host, port) {
+			return node.ID().String(), true
+		}
+	}
+	return "", false
+}
+
+// listensAt reports whether a server with the address listener is reached at a host and port.
+func listensAt(ctx context.Context, listener, host, port string) bool {
+	ownHost, ownPort, err := net.SplitHostPort(listener)
+	if err != nil || ownPort != port {
+		return false
+	}
+	if ownHost == host {
+		return true
+	}
+	own, _ := net.DefaultResolver.LookupIP(ctx, "ip", ownHost) // A name that does not resolve is no match.
+	wanted, _ := net.DefaultResolver.LookupIP(ctx, "ip", host)
+	return slices.ContainsFunc(wanted, func(ip net.IP) bool {
+		if ip.IsUnspecified() { // A connection to it goes to this machine.
+			ip = net.IPv4(127, 0, 0, 1)
+		}
+		return slices.ContainsFunc(own, ip.Equal) || slices.ContainsFunc(own, net.IP.IsUnspecified) && isLocal(ip)
+	})
+}
+
+// isLocal reports whether an address is one of this machine.
+func isLocal(ip net.IP) bool {
+	addresses, _ := net.InterfaceAddrs() // Without them, only loopback is known.
+	return ip.IsLoopback() || slices.ContainsFunc(addresses, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
+}

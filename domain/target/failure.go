@@ -1,0 +1,88 @@
+package target
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Part is a kind of thing that a Prometheus configuration names.
+type Part string
+
+// The parts. They are values of a metric's label.
+const (
+	PartJob      Part = "job"
+	PartAlerting Part = "alerting"
+	PartFile     Part = "file"
+)
+
+// Failure is something that a node's Prometheus configuration asks for and that the node does not do.
+type Failure struct {
+	Part   Part
+	Name   string // of a job; empty for other parts
+	Reason string // names the job, Alertmanager or file; see ErrorText
+}
+
+// NewFailure returns a failure whose reason is safe to show.
+func NewFailure(part Part, name, format string, args ...any) Failure {
+	return Failure{Part: part, Name: ErrorText(name), Reason: ErrorText(fmt.Sprintf(format, args...))}
+}
+
+// NodeFailures are the failures of one node.
+type NodeFailures struct {
+	Node       string
+	Configured bool // the node has a Prometheus configuration
+	Failures   []Failure
+}
+
+// SharedFailure is a failure with the nodes that report it.
+type SharedFailure struct {
+	Failure
+	Nodes []string // ascending
+}
+
+// String returns the reason and the nodes.
+func (f SharedFailure) String() string { return f.Reason + " (on " + strings.Join(f.Nodes, ", ") + ")" }
+
+// MergeFailures returns each failure once, ordered by part and reason.
+func MergeFailures(reports []NodeFailures) []SharedFailure {
+	nodes := map[Failure][]string{}
+	for _, r := range reports {
+		for _, f := range r.Failures {
+			nodes[f] = append(nodes[f], r.Node)
+		}
+	}
+	merged := make([]SharedFailure, 0, len(nodes))
+	for f, names := range nodes {
+		slices.Sort(names)
+		merged = append(merged, SharedFailure{Failure: f, Nodes: slices.Compact(names)})
+	}
+	slices.SortFunc(merged, func(a, b SharedFailure) int {
+		return cmp.Or(cmp.Compare(a.Part, b.Part), cmp.Compare(a.Reason, b.Reason))
+	})
+	return merged
+}
+
+// Uncovered returns a failure for which no other node stands in, if there is one: every configured node has a failure
+// of the same job, or of the same other part.
+func Uncovered(reports []NodeFailures) (SharedFailure, bool) {
+	for _, f := range MergeFailures(reports) {
+		same := func(other Failure) bool { return other.Part == f.Part && other.Name == f.Name }
+		covers := func(r NodeFailures) bool { return r.Configured && !slices.ContainsFunc(r.Failures, same) }
+		if !slices.ContainsFunc(reports, covers) {
+			return f, true
+		}
+	}
+	return SharedFailure{}, false
+}
+
+// RejectedError is the result of a commit that stored all samples of a scrape but those that can never be stored.
+type RejectedError struct {
+	Samples int
+	Reason  error // of the first
+}
+
+func (e *RejectedError) Error() string {
+	return fmt.Sprintf("%d samples rejected: %v", e.Samples, e.Reason)
+}
