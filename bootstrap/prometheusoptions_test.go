@@ -1,0 +1,351 @@
+package bootstrap
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/discovery"
+
+	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// effect is how an operator learns what became of an option.
+type effect string
+
+const (
+	works         effect = ""
+	leftOut       effect = "prometheus_left_out"
+	noTargets     effect = "jobs_without_targets"
+	targetDown    effect = "targets_down"
+	deliveryFails effect = "notifications_fail"
+	// These are prometheus_failing on every node, and stop the heartbeat.
+	fileFails     = effect(target.PartFile)
+	jobFails      = effect(target.PartJob)
+	alertingFails = effect(target.PartAlerting)
+)
+
+// prometheusOption says what happens to an option of prometheus.yml. Besides what the table says, two things are
+// checked of each: a node that lacks it has another digest, which is prometheus_differs; and a wrong value has the
+// effect of its scope, and costs nothing that ran before.
+type prometheusOption struct {
+	valid  string
+	with   string // other options that it needs
+	effect effect // of the valid value
+	// dangling has values that parse and point at nothing. DEAD is an address that answers 404, LIVE one that works.
+	dangling map[string]effect
+}
+
+// optionScope is a mapping in prometheus.yml.
+type optionScope struct {
+	name    string
+	fields  reflect.Type
+	file    string // with %s for options of the scope
+	wrong   effect
+	options map[string]prometheusOption
+}
+
+const (
+	liveTargets = "static_configs: [{targets: [LIVE]}]"
+	relabeling  = "[{action: labeldrop, regex: a}]"
+	dropAll     = "[{action: drop}]"
+)
+
+var optionScopes = []optionScope{
+	{"file", reflect.TypeFor[config.Config](), "{%s}", fileFails, map[string]prometheusOption{
+		"global":              {valid: "{}"},
+		"alerting":            {valid: "{}"},
+		"scrape_configs":      {valid: "[]"},
+		"rule_files":          {valid: "[]", dangling: map[string]effect{"[gone.yml]": fileFails, "[gone/*.yml]": leftOut}},
+		"scrape_config_files": {valid: "[]", dangling: map[string]effect{"[gone.yml]": fileFails, "[gone/*.yml]": leftOut}},
+		"runtime":             {valid: "{gogc: 50}", effect: leftOut},
+		"storage":             {valid: "{}", effect: leftOut},
+		"tracing":             {valid: "{endpoint: DEAD}", effect: leftOut},
+		"remote_write":        {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
+		"remote_read":         {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
+		"otlp":                {valid: "{}", effect: leftOut},
+	}},
+	{"global", reflect.TypeFor[config.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, map[string]prometheusOption{
+		"evaluation_interval":    {valid: "5s"},
+		"rule_query_offset":      {valid: "5s"},
+		"external_labels":        {valid: "{a: b}", dangling: map[string]effect{"{a: '${NOT_SET_ANYWHERE}'}": leftOut}},
+		"query_log_file":         {valid: "log", effect: leftOut},
+		"query_max_series":       {valid: "1", effect: leftOut},
+		"query_max_samples_read": {valid: "1", effect: leftOut},
+		"query_max_duration":     {valid: "1s", effect: leftOut},
+	})},
+	{
+		"job", reflect.TypeFor[config.ScrapeConfig](),
+		"global: {scrape_interval: 500ms}\nscrape_configs: [{job_name: j, %s}]", jobFails,
+		union(scrapeOptions, connectionOptions(jobFails, targetDown, noTargets), map[string]prometheusOption{
+			"job_name":                           {valid: "j"},
+			"honor_labels":                       {valid: "true"},
+			"honor_timestamps":                   {valid: "false"},
+			"track_timestamps_staleness":         {valid: "true"},
+			"params":                             {valid: "{a: [b]}"},
+			"fallback_scrape_protocol":           {valid: "PrometheusText0.0.4"},
+			"metrics_path":                       {valid: "/a", dangling: map[string]effect{"/gone": targetDown}},
+			"enable_compression":                 {valid: "false"},
+			"native_histogram_bucket_limit":      {valid: "9"},
+			"native_histogram_min_bucket_factor": {valid: "2"},
+			"metric_relabel_configs":             {valid: relabeling},
+		}),
+	},
+	{"alerting", reflect.TypeFor[config.AlertingConfig](), "alerting: {%s}", alertingFails, map[string]prometheusOption{
+		"alert_relabel_configs": {valid: relabeling},
+		"alertmanagers":         {valid: "[{static_configs: [{targets: }]}]", dangling: map[string]effect{"[{}]": alertingFails}},
+	}},
+	{
+		"alertmanager", reflect.TypeFor[config.AlertmanagerConfig](), "alerting: {alertmanagers: [{%s}]}", alertingFails,
+		union(connectionOptions(alertingFails, deliveryFails, alertingFails), map[string]prometheusOption{
+			"sigv4":                 {valid: "{region: a}", effect: leftOut},
+			"path_prefix":           {valid: "/a", dangling: map[string]effect{"/gone": deliveryFails}},
+			"timeout":               {valid: "1s"},
+			"api_version":           {valid: "v2", dangling: map[string]effect{"v1": leftOut}},
+			"alert_relabel_configs": {valid: relabeling},
+		}),
+	},
+}
+
+// scrapeOptions are in global and in jobs.
+var scrapeOptions = map[string]prometheusOption{
+	"scrape_interval":                    {valid: "20s"},
+	"scrape_timeout":                     {valid: "100ms"},
+	"scrape_protocols":                   {valid: "[PrometheusProto]"},
+	"scrape_failure_log_file":            {valid: "log", effect: leftOut},
+	"body_size_limit":                    {valid: "1MB"},
+	"sample_limit":                       {valid: "9"},
+	"target_limit":                       {valid: "9"},
+	"label_limit":                        {valid: "9"},
+	"label_name_length_limit":            {valid: "9"},
+	"label_value_length_limit":           {valid: "9"},
+	"keep_dropped_targets":               {valid: "9"},
+	"metric_name_validation_scheme":      {valid: "legacy"},
+	"metric_name_escaping_scheme":        {valid: "dots"},
+	"scrape_native_histograms":           {valid: "true"},
+	"convert_classic_histograms_to_nhcb": {valid: "true"},
+	"always_scrape_classic_histograms":   {valid: "true"},
+	"extra_scrape_metrics":               {valid: "true"},
+}
+
+// connectionOptions are in jobs and in Alertmanagers. The arguments are the effects of a client or discovery that
+// fails, of a request that fails, and of finding no target.
+func connectionOptions(fails, request, empty effect) map[string]prometheusOption {
+	const proxy = "proxy_url: 'http://LIVE'"
+	one := func(value string, e effect) map[string]effect { return map[string]effect{value: e} }
+	return map[string]prometheusOption{
+		"scheme":            {valid: "https", dangling: one("htp", request)},
+		"basic_auth":        {valid: "{username: a}", dangling: one("{username: a, password_file: gone}", request)},
+		"authorization":     {valid: "{credentials: a}", dangling: one("{credentials_file: gone}", request)},
+		"bearer_token":      {valid: "a"},
+		"bearer_token_file": {valid: "a", dangling: one("gone", request)},
+		"oauth2": {
+			valid:    "{client_id: a, token_url: 'http://LIVE'}",
+			dangling: one("{client_id: a, client_secret: b, token_url: 'http://DEAD'}", request),
+		},
+		"tls_config": {
+			valid: "{server_name: a}", dangling: map[string]effect{"{ca_file: gone}": fails, "{cert_file: gone, key_file: gone}": fails},
+		},
+		"follow_redirects":       {valid: "false"},
+		"enable_http2":           {valid: "false"},
+		"http_headers":           {valid: "{A: {values: [b]}}", dangling: one("{A: {files: [gone]}}", request)},
+		"proxy_url":              {valid: "'http://LIVE'", dangling: one("'http://DEAD'", request)},
+		"no_proxy":               {valid: "a", with: proxy},
+		"proxy_connect_header":   {valid: "{A: [b]}", with: proxy},
+		"proxy_from_environment": {valid: "true"},
+		"relabel_configs": {valid: relabeling, dangling: map[string]effect{
+			dropAll: empty, "[{target_label: __address__, replacement: a/b}]": fails,
+		}},
+		"static_configs": {valid: "[{targets: []}]", dangling: one("[{targets: [DEAD]}]", request)},
+		"file_sd_configs": {valid: "[{files: [a.json]}]", dangling: map[string]effect{
+			"[{files: [gone.json]}]": fails, "[{files: [gone/*.json]}]": fails, "[{files: ['*.json']}]": empty,
+		}},
+		"http_sd_configs": {valid: "[{url: 'http://LIVE'}]", dangling: map[string]effect{
+			"[{url: 'http://DEAD'}]": fails, "[{url: 'http://LIVE', tls_config: {ca_file: gone}}]": fails,
+		}},
+		"dns_sd_configs":        {valid: "[{names: [a]}]"}, // It needs a name server: see the tests of scraping and finder.
+		"kubernetes_sd_configs": {valid: "[{role: pod}]", effect: fails},
+	}
+}
+
+func union(tables ...map[string]prometheusOption) map[string]prometheusOption {
+	all := map[string]prometheusOption{}
+	for _, table := range tables {
+		maps.Copy(all, table)
+	}
+	return all
+}
+
+// yamlFields returns the names that a struct of Prometheus' configuration has in a file.
+func yamlFields(of reflect.Type) (names []string) {
+	for f := range of.Fields() {
+		name, flags, _ := strings.Cut(f.Tag.Get("yaml"), ",")
+		switch {
+		case f.Type == reflect.TypeFor[discovery.Configs]():
+			for _, kind := range discovery.RegisteredConfigNames() {
+				names = append(names, strings.Replace(kind+"_sd_configs", "static_sd", "static", 1))
+			}
+		case flags == "inline":
+			names = append(names, yamlFields(f.Type)...)
+		case f.IsExported():
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// render returns a file in which an option has a value, or in which it is missing if the value is empty.
+func (s optionScope) render(name, value string) string {
+	var options []string
+	if value != "" {
+		options = append(options, name+": "+value)
+	}
+	if with := s.options[name].with; with != "" {
+		options = append(options, with)
+	}
+	isDiscovery := name == "static_configs" || strings.HasSuffix(name, "_sd_configs")
+	if _, hasTargets := s.options["static_configs"]; hasTargets && !isDiscovery {
+		options = append(options, liveTargets)
+	}
+	file := s.file
+	if name == "job_name" {
+		file = strings.Replace(file, "job_name: j, ", "", 1)
+	}
+	return fmt.Sprintf(file, strings.Join(options, ", "))
+}
+
+// TestEveryPrometheusOption checks that no option of prometheus.yml is ignored in silence: not when it is missing on
+// one node, not when it is wrong, and not when it points at nothing.
+func TestEveryPrometheusOption(t *testing.T) {
+	t.Parallel()
+	live := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/gone") {
+			http.NotFound(w, r)
+		}
+	}))
+	t.Cleanup(live.Close)
+	dead := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(dead.Close)
+	addresses := strings.NewReplacer("LIVE", live.Listener.Addr().String(), "DEAD", dead.Listener.Addr().String())
+	for _, scope := range optionScopes {
+		for _, name := range yamlFields(scope.fields) {
+			if _, known := scope.options[name]; !known {
+				t.Errorf("the table lacks the option %s of %s", name, scope.name)
+			}
+		}
+		for name, option := range scope.options {
+			file := func(value string) string { return addresses.Replace(scope.render(name, value)) }
+			t.Run(scope.name+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				checkOption(t, scope, name, file)
+				for value, want := range option.dangling {
+					awaitEffect(t, file(value), want)
+				}
+			})
+		}
+	}
+}
+
+// checkOption parses files in which an option is missing, valid and wrong, one after the other.
+func checkOption(t *testing.T, scope optionScope, name string, file func(value string) string) {
+	t.Helper()
+	source := setup.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
+	use := func(value string) (*setup.Setup, effect) {
+		if err := source.Use([]byte(file(value)), nil, nil); err != nil {
+			return source.Current(), fileFails
+		}
+		return source.Current(), effectOf(source.Current().Failures, source.Current())
+	}
+	option := scope.options[name]
+	missing, _ := use("")
+	valid, got := use(option.valid)
+	if got != option.effect || valid.Digest == missing.Digest {
+		t.Errorf("valid: effect %q (%q), want %q and another digest than without it", got, valid.LeftOut, option.effect)
+	}
+	want := scope.wrong
+	switch {
+	case name == "alerting":
+		want = alertingFails
+	case name == "scrape_configs":
+		want = jobFails
+	case name == "sigv4" || scope.name == "file" && option.effect == leftOut: // They are not read.
+		want = leftOut
+	}
+	wrong, got := use("[[wrong]]")
+	if got != want {
+		t.Errorf("wrong: effect %q (%q), want %q", got, wrong.LeftOut, want)
+	}
+	identified := name != "job_name" // Without its name, a job has no previous version.
+	if want != leftOut && identified && wrong.Config.String() != valid.Config.String() {
+		t.Errorf("a wrong value changed the configuration from\n%v\nto\n%v", valid.Config, wrong.Config)
+	}
+}
+
+func effectOf(failures []target.Failure, s *setup.Setup) effect {
+	switch {
+	case len(failures) > 0:
+		return effect(failures[len(failures)-1].Part)
+	case len(s.LeftOut) > 0:
+		return leftOut
+	}
+	return works
+}
+
+// awaitEffect runs a node with a file until it shows an effect.
+func awaitEffect(t *testing.T, file string, want effect) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "prometheus.yml")
+	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "PROMETHEUS_CONFIG": path})
+	err := during(t, n, func() {
+		var got effect
+		for deadline := time.After(30 * time.Second); got != want; got = observeEffect(t, n) {
+			select {
+			case <-deadline:
+				t.Errorf("%s\nhas the effect %q, want %q", file, got, want)
+				return
+			case <-time.After(50 * time.Millisecond):
+			}
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// observeEffect runs the checks of /health, without the time that they wait before they raise a problem.
+func observeEffect(t *testing.T, n *Node) effect {
+	t.Helper()
+	m := n.member.Load()
+	if m == nil {
+		return works
+	}
+	if _, stopsHeartbeat := target.Uncovered(m.failures()); stopsHeartbeat && m.findFailures() != "" {
+		return effectOf(m.ownFailures(), nil)
+	}
+	if m.monitoring.notifying.managers.Count() > 0 {
+		ask(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
+	}
+	var found effect
+	for _, check := range n.checks() {
+		code := effect(check.Code)
+		if slices.Contains([]effect{leftOut, noTargets, targetDown, deliveryFails}, code) && check.Find() != "" {
+			found = cmp.Or(found, code)
+		}
+	}
+	return found
+}
