@@ -56,7 +56,8 @@ func TestRetentionPatternsThatWouldKeepNothing(t *testing.T) {
 		const path = "/cluster/retention"
 		expect(http.MethodPut, path, policy("late_.*"), ok, `"keep":"1825d"`)
 		old := time.Now().AddDate(0, -2, 0).Unix()
-		lines := fmt.Sprintf("billing_a,job=billing value=1 %[1]d\nbilling_b value=1 %[1]d\nhttp.requests value=1 %[1]d\nlate_a value=1", old)
+		lines := fmt.Sprintf("billing_a,job=billing value=1 %[1]d\nbilling_b value=1 %[1]d\n"+
+			"http.requests value=1 %[1]d\nlate_a value=1", old)
 		expect(http.MethodPost, "/write?precision=s", lines, done, "")
 		for pattern, form := range map[string]string{
 			"billing_.*": `\"billing_*\"`, "^billing": `\"billing*\"`, "billing_(a|b)": "billing_a, billing_b",

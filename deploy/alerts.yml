@@ -25,8 +25,11 @@ groups:
         expr: raftmetrics_disk_free_bytes < raftmetrics_disk_reserved_bytes
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} refuses writes: only {{ $value | humanize1024 }}B of its disk are free"}
+      # Probes fail during every restart, and a burst of errors at a failover stays in the range for five minutes.
       - alert: RaftMetricsServerErrors
-        expr: sum by (instance, status, code) (rate(raftmetrics_http_requests_total{status=~"5.."}[5m])) > 0.1
+        expr: |-
+          sum by (instance, status, code) (rate(raftmetrics_http_requests_total{status=~"5..",route!~"/health|/readyz",code!~"starting|stopping"}[5m])) > 0.1
+          and sum by (instance, status, code) (rate(raftmetrics_http_requests_total{status=~"5.."}[3m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} answers {{ $value | humanize }} requests a second with {{ $labels.status }} {{ $labels.code }}"}

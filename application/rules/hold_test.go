@@ -66,12 +66,13 @@ type catalogue struct {
 }
 
 func (c catalogue) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+	lostSince := metric.Timestamp(c.of.start.Add(c.of.lost.from).UnixMicro())
 	switch {
 	case c.of.pushed || !req.Listing.Metric().IsZero():
 		return inbound.Listed{}, nil
 	case req.Listing.Key() == target.JobTag:
 		return inbound.Listed{Items: []string{"j"}}, c.of.listing
-	case c.of.lost.has(time.Since(c.of.start)) && !req.Listing.Holds(metric.Timestamp(c.of.start.Add(c.of.lost.from).UnixMicro())):
+	case c.of.lost.has(time.Since(c.of.start)) && !req.Listing.Holds(lostSince):
 		return inbound.Listed{Items: []string{"b"}}, nil
 	default:
 		return inbound.Listed{Items: []string{"a", "b"}}, nil

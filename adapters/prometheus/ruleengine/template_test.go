@@ -82,12 +82,13 @@ func TestTemplatesExpandAsInPrometheus(t *testing.T) {
 func TestTemplatesAreBounded(t *testing.T) {
 	const large = `{{$x := printf "%999999s" "x"}}`
 	for name, text := range map[string]string{
-		"output":           `{{range 100000}}{{printf "%999999s" "x"}}{{end}}`,
-		"plain text":       `{{range 1000000}}` + strings.Repeat("x", 1000) + `{{end}}`,
-		"no loop":          large + strings.Repeat("{{$x}}", 5000),
-		"silent loop":      `{{range 1000000000000}}{{end}}`,
-		"recursion":        `{{define "t"}}{{template "t"}}{{end}}{{template "t"}}`,
-		"tree of calls":    `{{define "t"}}{{if .}}{{template "t" slice . 1}}{{template "t" slice . 1}}{{end}}{{end}}{{template "t" printf "%60s" ""}}`,
+		"output":      `{{range 100000}}{{printf "%999999s" "x"}}{{end}}`,
+		"plain text":  `{{range 1000000}}` + strings.Repeat("x", 1000) + `{{end}}`,
+		"no loop":     large + strings.Repeat("{{$x}}", 5000),
+		"silent loop": `{{range 1000000000000}}{{end}}`,
+		"recursion":   `{{define "t"}}{{template "t"}}{{end}}{{template "t"}}`,
+		"tree of calls": `{{define "t"}}{{if .}}{{template "t" slice . 1}}{{template "t" slice . 1}}{{end}}{{end}}` +
+			`{{template "t" printf "%60s" ""}}`,
 		"doubling":         `{{$x := "x"}}{{range 60}}{{$x = print $x $x}}{{end}}`,
 		"escapes":          `{{"\\"` + strings.Repeat("|js", 60) + `}}`,
 		"nested arguments": `{{$x := args}}{{range 60}}{{$x = args $x $x}}{{end}}`,
