@@ -140,10 +140,15 @@ func (f *follower) step(ctx context.Context) (wait time.Duration, err error) {
 		return lookInterval, err
 	}
 	if f.state == nil || f.state.last.After(now.Add(aheadMax)) { // in the latter case the clocks have gone back
+		failover := f.state == nil
 		f.state, err = f.take(ctx, now)
 		f.show(nil)
 		if err != nil {
 			return 0, err
+		}
+		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
+		if failover && len(f.state.alerts) > 0 {
+			f.owed = &evaluation{plan: f.plan, after: f.state}
 		}
 	}
 	if f.owed != nil {

@@ -43,6 +43,21 @@ func TestATakeoverKnowsAllOrNothing(t *testing.T) {
 	f("the rule needs too much", fault.Exhausted, 1000, false)
 }
 
+// TestANewOwnerNotifiesAtOnce moves a group between two evaluations that are an hour apart, as happens when its owner
+// cannot reach the webhook.
+func TestANewOwnerNotifiesAtOnce(t *testing.T) {
+	inSite(t, time.Hour, func(s *site) {
+		time.Sleep(time.Until(s.group.Next(time.Now()).Add(time.Minute)))
+		moved := time.Now()
+		s.lead(1)
+		time.Sleep(time.Second)
+		list := s.since(moved)
+		if len(list) != 1 || len(list[0].alerts) != 1 || list[0].alerts[0].Annotations["summary"] != "text" {
+			s.t.Errorf("the new owner passed on %+v, want the firing alert once, with its annotations", list)
+		}
+	})
+}
+
 // TestAnAlertAboutAlerts has the label that ALERTS adds.
 func TestAnAlertAboutAlerts(t *testing.T) {
 	t.Parallel()
