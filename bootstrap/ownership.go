@@ -102,7 +102,7 @@ func (m *member) showOwnership() {
 		return tasks
 	})
 	t.Watch(telemetry.MonitoringDiffers, func() float64 {
-		if m.findSetupsDiffer() == "" && m.findReceiversDiffer() == "" {
+		if health.SettingsDiffer(m.settings(), optionPrometheus) == "" && m.findReceiversDiffer() == "" {
 			return 0
 		}
 		return 1

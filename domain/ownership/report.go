@@ -61,7 +61,7 @@ type Report struct {
 // the node. A task that live nodes had and then dropped was removed on purpose, and does not come back.
 func (r Report) Exclusive(others []Report) Report {
 	for i := range others {
-		r.Inventory = r.Inventory.without(&others[i].Inventory)
+		r.Inventory = r.Inventory.without(others[i].Inventory)
 		for receiver, delivery := range others[i].Delivery {
 			if delivery != Unconfigured {
 				r.Delivery[receiver] = Unconfigured

@@ -74,13 +74,13 @@ func (inv Inventory) With(kind Kind, ids []uint64) Inventory {
 }
 
 // Has reports whether the task is in the inventory.
-func (inv *Inventory) Has(t Task) bool {
+func (inv Inventory) Has(t Task) bool {
 	_, found := slices.BinarySearch(inv.IDs[t.Kind], t.ID)
 	return found
 }
 
 // without returns the tasks that are not in other.
-func (inv Inventory) without(other *Inventory) Inventory {
+func (inv Inventory) without(other Inventory) Inventory {
 	for kind := range Kinds {
 		shared := func(id uint64) bool { return other.Has(Task{Kind: kind, ID: id}) }
 		if slices.ContainsFunc(inv.IDs[kind], shared) {

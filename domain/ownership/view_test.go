@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -127,7 +128,7 @@ func TestNodesAgree(t *testing.T) {
 func TestTasksSpreadOverSubstitutes(t *testing.T) {
 	ids := make([]uint64, 1000)
 	for i := range ids {
-		ids[i] = ownership.ID(fmt.Sprint(i))
+		ids[i] = ownership.ID(strconv.Itoa(i))
 	}
 	live := []ownership.Report{report("a empty"), report("b"), report("c")}
 	for i := 1; i < len(live); i++ {

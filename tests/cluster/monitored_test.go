@@ -102,6 +102,15 @@ func (m *monitored) configure(n *fleet.Node, overrides ...string) {
 	n.Environment = append(n.Environment, overrides...)
 }
 
+// setRules adds a rule file over the API.
+func (m *monitored) setRules(text string) {
+	m.t.Helper()
+	response, err := m.Nodes[0].Client.Do(m.t.Context(), http.MethodPut, "/rules/test", text, "Content-Type", "application/yaml")
+	if err != nil || response.Status != http.StatusCreated {
+		m.t.Fatalf("set the rules: %v, %v", response, err)
+	}
+}
+
 // awaitWorkersLead waits until the cluster is whole and the workers lead all shards, as they do in the long run.
 func (m *monitored) awaitWorkersLead() {
 	m.t.Helper()

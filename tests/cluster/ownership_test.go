@@ -94,14 +94,12 @@ func TestNodeWithoutWebhook(t *testing.T) {
 	must(t, m.Start(t.Context()))
 	m.awaitWorkersLead()
 	const groups = 12
-	rules := "groups:\n"
+	var rules strings.Builder
+	rules.WriteString("groups:\n")
 	for i := range groups {
-		rules += fmt.Sprintf("- {name: n%[1]d, interval: 1s, rules: [{alert: New, expr: vector(1), labels: {group: n%[1]d}}]}\n", i)
+		fmt.Fprintf(&rules, "- {name: n%[1]d, rules: [{alert: New, expr: vector(1), labels: {group: n%[1]d}}]}\n", i)
 	}
-	response, err := m.Nodes[0].Client.Do(t.Context(), http.MethodPut, "/rules/new", rules, "Content-Type", "application/yaml")
-	if err != nil || response.Status != http.StatusCreated {
-		t.Fatalf("set the rules: %v, %v", response, err)
-	}
+	m.setRules(rules.String())
 	must(t, fleet.Await(t.Context(), noticeMax, func(context.Context) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -116,7 +114,7 @@ func TestNodeWithoutWebhook(t *testing.T) {
 		}
 		return nil
 	}))
-	response, err = m.Node("w1").Client.Do(t.Context(), http.MethodPost, "/alerts/test", "")
+	response, err := m.Node("w1").Client.Do(t.Context(), http.MethodPost, "/alerts/test", "")
 	if err != nil || !strings.Contains(response.Body, `"accepted":true`) {
 		t.Errorf("test alert through w1: %v, %v", response, err)
 	}
@@ -138,11 +136,7 @@ func TestWorkThatNoNodeCanDo(t *testing.T) {
 	m.configure(m.Node("w1"), "PROMETHEUS_CONFIG=")
 	m.configure(m.Node("w2"), "PROMETHEUS_CONFIG=")
 	must(t, m.Start(t.Context()))
-	const rules = "groups: [{name: own, interval: 1s, rules: [{record: one, expr: vector(1)}]}]"
-	response, err := m.Nodes[0].Client.Do(t.Context(), http.MethodPut, "/rules/own", rules, "Content-Type", "application/yaml")
-	if err != nil || response.Status != http.StatusCreated {
-		t.Fatalf("set the rules: %v, %v", response, err)
-	}
+	m.setRules("groups: [{name: own, interval: 1s, rules: [{record: one, expr: vector(1)}]}]")
 	awaitHeartbeat := func() {
 		t.Helper()
 		before := m.heartbeats.Load()
