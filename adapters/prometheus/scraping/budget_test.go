@@ -2,10 +2,13 @@ package scraping
 
 import (
 	"bytes"
+	"context"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -60,5 +63,26 @@ func TestSeriesOfOtherWritersAreNotInherited(t *testing.T) {
 		if got := f.ownSeries(samples); len(got) != want {
 			t.Errorf("of %s it inherits %v, want %d series", names, got, want)
 		}
+	}
+}
+
+// TestWaitingScrapesFitIntoTheBudget counts how many scrapes of a target begin while none is stored.
+func TestWaitingScrapesFitIntoTheBudget(t *testing.T) {
+	f := someTarget(t, "", "host:1")
+	for sampleBytes, want := range map[int64]int{10: commitsMax, 3000: 2, 6400: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLoop(New(Config{SeriesBytesMax: 6400}), f)
+			l.memory.resize(sampleBytes)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			time.AfterFunc(time.Second, l.leave)
+			entered := 0
+			for entered < 2*commitsMax && l.enter(ctx) {
+				entered++
+			}
+			if entered != want+1 {
+				t.Errorf("with %d bytes each, %d scrapes began, want %d and one after the first was stored", sampleBytes, entered, want)
+			}
+		})
 	}
 }

@@ -35,6 +35,7 @@ type loop struct {
 
 	done    time.Time     // the newest slot that needs no scrape any more
 	waiting chan struct{} // has an item for each scrape that is being stored
+	left    chan struct{} // gets an item when one of those is done
 	ended   chan struct{} // closed after the last scrape
 
 	inherited chan []labels.Labels // gets the series of the previous owner's last scrape, at most once
@@ -50,7 +51,8 @@ type loop struct {
 func newLoop(s *Scraper, f *found) *loop {
 	l := &loop{
 		found: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
-		waiting: make(chan struct{}, commitsMax), ended: make(chan struct{}), inherited: make(chan []labels.Labels, 1),
+		waiting: make(chan struct{}, commitsMax), left: make(chan struct{}, 1), ended: make(chan struct{}),
+		inherited: make(chan []labels.Labels, 1),
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
 	l.mu.status = target.Status{
@@ -107,7 +109,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 		}
 	}()
 	if ctx.Err() != nil { // another loop scrapes it now
-		<-l.waiting
+		l.leave()
 		return
 	}
 	l.done = due
@@ -171,13 +173,27 @@ func (l *loop) ask(ctx context.Context) (contentType string, share Share, err er
 	return contentType, share, err
 }
 
-// enter waits until few enough scrapes of the target are being stored.
+// enter waits until few enough scrapes of the target are being stored, and until the samples of these fit into the
+// budget together with those of another scrape.
 func (l *loop) enter(ctx context.Context) bool {
+	sampleBytes := max(l.memory.bytes-l.cache.bytes, 0) // of the last scrape
+	for len(l.waiting) == cap(l.waiting) || !l.memory.fits(l.memory.bytes+int64(len(l.waiting))*sampleBytes) {
+		select {
+		case <-l.left:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	l.waiting <- struct{}{}
+	return true
+}
+
+// leave ends what enter has begun. Any goroutine may call it.
+func (l *loop) leave() {
+	<-l.waiting
 	select {
-	case l.waiting <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
+	case l.left <- struct{}{}:
+	default: // The loop has not taken the last one yet.
 	}
 }
 

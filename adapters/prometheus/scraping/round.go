@@ -84,7 +84,7 @@ func (s *Scraper) store(ctx context.Context, all []scraped) {
 	appenders := make([]storage.AppenderV2, len(all))
 	for i := range all {
 		appenders[i] = all[i].samples
-		defer func() { <-all[i].by.waiting }()
+		defer all[i].by.leave()
 	}
 	var whole []scraped
 	for i, err := range s.c.Commit(appenders) {
