@@ -43,6 +43,13 @@ func (m *member) findFailures() string {
 }
 func (m *member) findEmptyJobs() string { return health.JobsWithoutTargets(m.scraper.EmptyJobs()) }
 
+func (m *member) findHeartbeatFails() string {
+	if pulse := m.monitoring.notifying.pulse; pulse != nil {
+		return health.HeartbeatFails(pulse.Failure())
+	}
+	return ""
+}
+
 // showFailures adds the metrics of what is configured and not done. Call it once.
 func (m *member) showFailures() {
 	t := m.node.metrics

@@ -73,6 +73,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.ofMember((*member).findUnassigned)},
 		{Code: "notifications_rerouted", After: notifyAfter, Notice: true, Find: n.ofMember((*member).findRerouted)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
+		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: n.ofMember((*member).findMixedVersions)},
 	}
 }

@@ -31,6 +31,7 @@ const (
 	noTargets     effect = "jobs_without_targets"
 	targetDown    effect = "targets_down"
 	deliveryFails effect = "notifications_fail"
+	beatFails     effect = "heartbeat_fails"
 	// These are prometheus_failing on every node, and stop the heartbeat.
 	fileFails     = effect(target.PartFile)
 	jobFails      = effect(target.PartJob)
@@ -48,13 +49,15 @@ type prometheusOption struct {
 	dangling map[string]effect
 }
 
+type optionRows map[string]prometheusOption
+
 // optionScope is a mapping in prometheus.yml.
 type optionScope struct {
 	name    string
 	fields  reflect.Type
 	file    string // with %s for options of the scope
 	wrong   effect
-	options map[string]prometheusOption
+	options optionRows
 }
 
 const (
@@ -64,12 +67,12 @@ const (
 )
 
 var optionScopes = []optionScope{
-	{"file", reflect.TypeFor[config.Config](), "{%s}", fileFails, map[string]prometheusOption{
+	{"file", reflect.TypeFor[config.Config](), "{%s}", fileFails, optionRows{
 		"global":              {valid: "{}"},
 		"alerting":            {valid: "{}"},
 		"scrape_configs":      {valid: "[]"},
-		"rule_files":          {valid: "[]", dangling: map[string]effect{"[gone.yml]": fileFails, "[gone/*.yml]": leftOut}},
-		"scrape_config_files": {valid: "[]", dangling: map[string]effect{"[gone.yml]": fileFails, "[gone/*.yml]": leftOut}},
+		"rule_files":          fileList,
+		"scrape_config_files": fileList,
 		"runtime":             {valid: "{gogc: 50}", effect: leftOut},
 		"storage":             {valid: "{}", effect: leftOut},
 		"tracing":             {valid: "{endpoint: DEAD}", effect: leftOut},
@@ -77,7 +80,7 @@ var optionScopes = []optionScope{
 		"remote_read":         {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
 		"otlp":                {valid: "{}", effect: leftOut},
 	}},
-	{"global", reflect.TypeFor[config.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, map[string]prometheusOption{
+	{"global", reflect.TypeFor[config.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, optionRows{
 		"evaluation_interval":    {valid: "5s"},
 		"rule_query_offset":      {valid: "5s"},
 		"external_labels":        {valid: "{a: b}", dangling: map[string]effect{"{a: '${NOT_SET_ANYWHERE}'}": leftOut}},
@@ -89,7 +92,7 @@ var optionScopes = []optionScope{
 	{
 		"job", reflect.TypeFor[config.ScrapeConfig](),
 		"global: {scrape_interval: 500ms}\nscrape_configs: [{job_name: j, %s}]", jobFails,
-		union(scrapeOptions, connectionOptions(jobFails, targetDown, noTargets), map[string]prometheusOption{
+		union(scrapeOptions, connectionOptions(jobFails, targetDown, noTargets), optionRows{
 			"job_name":                           {valid: "j"},
 			"honor_labels":                       {valid: "true"},
 			"honor_timestamps":                   {valid: "false"},
@@ -103,13 +106,16 @@ var optionScopes = []optionScope{
 			"metric_relabel_configs":             {valid: relabeling},
 		}),
 	},
-	{"alerting", reflect.TypeFor[config.AlertingConfig](), "alerting: {%s}", alertingFails, map[string]prometheusOption{
+	{"alerting", reflect.TypeFor[config.AlertingConfig](), "alerting: {%s}", alertingFails, optionRows{
 		"alert_relabel_configs": {valid: relabeling},
-		"alertmanagers":         {valid: "[{static_configs: [{targets: }]}]", dangling: map[string]effect{"[{}]": alertingFails}},
+		"alertmanagers": {
+			valid: "[{static_configs: [{targets: }]}]", dangling: map[string]effect{"[{}]": alertingFails},
+		},
 	}},
 	{
-		"alertmanager", reflect.TypeFor[config.AlertmanagerConfig](), "alerting: {alertmanagers: [{%s}]}", alertingFails,
-		union(connectionOptions(alertingFails, deliveryFails, alertingFails), map[string]prometheusOption{
+		"alertmanager", reflect.TypeFor[config.AlertmanagerConfig](),
+		"alerting: {alertmanagers: [{%s}]}", alertingFails,
+		union(connectionOptions(alertingFails, deliveryFails, alertingFails), optionRows{
 			"sigv4":                 {valid: "{region: a}", effect: leftOut},
 			"path_prefix":           {valid: "/a", dangling: map[string]effect{"/gone": deliveryFails}},
 			"timeout":               {valid: "1s"},
@@ -119,8 +125,12 @@ var optionScopes = []optionScope{
 	},
 }
 
+var fileList = prometheusOption{
+	valid: "[]", dangling: map[string]effect{"[gone.yml]": fileFails, "[gone/*.yml]": leftOut},
+}
+
 // scrapeOptions are in global and in jobs.
-var scrapeOptions = map[string]prometheusOption{
+var scrapeOptions = optionRows{
 	"scrape_interval":                    {valid: "20s"},
 	"scrape_timeout":                     {valid: "100ms"},
 	"scrape_protocols":                   {valid: "[PrometheusProto]"},
@@ -142,10 +152,10 @@ var scrapeOptions = map[string]prometheusOption{
 
 // connectionOptions are in jobs and in Alertmanagers. The arguments are the effects of a client or discovery that
 // fails, of a request that fails, and of finding no target.
-func connectionOptions(fails, request, empty effect) map[string]prometheusOption {
+func connectionOptions(fails, request, empty effect) optionRows {
 	const proxy = "proxy_url: 'http://LIVE'"
 	one := func(value string, e effect) map[string]effect { return map[string]effect{value: e} }
-	return map[string]prometheusOption{
+	return optionRows{
 		"scheme":            {valid: "https", dangling: one("htp", request)},
 		"basic_auth":        {valid: "{username: a}", dangling: one("{username: a, password_file: gone}", request)},
 		"authorization":     {valid: "{credentials: a}", dangling: one("{credentials_file: gone}", request)},
@@ -156,7 +166,8 @@ func connectionOptions(fails, request, empty effect) map[string]prometheusOption
 			dangling: one("{client_id: a, client_secret: b, token_url: 'http://DEAD'}", request),
 		},
 		"tls_config": {
-			valid: "{server_name: a}", dangling: map[string]effect{"{ca_file: gone}": fails, "{cert_file: gone, key_file: gone}": fails},
+			valid:    "{server_name: a}",
+			dangling: map[string]effect{"{ca_file: gone}": fails, "{cert_file: gone, key_file: gone}": fails},
 		},
 		"follow_redirects":       {valid: "false"},
 		"enable_http2":           {valid: "false"},
@@ -175,13 +186,13 @@ func connectionOptions(fails, request, empty effect) map[string]prometheusOption
 		"http_sd_configs": {valid: "[{url: 'http://LIVE'}]", dangling: map[string]effect{
 			"[{url: 'http://DEAD'}]": fails, "[{url: 'http://LIVE', tls_config: {ca_file: gone}}]": fails,
 		}},
-		"dns_sd_configs":        {valid: "[{names: [a]}]"}, // It needs a name server: see the tests of scraping and finder.
+		"dns_sd_configs":        {valid: "[{names: [a]}]"}, // Running it takes a name server.
 		"kubernetes_sd_configs": {valid: "[{role: pod}]", effect: fails},
 	}
 }
 
-func union(tables ...map[string]prometheusOption) map[string]prometheusOption {
-	all := map[string]prometheusOption{}
+func union(tables ...optionRows) optionRows {
+	all := optionRows{}
 	for _, table := range tables {
 		maps.Copy(all, table)
 	}
@@ -251,10 +262,49 @@ func TestEveryPrometheusOption(t *testing.T) {
 				t.Parallel()
 				checkOption(t, scope, name, file)
 				for value, want := range option.dangling {
-					awaitEffect(t, file(value), want)
+					t.Log(file(value))
+					awaitEffect(t, map[string]string{optionPrometheus: writeAlone(t, file(value))}, want)
 				}
 			})
 		}
+	}
+}
+
+// TestEveryMonitoringOption gives the node's own options values that are wrong or point at nothing. The tests of
+// ownership have them missing on one node.
+func TestEveryMonitoringOption(t *testing.T) {
+	t.Parallel()
+	dead := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(dead.Close)
+	gone := filepath.Join(t.TempDir(), "gone")
+	table := map[string]struct {
+		dangling string
+		effect   effect
+	}{
+		optionPrometheus: {gone, fileFails},
+		optionWebhook:    {dead.URL, deliveryFails},
+		optionTemplate:   {gone, deliveryFails},
+		optionHeartbeat:  {dead.URL, beatFails},
+	}
+	for _, option := range options() {
+		row, known := table[option.Name]
+		if !known && (strings.HasPrefix(option.Name, "ALERT_") || strings.HasPrefix(option.Name, "PROMETHEUS_")) {
+			t.Errorf("the table lacks the option %s", option.Name)
+		}
+		if !known {
+			continue
+		}
+		t.Run(option.Name, func(t *testing.T) {
+			t.Parallel()
+			if _, err := load(map[string]string{option.Name: "htp://a"}, nil); err == nil && row.dangling == dead.URL {
+				t.Error("a wrong URL is accepted")
+			}
+			environment := map[string]string{option.Name: row.dangling}
+			if option.Name == optionTemplate {
+				environment[optionWebhook] = dead.URL
+			}
+			awaitEffect(t, environment, row.effect)
+		})
 	}
 }
 
@@ -303,20 +353,27 @@ func effectOf(failures []target.Failure, s *setup.Setup) effect {
 	return works
 }
 
-// awaitEffect runs a node with a file until it shows an effect.
-func awaitEffect(t *testing.T, file string, want effect) {
+// writeAlone returns the path of a prometheus.yml in a folder of its own.
+func writeAlone(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "prometheus.yml")
-	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "PROMETHEUS_CONFIG": path})
+	return path
+}
+
+// awaitEffect runs a node with options until it shows an effect.
+func awaitEffect(t *testing.T, options map[string]string, want effect) {
+	t.Helper()
+	options["STORAGE"], options["SHARDS"] = "memory", "1"
+	n := newNode(t, options)
 	err := during(t, n, func() {
 		var got effect
 		for deadline := time.After(30 * time.Second); got != want; got = observeEffect(t, n) {
 			select {
 			case <-deadline:
-				t.Errorf("%s\nhas the effect %q, want %q", file, got, want)
+				t.Errorf("effect %q, want %q", got, want)
 				return
 			case <-time.After(50 * time.Millisecond):
 			}
@@ -337,13 +394,14 @@ func observeEffect(t *testing.T, n *Node) effect {
 	if _, stopsHeartbeat := target.Uncovered(m.failures()); stopsHeartbeat && m.findFailures() != "" {
 		return effectOf(m.ownFailures(), nil)
 	}
-	if m.monitoring.notifying.managers.Count() > 0 {
+	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || sending.pulse != nil || n.webhook != nil {
 		ask(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 	}
 	var found effect
+	shown := []effect{leftOut, noTargets, targetDown, deliveryFails, beatFails}
 	for _, check := range n.checks() {
 		code := effect(check.Code)
-		if slices.Contains([]effect{leftOut, noTargets, targetDown, deliveryFails}, code) && check.Find() != "" {
+		if slices.Contains(shown, code) && check.Find() != "" {
 			found = cmp.Or(found, code)
 		}
 	}

@@ -32,3 +32,11 @@ func JobsWithoutTargets(jobs []string) string {
 	}
 	return "jobs have no target after discovery and relabeling: " + first(jobs)
 }
+
+// HeartbeatFails judges the last call of ALERT_HEARTBEAT_URL. A service that never got a call may never miss one.
+func HeartbeatFails(err error) string {
+	if err == nil {
+		return ""
+	}
+	return "calls of ALERT_HEARTBEAT_URL fail, so an outage of this cluster may go unnoticed: " + err.Error()
+}

@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,8 @@ func TestConfigurationProblems(t *testing.T) {
 	f(health.ConfigurationFails(nil), "")
 	f(health.ConfigurationFails(one), ": no CA (on a, b)")
 	f(health.ConfigurationFails(slices.Repeat(one, 7)), "(on a, b); and 2 more")
+	f(health.HeartbeatFails(nil), "")
+	f(health.HeartbeatFails(errors.New("404")), ": 404")
 	f(health.JobsWithoutTargets(nil), "")
 	f(health.JobsWithoutTargets([]string{"a", "b"}), ": a, and 1 other")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -38,10 +39,13 @@ type PulseConfig struct {
 }
 
 // Pulse calls an address each minute while people would learn of alerts. Somebody outside notices when that ends.
-type Pulse struct{ c PulseConfig }
+type Pulse struct {
+	c       PulseConfig
+	failure atomic.Pointer[error] // the result of the last call
+}
 
 // NewPulse returns a pulse. Run it on every node.
-func NewPulse(c PulseConfig) *Pulse { return &Pulse{c} }
+func NewPulse(c PulseConfig) *Pulse { return &Pulse{c: c} }
 
 // Run beats until ctx ends.
 func (p *Pulse) Run(ctx context.Context) error {
@@ -84,7 +88,17 @@ func (p *Pulse) beat(ctx context.Context) error {
 	if err := p.c.Delivering(ctx); err != nil {
 		return err
 	}
-	return p.c.Beat(ctx)
+	err = p.c.Beat(ctx)
+	p.failure.Store(&err)
+	return err
+}
+
+// Failure returns why the last call of the address failed, or nil if it succeeded or another node makes the calls.
+func (p *Pulse) Failure() error {
+	if err := p.failure.Load(); err != nil && p.c.Leads() {
+		return *err
+	}
+	return nil
 }
 
 // Unsent returns why no Alertmanager takes what this node sends, or "". One that does is enough.

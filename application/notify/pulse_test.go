@@ -71,3 +71,30 @@ func (b *broken) Failing() []notice.Answer {
 	down := notice.Answer{Err: fault.New(fault.Unavailable, "test", "down")}
 	return []notice.Answer{down, down}[:b.failing]
 }
+
+// TestPulseReportsFailedCalls has an address that rejects the calls of the first minute.
+func TestPulseReportsFailedCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, fixed := clock{time.Now().Add(-time.Hour)}, time.Now().Add(time.Minute)
+		evaluated := inbound.RuleOverview{Report: rule.Report{Groups: []rule.GroupStatus{{Node: "n"}}}}
+		p := notify.NewPulse(notify.PulseConfig{
+			Leads:      func() bool { return true },
+			Groups:     func(context.Context) (inbound.RuleOverview, error) { return evaluated, nil },
+			Delivering: func(context.Context) error { return nil },
+			Beat: func(context.Context) error {
+				if time.Now().Before(fixed) {
+					return errors.New("404")
+				}
+				return nil
+			},
+			Clock: c, Timer: c, Report: func(string, error) {},
+		})
+		go func() { _ = p.Run(t.Context()) }()
+		for _, fails := range []bool{true, false} {
+			time.Sleep(42 * time.Second)
+			if err := p.Failure(); (err != nil) != fails {
+				t.Errorf("Failure()=%v, want an error: %v", err, fails)
+			}
+		}
+	})
+}
