@@ -93,14 +93,15 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 	}
 	put := func(name, content string) { check(os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600)) }
 	dangle := func(name string) {
-		check(errors.Join(os.RemoveAll(filepath.Join(folder, name)), os.Symlink("nowhere", filepath.Join(folder, name))))
+		check(os.RemoveAll(filepath.Join(folder, name)))
+		check(os.Symlink("nowhere", filepath.Join(folder, name)))
 	}
 	check(os.Mkdir(filepath.Join(folder, "jobs"), 0o750))
 	put("prometheus.yml", "rule_files: [rule*.yml]\nscrape_config_files: [jobs/*.yml]")
 	put("jobs/a.yml", "scrape_configs: [{job_name: a, bearer_token_file: token}]")
 	put("rules.yml", "groups: [{name: g}]")
 	dangle("rules-lock.yml")
-	n := newNode(t, map[string]string{"STORAGE": "memory", "PROMETHEUS_CONFIG": filepath.Join(folder, "prometheus.yml")})
+	n := newNode(t, map[string]string{"STORAGE": "memory", optionPrometheus: filepath.Join(folder, "prometheus.yml")})
 	defer func() { check(n.close.run()) }()
 	expect := func(reason string) {
 		t.Helper()
@@ -111,7 +112,8 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 		if found := n.findRefusedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
 			t.Fatalf("%d jobs, %d groups, problem %q, want 1, 1 and %s", len(jobs), len(groups), found, reason)
 		}
-		if got, want := jobs[0].HTTPClientConfig.Authorization.CredentialsFile, filepath.Join(folder, "jobs/token"); got != want {
+		got := jobs[0].HTTPClientConfig.Authorization.CredentialsFile
+		if want := filepath.Join(folder, "jobs/token"); got != want {
 			t.Errorf("the token is in %s, want %s", got, want)
 		}
 	}

@@ -83,16 +83,22 @@ type scrapeHistory struct {
 }
 
 // LastScrapes waits for no leader: after a failure some shards have none yet.
-func (h scrapeHistory) LastScrapes(ctx context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error) {
+func (h scrapeHistory) LastScrapes(
+	ctx context.Context, at time.Time, lookback time.Duration,
+) (map[string]time.Time, error) {
 	const ifUp = "timestamp(" + target.HealthMetric + ") * " + target.HealthMetric
-	q := promql.Question{Text: ifUp, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None)}
+	q := promql.Question{
+		Text: ifUp, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None),
+	}
 	found := map[string]time.Time{}
-	err := h.each(ctx, q, func(s prompromql.Sample) { found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5)) })
+	err := h.each(ctx, q, func(s prompromql.Sample) {
+		found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5))
+	})
 	return found, err
 }
 
 // SamplesAt looks back one millisecond, the resolution of scrapes.
-func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.Time) (found prompromql.Vector, err error) {
+func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.Time) (prompromql.Vector, error) {
 	ofRules := map[string]bool{"ALERTS": true, "ALERTS_FOR_STATE": true}
 	groups, _ := h.book.Groups()
 	for _, g := range groups {
@@ -101,7 +107,8 @@ func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.T
 		}
 	}
 	q := promql.Question{Text: selector, Start: at, End: at, Lookback: time.Millisecond}
-	err = h.each(ctx, q, func(s prompromql.Sample) {
+	var found prompromql.Vector
+	err := h.each(ctx, q, func(s prompromql.Sample) {
 		if !ofRules[s.Metric.Get(model.MetricNameLabel)] {
 			found = append(found, prompromql.Sample{Metric: s.Metric, F: s.F})
 		}

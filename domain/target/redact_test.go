@@ -22,11 +22,13 @@ func TestRedact(t *testing.T) {
 	f(`Get "http://me:hunter2@host:80/a": EOF`, `Get "http://me:xxxxx@host:80/a": EOF`)
 	f("http://me@example.org:a@b@host/ http://:c@host", "http://me@example.org:xxxxx@host/ http://:xxxxx@host")
 	f(`"me:hunter2@host/metrics" is not a valid hostname`, `"me:xxxxx@host/metrics" is not a valid hostname`)
-	f(`parse "http://me:ab/c d@host": invalid port ":ab" after host`, `parse "http://me:xxxxx@host": invalid port after host`)
+	f(`parse "http://me:ab/c d@host": invalid port ":ab" after host`,
+		`parse "http://me:xxxxx@host": invalid port after host`)
 	f(`parse "http://me:a%zz@host": invalid URL escape "%zz"`, `parse "http://me:xxxxx@host": invalid URL escape`)
 	f("http://me:hunter2%40host:80/metrics", "http://me:xxxxx%40host:80/metrics")
 	f("http://host/?format=text&api_key=a%2Fb&x=1", "http://host/?format=text&api_key=xxxxx&x=1")
-	f("http://host:1/?target=https%3A%2F%2Fme%3Ahunter2%40site", "http://host:1/?target=https%3A%2F%2Fme%3Axxxxx%40site")
+	f("http://host:1/?target=https%3A%2F%2Fme%3Ahunter2%40site",
+		"http://host:1/?target=https%3A%2F%2Fme%3Axxxxx%40site")
 	for _, harmless := range []string{
 		"http://host:9115/probe?module=a%zz&target=me%40example.org", "http://[::1]:80/a@b", "http://me@host:80/",
 		"nginx:1.29@sha256:0123",

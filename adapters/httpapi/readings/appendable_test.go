@@ -141,7 +141,8 @@ func TestAppendersShareWrites(t *testing.T) {
 		}
 		errs := a.CommitAll(all)
 		if to.writes != writes || to.samples != 2 || errs[0] != nil || rejected(errs[1]) != 1 || errs[2] != nil {
-			t.Errorf("slots %v: %d writes with %d samples, %v; want %d with 2", slots, to.writes, to.samples, errs, writes)
+			t.Errorf("slots %v: %d writes with %d samples, %v; want %d with 2",
+				slots, to.writes, to.samples, errs, writes)
 		}
 	}
 	f([]metric.Timestamp{1, 1, 1}, nil, 1)

@@ -35,7 +35,8 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 	atOnce(len(groups), func(n int) {
 		g := groups[n]
 		if len(g.members) > 1 {
-			if results, err := a.share(g.members); err == nil || isPassing(err) { // any other reason may be in one of them
+			results, err := a.share(g.members)
+			if err == nil || isPassing(err) { // any other reason may be in one of them
 				for k, p := range g.members {
 					*g.errs[k] = cmp.Or(err, results[k])
 					_ = p.Rollback() // never fails

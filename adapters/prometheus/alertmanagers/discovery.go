@@ -46,7 +46,9 @@ func (s *Sender) Run(ctx context.Context, source *setup.Source, logger *slog.Log
 }
 
 // follow sends to the Alertmanagers of one setup, until ctx ends or changed is closed.
-func (s *Sender) follow(ctx context.Context, current *setup.Setup, discoveries *finder.Finder, changed <-chan struct{}) {
+func (s *Sender) follow(
+	ctx context.Context, current *setup.Setup, discoveries *finder.Finder, changed <-chan struct{},
+) {
 	sets, where := []*set{}, map[string]discovery.Configs{}
 	for i, c := range current.Config.AlertingConfig.AlertmanagerConfigs {
 		one := &set{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c}

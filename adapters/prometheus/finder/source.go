@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// The pause before a failed discovery is restarted doubles from retryMin to retryMax.
-	retryMin = time.Second
-	retryMax = 30 * time.Second
+	// The pause before a failed discovery is restarted doubles from retryFirst to retryMax.
+	retryFirst = time.Second
+	retryMax   = 30 * time.Second
 	// recoveredAfter is how long a restarted discovery must stay without an error after its first result.
 	recoveredAfter = time.Second
 )
@@ -40,13 +40,13 @@ type source struct {
 
 // run discovers targets until ctx ends.
 func (s *source) run(ctx context.Context) {
-	for pause := retryMin; ctx.Err() == nil; {
+	for pause := retryFirst; ctx.Err() == nil; {
 		pause = min(2*s.attempt(ctx, pause), retryMax)
 	}
 }
 
 // attempt runs one discoverer until ctx ends, or for a pause beyond its first error. It returns that pause, which is
-// retryMin if the discoverer had worked before.
+// retryFirst if the discoverer had worked before.
 func (s *source) attempt(ctx context.Context, pause time.Duration) time.Duration {
 	ctx, stop := context.WithCancel(ctx)
 	errs := make(errorSink, 1)
@@ -72,7 +72,7 @@ func (s *source) attempt(ctx context.Context, pause time.Duration) time.Duration
 				s.finder.update(func() { s.failure = err })
 			}
 		case <-recovered:
-			pause = retryMin
+			pause = retryFirst
 			s.recover(delivered)
 		case groups, open := <-updates:
 			if !open {

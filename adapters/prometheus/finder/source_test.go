@@ -73,7 +73,8 @@ func TestFailingDiscoveryKeepsTargetsAndRecovers(t *testing.T) {
 				found = append(found, g.Source)
 			}
 			slices.Sort(found)
-			if got := fmt.Sprint(f.Failures()["job"]); strings.Join(found, " ") != groups || !strings.HasSuffix(got, failure) {
+			got := fmt.Sprint(f.Failures()["job"])
+			if strings.Join(found, " ") != groups || !strings.HasSuffix(got, failure) {
 				t.Errorf("%q: groups %v, failure %s, want %s and %s", script, found, got, groups, failure)
 			}
 			if starts := d.starts.Load(); starts > 15 {

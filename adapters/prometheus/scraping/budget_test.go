@@ -66,7 +66,7 @@ func TestSeriesOfOtherWritersAreNotInherited(t *testing.T) {
 	}
 }
 
-// TestWaitingScrapesFitIntoTheBudget counts how many scrapes of a target begin while none is stored.
+// TestWaitingScrapesFitIntoTheBudget counts how many scrapes of a target begin while only the first is stored.
 func TestWaitingScrapesFitIntoTheBudget(t *testing.T) {
 	f := someTarget(t, "", "host:1")
 	for sampleBytes, want := range map[int64]int{10: commitsMax, 3000: 2, 6400: 1} {
@@ -81,7 +81,7 @@ func TestWaitingScrapesFitIntoTheBudget(t *testing.T) {
 				entered++
 			}
 			if entered != want+1 {
-				t.Errorf("with %d bytes each, %d scrapes began, want %d and one after the first was stored", sampleBytes, entered, want)
+				t.Errorf("with %d bytes each, %d scrapes began, want %d", sampleBytes, entered, want+1)
 			}
 		})
 	}

@@ -117,8 +117,9 @@ func TestJobWithoutClientIsDownAndRetried(t *testing.T) {
 
 func TestFirstOfEqualSeriesCounts(t *testing.T) {
 	t.Parallel()
+	const dropID = "metric_relabel_configs: [{action: labeldrop, regex: id}]"
 	for name, c := range map[string]struct{ settings, body, metric, dropped string }{
-		"relabeling":      {"metric_relabel_configs: [{action: labeldrop, regex: id}]", "a{id=\"1\"} 7\na{id=\"2\"} 8\n", "a", "dropped 1 "},
+		"relabeling":      {dropID, "a{id=\"1\"} 7\na{id=\"2\"} 8\n", "a", "dropped 1 "},
 		"other spelling":  {"", "a 7\na{} 8\na{b=\"\"} 9\n", "a", "dropped 2 "},
 		"equal timestamp": {"", "a 7 1000\na 7 2000\na 8 1000\n", "a", "dropped 1 "},
 		"its own up":      {"", "up 7\n", "up", ""},
@@ -146,14 +147,16 @@ func (a failingCommit) Commit() error { return a.err }
 
 func TestDroppedSamplesShow(t *testing.T) {
 	t.Parallel()
+	const three = "a 1\nb 1\nc 1\n"
+	rejected := &target.RejectedError{Samples: 2, Reason: errors.New("series limit")}
 	ahead := fmt.Sprintf("a 1\nb 1 %d\n", time.Now().Add(time.Hour).UnixMilli())
 	for want, c := range map[string]struct {
 		body   string
 		commit error
 	}{
 		"dropped 1 of the samples: b: the timestamp is more than 10m ahead": {ahead, nil},
-		"dropped 2 of the samples: series limit":                            {"a 1\nb 1\nc 1\n", &target.RejectedError{Samples: 2, Reason: errors.New("series limit")}},
-		"dropped 3 of the samples: disk full":                               {"a 1\nb 1\nc 1\n", errors.New("disk full")},
+		"dropped 2 of the samples: series limit":                            {three, rejected},
+		"dropped 3 of the samples: disk full":                               {three, errors.New("disk full")},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

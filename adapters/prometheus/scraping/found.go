@@ -71,8 +71,8 @@ type found struct {
 	failure  error // why it is not even asked
 }
 
-// findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report. The error
-// names those that are invalid.
+// findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report.
+// The error names those that are invalid.
 func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, report *target.Report) error {
 	var invalid []string
 	b := labels.NewBuilder(labels.EmptyLabels())

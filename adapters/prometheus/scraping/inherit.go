@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// lookbackMin is how far back a node looks for the last scrapes of targets with short intervals.
-	lookbackMin = 5 * time.Minute
+	// lookbackFloor is how far back a node looks for the last scrapes of targets with short intervals.
+	lookbackFloor = 5 * time.Minute
 	// heirsMax bounds the targets whose series one query reads.
 	heirsMax = 64
 	// Queries for inherited series are tried inheritAttempts times, for inheritTimeout each.
@@ -38,7 +38,7 @@ type History interface {
 
 // lookbackOf returns how long ago the last scrape of one of the targets may be if one was missed.
 func lookbackOf(targets []*found) time.Duration {
-	lookback := lookbackMin
+	lookback := lookbackFloor
 	for _, f := range targets {
 		lookback = max(lookback, 3*f.interval)
 	}

@@ -44,7 +44,8 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	defer server.Close()
 	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &counted{}
 	s := New(Config{
-		Appender: toNowhere, Logger: slog.New(slog.DiscardHandler), Now: func() (time.Time, bool) { return time.Now(), true },
+		Appender: toNowhere, Logger: slog.New(slog.DiscardHandler),
+		Now:  func() (time.Time, bool) { return time.Now(), true },
 		Room: func(func()) (Share, bool) { return share, true },
 	})
 	l := newLoop(s, f)

@@ -42,7 +42,8 @@ func someTarget(t *testing.T, setting, address string) *found {
 	}
 	all := map[string]*found{}
 	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(address)}}}
-	if err := findTargets(&job{config: c.ScrapeConfigs[0]}, []*targetgroup.Group{group}, all, &target.Report{}); err != nil {
+	j := &job{config: c.ScrapeConfigs[0]}
+	if err := findTargets(j, []*targetgroup.Group{group}, all, &target.Report{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range all {
@@ -62,7 +63,8 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 		targets = append(targets, someTarget(t, setting, "127.0.0.1:1"))
 	}
 	lines := []string{
-		"a V", "up V", `a{b="1"} V`, `a{b="1",} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.", "# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
+		"up V", `a{b="1",} V`,
+		"a V", `a{b="1"} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.", "# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
 		"# TYPE h histogram\n" + `h_bucket{le="+Inf"} 1` + "\nh_sum V\nh_count 1",
 	}
 	odd := []string{

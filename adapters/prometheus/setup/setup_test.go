@@ -194,13 +194,15 @@ func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
 	f := func(entries string, want int, wantsOne, fails bool) {
 		t.Helper()
 		s, folder := open(t)
-		if err := use(t, s, folder, "scrape_configs: [{job_name: a}]\nalerting:\n  alertmanagers:\n"+entries); err != nil {
+		const before = "scrape_configs: [{job_name: a}]\nalerting:\n  alertmanagers:\n"
+		if err := use(t, s, folder, before+entries); err != nil {
 			t.Fatal(err)
 		}
 		got := s.Current()
 		if len(got.Config.ScrapeConfigs) != 1 || len(got.Config.AlertingConfig.AlertmanagerConfigs) != want ||
 			got.WantsAlertmanager() != wantsOne || (len(got.Failures) > 0) != fails {
-			t.Errorf("%s: wants an Alertmanager: %v, failures %v in\n%v", entries, got.WantsAlertmanager(), got.Failures, got.Config)
+			t.Errorf("%s: wants an Alertmanager: %v, failures %v in\n%v",
+				entries, got.WantsAlertmanager(), got.Failures, got.Config)
 		}
 	}
 	f("  - static_configs:\n    - targets:\n      # - alertmanager:9093\n", 1, false, false) // Prometheus' stock file
