@@ -39,6 +39,15 @@ func TestWhatIsPushedDown(t *testing.T) {
 	}
 }
 
+// TestBoundsAreTimestamps looks for the conversion of each row's time in DuckDB's plan.
+func TestBoundsAreTimestamps(t *testing.T) {
+	const text = "EXPLAIN FROM cpu WHERE now() > time AND time BETWEEN now() - INTERVAL 1 DAY AND to_timestamp(5)"
+	got, err := run(t, newSource(), text, statement.CSV)
+	if err != nil || !strings.Contains(got, "FILTER") || strings.Contains(got, "ZONE") {
+		t.Errorf("%s%v, want a filter without time zones", got, err)
+	}
+}
+
 // TestWhatNeedsSamples has statements whose results would be wrong over partials.
 func TestWhatNeedsSamples(t *testing.T) {
 	for _, text := range []string{

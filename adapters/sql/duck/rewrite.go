@@ -12,13 +12,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// rewrite replaces SHOW TABLES, and the SELECTs that can read partial aggregates in place of samples. It returns the
-// tree of the statement that is to run, and sets its SQL.
+// rewrite replaces SHOW TABLES, the SELECTs that can read partial aggregates in place of samples, and bounds of time
+// that are slow to compare. It returns the tree of the statement that is to run, and sets its SQL.
 func (r *run) rewrite(original node) (node, error) {
 	parsed := original.clone()
-	candidates := r.candidates(parsed)
-	lists := tableLists(parsed)
-	if len(candidates) == 0 && len(lists) == 0 {
+	candidates, lists, bounds := r.candidates(parsed), tableLists(parsed), r.zonedBounds(parsed)
+	if len(candidates)+len(lists)+len(bounds) == 0 {
 		return original, nil
 	}
 	want, err := r.db.describe(r.sql) // errors are about what the client wrote, and come before any work of the nodes
@@ -30,18 +29,16 @@ func (r *run) rewrite(original node) (node, error) {
 			return nil, err
 		}
 	}
-	pushed := 0
+	steps := r.steps
 	for _, c := range candidates {
-		done, err := r.pushDown(c.query, c.plan)
-		if err != nil {
+		if err := r.pushDown(c.query, c.plan); err != nil {
 			return nil, err
 		}
-		if done {
-			pushed++
-		}
 	}
-	if pushed == 0 && len(lists) == 0 {
-		return original, nil
+	for _, bound := range bounds {
+		if err := r.castToTimestamp(bound); err != nil {
+			return nil, err
+		}
 	}
 	err = r.adopt(parsed, want)
 	switch {
@@ -50,7 +47,10 @@ func (r *run) rewrite(original node) (node, error) {
 	case len(lists) > 0:
 		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid, "SHOW TABLES cannot be a part of this statement")
 	}
-	r.steps = []step{{keyScan, "the statement needs the samples: " + err.Error()}}
+	r.steps = steps
+	for _, c := range candidates {
+		r.obstacles[c.plan.request.Select.Metric] = err.Error()
+	}
 	return original, nil
 }
 
@@ -89,37 +89,38 @@ func (r *run) candidates(parsed node) (found []candidate) {
 }
 
 // pushDown has the nodes compute the partials of a SELECT and makes it read these, unless they exceed a limit.
-func (r *run) pushDown(query node, p *pushdown) (done bool, err error) {
+func (r *run) pushDown(query node, p *pushdown) error {
 	response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
 	if err != nil {
-		return false, err
+		return err
 	}
 	if response.Declined != "" {
 		r.obstacles[p.request.Select.Metric] = "the partials exceed a limit: " + response.Declined
-		return false, nil
+		return nil
 	}
 	r.hold(response.Series)
 	partials := heldTable(p.partialColumns(), response.Series)
 	function, err := r.register("partials", partials)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if aligned, err := r.alignedInZones(function, p.request.Window, p.zones); !aligned {
+	aligned, err := r.alignedInZones(function, p.request.Window, p.zones)
+	if !aligned {
 		r.obstacles[p.request.Select.Metric] = "a time zone had an unusual offset"
-		return false, err
+		return err
 	}
 	r.steps = append(r.steps, partialsStep(&p.request, partials.rows))
 	if err := r.nameColumns(query); err != nil {
-		return false, err
+		return err
 	}
 	for _, m := range p.merges {
 		if err := r.merge(m); err != nil {
-			return false, err
+			return err
 		}
 	}
 	from := query.child("from_table")
 	from["alias"] = p.table
-	return true, r.readFrom(from, function+"()")
+	return r.readFrom(from, function+"()")
 }
 
 // partialColumns returns the columns of the table of partials.

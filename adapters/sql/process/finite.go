@@ -1,6 +1,10 @@
 package process
 
-import "io"
+import (
+	"bytes"
+	"io"
+	"slices"
+)
 
 // finiteJSON replaces the numbers that JSON does not have by null. DuckDB writes them as NaN and Infinity.
 type finiteJSON struct {
@@ -13,7 +17,28 @@ type finiteJSON struct {
 
 // Write implements io.Writer.
 func (f *finiteJSON) Write(b []byte) (int, error) {
+	// No string spans lines, so whole lines without such a number need no closer look.
+	first, last := bytes.IndexByte(b, '\n')+1, bytes.LastIndexByte(b, '\n')+1
+	lines := b[first:last]
 	f.text = f.text[:0]
+	f.replace(b[:first])
+	if slices.ContainsFunc(suspects, func(word []byte) bool { return bytes.Contains(lines, word) }) {
+		f.replace(lines)
+	} else {
+		f.text = append(f.text, lines...)
+	}
+	f.replace(b[last:])
+	if _, err := f.to.Write(f.text); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// suspects are parts of all words that endWord replaces.
+var suspects = [][]byte{[]byte("NaN"), []byte("nan"), []byte("Inf"), []byte("inf")}
+
+// replace appends b with the replacements.
+func (f *finiteJSON) replace(b []byte) {
 	for _, c := range b {
 		if f.inText {
 			f.text = append(f.text, c)
@@ -29,10 +54,6 @@ func (f *finiteJSON) Write(b []byte) (int, error) {
 		f.text = append(f.text, c)
 		f.inText = c == '"'
 	}
-	if _, err := f.to.Write(f.text); err != nil {
-		return 0, err
-	}
-	return len(b), nil
 }
 
 // endWord appends the word. None is at the end of a result, which is an array.

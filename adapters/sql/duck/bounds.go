@@ -1,0 +1,49 @@
+package duck
+
+import (
+	"fmt"
+	"strings"
+)
+
+// zonedBounds returns the constants of the type TIMESTAMPTZ that WHERE clauses use as bounds of time, such as
+// now() - INTERVAL 1 DAY. To compare with one, DuckDB converts the time of each row with a calendar, which takes several
+// times as long as the rest of a scan.
+func (r *run) zonedBounds(parsed node) (bounds []node) {
+	var visit func(condition node)
+	add := func(left node, others ...node) {
+		path := left.list("column_names")
+		if len(path) == 0 || !sameName(fmt.Sprint(path[len(path)-1]), columnTime) {
+			return
+		}
+		for _, other := range others {
+			kind, _ := r.constants.evaluate("typeof($x)", other)
+			if kind == "TIMESTAMP WITH TIME ZONE" {
+				bounds = append(bounds, other)
+			}
+		}
+	}
+	visit = func(n node) {
+		switch kind := n.text("type"); {
+		case n.text("class") == "CONJUNCTION":
+			n.each(visit)
+		case kind == "COMPARE_BETWEEN":
+			add(n.child("input"), n.child("lower"), n.child("upper"))
+		case strings.HasPrefix(kind, "COMPARE_LESSTHAN"), strings.HasPrefix(kind, "COMPARE_GREATERTHAN"):
+			add(n.child("left"), n.child("right"))
+			add(n.child("right"), n.child("left"))
+		}
+	}
+	parsed.walk(func(n node) { visit(n.child("where_clause")) })
+	return bounds
+}
+
+// castToTimestamp wraps an expression in a cast. The time zone is UTC, so a comparison with it has the same result.
+func (r *run) castToTimestamp(expression node) error {
+	cast, err := r.renderer.parseExpression("CAST(NULL AS TIMESTAMP)")
+	if err != nil {
+		return err
+	}
+	cast["child"] = map[string]any(expression.clone())
+	expression.become(cast)
+	return nil
+}
