@@ -22,6 +22,10 @@ type scan struct {
 	}
 }
 
+// rowsOfOneSeries is from how many rows on a vector ends with its series. Its tags are constants then, which DuckDB
+// hashes and compares once, while fewer rows do not pay for the overhead of a vector.
+const rowsOfOneSeries = 512
+
 // next returns the next rows, at most rowsMax. It returns none only at the end of the table.
 func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 	m := &s.mu
@@ -40,6 +44,9 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 		series := &m.series[0]
 		if m.column == len(series.Columns) {
 			m.series, m.column = m.series[1:], 0
+			if rows >= rowsOfOneSeries {
+				break
+			}
 			continue
 		}
 		samples := &series.Columns[m.column]
