@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/analysis"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
@@ -77,6 +78,7 @@ var queryLimits = []limit{
 	{"tags of a metric that is such a table, or is asked for as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
 	{"memory of a statement: an eighth of all, at most", byteSize(statementMemoryMax), statement.ErrTooLarge},
+	{"memory of the processes of all statements: three eighths of all, at most", byteSize(process.ResidentShares * statementMemoryMax), statement.ErrTooLarge},
 	{"states of all patterns of a PromQL query", promql.StatesMax, promql.ErrTooManyStates},
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},

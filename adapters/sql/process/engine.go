@@ -14,6 +14,7 @@ import (
 	"io"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
@@ -36,7 +37,7 @@ const spareIdleMax = time.Hour
 
 // Options configure an Engine.
 type Options struct {
-	// MemoryBytesMax bounds DuckDB's memory for one statement, in addition to that of its samples.
+	// MemoryBytesMax bounds DuckDB's memory for one statement. All other limits on memory are multiples of it.
 	MemoryBytesMax int64
 	// Threads compute a statement.
 	Threads int
@@ -50,10 +51,11 @@ type Options struct {
 
 // Engine starts the processes. It is safe for concurrent use.
 type Engine struct {
-	options Options
-	warn    sync.Once     // of what is missing
-	wanted  chan struct{} // signals to Run that a statement has begun
-	mu      struct {
+	options  Options
+	warn     sync.Once     // of what is missing
+	wanted   chan struct{} // signals to Run that a statement has begun
+	resident atomic.Int64  // bytes of all processes that run a statement
+	mu       struct {
 		sync.Mutex
 		spare *sandbox // started for the next statement; nil if there is none
 	}
@@ -151,9 +153,16 @@ func (e *Engine) RunStatement(ctx context.Context, s statement.Statement, source
 	if s.Format() == statement.JSON {
 		to = &finiteJSON{to: to}
 	}
-	var copying sync.WaitGroup
-	copying.Go(func() {
+	var tasks sync.WaitGroup
+	watching, stopWatching := context.WithCancel(ctx)
+	tasks.Go(func() {
+		defer stopWatching() // the result ends with the process
 		if _, err := io.Copy(to, process.result); err != nil {
+			cancel(err)
+		}
+	})
+	tasks.Go(func() {
+		if err := e.watchMemory(watching, process.cmd.Process.Pid); err != nil {
 			cancel(err)
 		}
 	})
@@ -164,7 +173,7 @@ func (e *Engine) RunStatement(ctx context.Context, s statement.Statement, source
 	if err != nil {
 		process.kill()
 	}
-	copying.Wait()
+	tasks.Wait()
 	ended := process.wait()
 	switch {
 	case ctx.Err() != nil:

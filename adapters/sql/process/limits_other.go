@@ -14,6 +14,8 @@ func limitProcess(wire.Setup) error { return nil }
 // fence returns what holds a process in on Linux.
 func fence() (missing []string) { return []string{"Landlock and seccomp, which only Linux has"} }
 
+func residentBytes(int) int64 { return 0 }
+
 func wasKilled(*os.ProcessState) bool { return false }
 
 func ownProgram() (string, error) { return os.Executable() }
