@@ -70,7 +70,7 @@ var queryLimits = []limit{
 	{"groups x windows with exact quantiles", aggregate.PlannedCellsMax, aggregate.ErrTooManyPlanned},
 	{"values held to find quantiles", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
-	{"samples that a PromQL query or a statement reads", rawdata.SamplesMax, rawdata.ErrTooMany},
+	{"samples that a PromQL query or an export reads", rawdata.SamplesMax, rawdata.ErrTooMany},
 	{"metrics that a PromQL query selects, unless newest samples answer it", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
 	{"a statement in SQL", byteSize(statement.TextBytesMax), errArgument},

@@ -199,7 +199,8 @@ func (r *run) adopt(parsed node, want []column) error {
 		for i := range want {
 			names[i] = fmt.Sprintf("#%d AS %s", i+1, quoteName(want[i].name))
 		}
-		sql, positions = "SELECT "+strings.Join(names, ", ")+" FROM ("+sql+")", map[string]string{}
+		r.wrapper = "SELECT " + strings.Join(names, ", ") + " FROM ("
+		sql = r.wrapper + sql + ")"
 	}
 	r.sql, r.positions = sql, positions
 	return nil

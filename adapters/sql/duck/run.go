@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -49,7 +50,8 @@ type run struct {
 	constants *constants
 
 	sql       string            // that DuckDB runs
-	positions map[string]string // in the client's statement, of those in sql; nil if sql is that statement
+	wrapper   string            // with which sql begins, if it restores the names of columns
+	positions map[string]string // in the client's statement, of those after wrapper; nil if sql is that statement
 
 	columns   map[string][]column // of the metrics that the statement names
 	tables    map[string]*table   // their samples
@@ -133,7 +135,7 @@ func (r *run) located(err error, before string) error {
 	if !errors.As(err, &e) || PositionOf(e) <= len(before) {
 		return err
 	}
-	position := strconv.Itoa(PositionOf(e) - len(before) - 1)
+	position := strconv.Itoa(PositionOf(e) - len(before) - utf8.RuneCountInString(r.wrapper) - 1)
 	if r.positions != nil {
 		position = r.positions[position]
 	}
