@@ -153,21 +153,29 @@ func TestGapsInScrapesFalsifyNoAlert(t *testing.T) {
 	rate := rule.Input{Range: m, SpansGaps: true}
 	rateOfDay := rule.Input{Range: 24 * time.Hour, SpansGaps: true}
 	f("no gap", &scenario{finds: []span{{m, 10 * m}}, wait: m}, "2m0s 10m0s")
-	f("does not resolve", &scenario{outage: outage, input: rate,
-		finds: []span{{m, 5*m + 30*time.Second}, {20*m + 45*time.Second, end}}}, "1m0s")
+	f("does not resolve", &scenario{
+		outage: outage, input: rate,
+		finds: []span{{m, 5*m + 30*time.Second}, {20*m + 45*time.Second, end}},
+	}, "1m0s")
 	f("does not start", &scenario{outage: outage, finds: []span{{7 * m, 20 * m}}}, "")
 	f("does not advance", &scenario{outage: outage, finds: []span{{4 * m, end}}, wait: 3 * m}, "22m15s")
 	f("resolves afterwards", &scenario{outage: outage, finds: []span{{m, 10 * m}}}, "1m0s 20m15s")
 	f("starts afterwards", &scenario{outage: outage, input: rateOfDay, finds: []span{{10 * m, end}}}, "20m15s")
-	f("a long range waits five minutes", &scenario{outage: outage, input: rule.Input{Range: time.Hour},
-		finds: []span{{10 * m, end}}}, "25m0s")
+	f("a long range waits five minutes", &scenario{
+		outage: outage, input: rule.Input{Range: time.Hour},
+		finds: []span{{10 * m, end}},
+	}, "25m0s")
 	f("through a recording rule", &scenario{outage: outage, recorded: true, finds: []span{{7 * m, 21 * m}}}, "")
-	f("with an offset", &scenario{outage: span{5 * m, 8 * m}, input: rule.Input{Offset: 10 * m},
-		finds: []span{{16 * m, 18 * m}}}, "")
+	f("with an offset", &scenario{
+		outage: span{5 * m, 8 * m}, input: rule.Input{Offset: 10 * m},
+		finds: []span{{16 * m, 18 * m}},
+	}, "")
 	f("pushed samples catch up", &scenario{outage: outage, pushed: true, finds: []span{{7 * m, 15 * m}}, wait: m},
 		"8m0s 15m0s")
-	f("scrapes are not stored", &scenario{lost: span{5 * m, 35 * m}, instance: "a",
-		finds: []span{{m, 10 * m}, {35 * m, end}}}, "1m0s")
+	f("scrapes are not stored", &scenario{
+		lost: span{5 * m, 35 * m}, instance: "a",
+		finds: []span{{m, 10 * m}, {35 * m, end}},
+	}, "1m0s")
 	f("another target", &scenario{lost: span{5 * m, 35 * m}, instance: "b", finds: []span{{m, 10 * m}}}, "1m0s 10m0s")
 
 	removed := func(at time.Duration) bool { return at > 5*m }

@@ -9,7 +9,7 @@ const (
 	// TagsMax bounds the number of tags of one series.
 	TagsMax = 500
 	// TagKeyBytesMax bounds a tag key, in bytes of UTF-8.
-	TagKeyBytesMax = 4 << 10
+	TagKeyBytesMax = NameBytesMax
 	// SeriesKeyBytesMax bounds the canonical text of a series, in bytes.
 	SeriesKeyBytesMax = 128 << 10
 	// BatchSamplesMax bounds the samples of one write.

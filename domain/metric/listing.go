@@ -64,7 +64,7 @@ func NewListing(spec ListingSpec) (Listing, error) {
 		return Listing{}, fault.Field("key", "does not go with the kind", "a tag key to list its values, and only there")
 	}
 	if spec.Key != "" {
-		if err := checkText("key", "", spec.Key, TagKeyBytesMax); err != nil {
+		if err := checkName("key", spec.Key); err != nil {
 			return Listing{}, err
 		}
 	}

@@ -95,7 +95,7 @@ func compile(m Matcher) (compiled, error) {
 	if m.Op < MatchAnyOf || m.Op > MatchNotPattern {
 		return compiled{}, fault.Field("tags", "are matched by the unknown comparison "+strconv.Itoa(int(m.Op)), "a comparison that this release knows")
 	}
-	if err := checkText(m.Field, "", m.Key, TagKeyBytesMax); err != nil {
+	if err := checkName(m.Field, m.Key); err != nil {
 		return compiled{}, err
 	}
 	if m.Op == MatchPattern || m.Op == MatchNotPattern {

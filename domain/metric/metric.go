@@ -22,7 +22,7 @@ type Metric struct{ text string }
 
 // New checks text and returns the metric of that name, or a fault.Invalid that names the field metric_name.
 func New(text string) (Metric, error) {
-	if err := checkText("metric_name", "", text, NameBytesMax); err != nil {
+	if err := checkName("metric_name", text); err != nil {
 		return Metric{}, err
 	}
 	return Metric{text: text}, nil
@@ -37,23 +37,24 @@ func (n Metric) Clone() Metric { return Metric{text: strings.Clone(n.text)} }
 // IsZero reports whether n was never built.
 func (n Metric) IsZero() bool { return n.text == "" }
 
-// checkText returns nil or a fault.Invalid about the field prefix+name; it allocates only then.
-func checkText(prefix, name, text string, bytesMax int) error {
+// checkName checks a metric name or a tag key. It returns nil or a fault.Invalid about the field;
+// it allocates only then.
+func checkName(field, text string) error {
 	var problem string
 	switch {
 	case text == "":
 		problem = "is empty"
-	case len(text) > bytesMax:
+	case len(text) > NameBytesMax:
 		problem = "is " + strconv.Itoa(len(text)) + " bytes long"
 	case !isPlain(text):
 		problem = "holds control characters or invalid UTF-8"
 	default:
 		return nil
 	}
-	return fault.Field(prefix+name, problem, "1 to "+strconv.Itoa(bytesMax)+" bytes of UTF-8 without control characters")
+	return fault.Field(field, problem, "1 to "+strconv.Itoa(NameBytesMax)+" bytes of UTF-8 without control characters")
 }
 
-// checkValue is checkText for the value of a tag, which may hold control characters.
+// checkValue is checkName for the value of a tag, which may hold control characters.
 func checkValue(prefix, name, value string) error {
 	var problem string
 	switch {

@@ -44,7 +44,7 @@ func NewTags(tags []Tag) (Tags, error) {
 	}
 	sorted := make([]CheckedTag, len(tags))
 	for i, t := range tags {
-		if err := checkText("tags key", "", t.Key, TagKeyBytesMax); err != nil {
+		if err := checkName("tags key", t.Key); err != nil {
 			return Tags{}, err
 		}
 		if err := checkValue("tags.", t.Key, t.Value); err != nil {

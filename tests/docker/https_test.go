@@ -99,7 +99,7 @@ func (s *stack) startWithWebhook(ctx context.Context, t *testing.T, webhook, bun
 	})
 	if bundle != "" {
 		file := filepath.Join(t.TempDir(), "bundle.crt")
-		if err := os.WriteFile(file, []byte(bundle), 0o644); err != nil { //nolint:gosec // The container's user reads it.
+		if err := os.WriteFile(file, []byte(bundle), 0o644); err != nil { // The container's user reads it.
 			t.Fatal(err)
 		}
 		s.do(ctx, t, "docker", "cp", file, id+":"+bundlePath)

@@ -215,7 +215,7 @@ func (b *budget) query(next template.QueryFunc) template.QueryFunc {
 		}
 		size := 0
 		for _, s := range found {
-			size += sampleBytes + int(s.Metric.ByteSize()) //nolint:gosec // far below the range of int
+			size += sampleBytes + int(s.Metric.ByteSize())
 		}
 		return found, b.charge(size)
 	}
