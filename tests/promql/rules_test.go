@@ -212,6 +212,7 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 	}
 	query := vectors(prometheus, s)
 	evaluator := rules.New(rules.Config{
+		Book: rules.NewBook(),
 		Engine: ruleengine.New(ruleengine.Config{
 			Query: query, Histogram: encode,
 			Surroundings: func() ruleengine.Surroundings {
