@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
+	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/node"
 	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
 )
@@ -85,10 +88,18 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 	}
 }
 
-// post returns the body of a successful response.
+// post returns the body of a successful response. It retries while the cluster elects leaders; repeated lines replace
+// their samples.
 func post(t *testing.T, c *node.Client, path, body string) string {
 	t.Helper()
-	a, err := c.Do(t.Context(), http.MethodPost, path, body, "Content-Type", "text/plain")
+	var a node.Answer
+	err := fleet.Await(t.Context(), healMax, func(ctx context.Context) (err error) {
+		a, err = c.Do(ctx, http.MethodPost, path, body, "Content-Type", "text/plain")
+		if err == nil && a.Status == http.StatusServiceUnavailable {
+			return errors.New(a.Body)
+		}
+		return err
+	})
 	if err != nil || a.Status/100 != 2 {
 		t.Fatalf("%s %.1000s\n%d %s %v", path, body, a.Status, a.Body, err)
 	}

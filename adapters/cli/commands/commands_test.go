@@ -131,6 +131,8 @@ func TestSQL(t *testing.T) {
 	f.expect("sql TABLE/**/cpu -o table", 0, "HOST   MEAN\na     1.235\n-         2", "POST /sql?format=csv TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o parquet", 0, f.answers["POST /sql"], "POST /sql?format=parquet TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o arrow", 0, f.answers["POST /sql"], "POST /sql?format=arrow TABLE/**/cpu")
+	f.answers["POST /sql"] = "explain_key,explain_value\nscan,samples\nphysical_plan,\"one\ntwo\x1b\"\n"
+	f.expect("sql EXPLAIN -o table", 0, "samples\none\ntwo\ufffd", "POST /sql?format=csv EXPLAIN")
 	f.answers["POST /sql"] = `400 {"error":{"code":"invalid_statement","message":"syntax error","position":3}}`
 	f.expect("sql TBALE", 2, "syntax error", "POST /sql?format=json TBALE")
 	f.expect("sql x -o xml", 2, "table, json or csv")

@@ -15,12 +15,17 @@ func (r *run) zonedBounds(parsed node) (bounds []node) {
 		if len(path) == 0 || !sameName(fmt.Sprint(path[len(path)-1]), columnTime) {
 			return
 		}
+		var zoned []node
 		for _, other := range others {
-			kind, _ := r.constants.evaluate("typeof($x)", other)
-			if kind == "TIMESTAMP WITH TIME ZONE" {
-				bounds = append(bounds, other)
+			at, known := r.constants.instant(other)
+			if !known { // it may need the type of the other bound of BETWEEN, as a string with the name of a zone does
+				return
+			}
+			if at.zoned {
+				zoned = append(zoned, other)
 			}
 		}
+		bounds = append(bounds, zoned...)
 	}
 	visit = func(n node) {
 		switch kind := n.text("type"); {

@@ -8,13 +8,9 @@ import (
 )
 
 // steady are the functions that return the same at each call in a statement, as far as times are made of them.
-var steady = map[string]bool{
-	"now": true, "get_current_timestamp": true, "current_timestamp": true, "transaction_timestamp": true, "current_date": true, "today": true,
-	"+": true, "-": true, "*": true, "/": true, "trunc": true, "date_trunc": true, "make_timestamp": true, "make_date": true,
-	"to_timestamp": true, "epoch_ms": true, "ago": true, "to_years": true, "to_months": true, "to_weeks": true, "to_days": true,
-	"to_hours": true, "to_minutes": true, "to_seconds": true, "to_milliseconds": true, "to_microseconds": true,
-	"time_bucket": true, "timezone": true, "local_time": true, "greatest": true, "least": true,
-}
+var steady = setOf(`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
+	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours to_minutes
+	to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`)
 
 // constants evaluates the expressions of a statement that have the same value for all rows.
 type constants struct {
@@ -80,17 +76,21 @@ func (c *constants) evaluate(template string, expression node) (text string, kno
 }
 
 // instant is a time in microseconds, rounded in both directions: it may be more precise than timestamps are.
-type instant struct{ floor, ceiling int64 }
+type instant struct {
+	floor, ceiling int64
+	kind           string // the first word of its type
+	zoned          bool
+}
 
 // instant returns the time that an expression is when it is compared with the column time.
 func (c *constants) instant(expression node) (at instant, known bool) {
-	const rounded = "CAST($x AS TIMESTAMP)"
-	text, known := c.evaluate(
-		"printf('%d %d %d', epoch_us("+rounded+"), ("+rounded+" > $x)::INT, ("+rounded+" < $x)::INT)", expression)
+	const template = `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT, ($x::TIMESTAMP < $x)::INT,
+		typeof($x))`
+	text, known := c.evaluate(template, expression)
 	var micros, above, below int64
-	_, err := fmt.Sscan(text, &micros, &above, &below)
-	known = known && err == nil && micros > math.MinInt64+2 && micros < math.MaxInt64-2
-	return instant{floor: micros - above, ceiling: micros + below}, known
+	_, err := fmt.Sscan(text, &micros, &above, &below, &at.kind)
+	at.floor, at.ceiling, at.zoned = micros-above, micros+below, strings.HasSuffix(text, "WITH TIME ZONE")
+	return at, known && err == nil && micros > math.MinInt64+2 && micros < math.MaxInt64-2
 }
 
 // interval returns the microseconds of an interval. A month counts as a whole number of days.

@@ -16,10 +16,10 @@ import (
 )
 
 // blank matches white space or a comment.
-const blank = `(?:\s|--[^\n]*\n|/\*.*?\*/)`
+const blank = `(?:\s|--[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)`
 
 // explainPrefix matches the beginning of EXPLAIN, which DuckDB cannot return as a syntax tree.
-var explainPrefix = regexp.MustCompile(`(?is)^` + blank + `*EXPLAIN\b(` + blank + `+ANALY[SZ]E\b)?`)
+var explainPrefix = regexp.MustCompile(`(?i)^` + blank + `*EXPLAIN\b(` + blank + `+ANALY[SZ]E\b)?`)
 
 // cutExplain returns a statement with spaces in place of EXPLAIN, so that positions stay, and the keywords that it cut.
 func cutExplain(text string) (rest, keywords string) {

@@ -126,13 +126,22 @@ func (p *pushdown) visitCondition(n node) {
 			p.visitCondition(condition)
 		}
 	case kind == "COMPARE_BETWEEN" && p.isColumn(n.child("input"), columnTime):
-		if !p.compare(n.child("input"), "COMPARE_GREATERTHANOREQUALTO", n.child("lower")) ||
-			!p.compare(n.child("input"), "COMPARE_LESSTHANOREQUALTO", n.child("upper")) {
+		lower, knownLower := p.constants.instant(n.child("lower"))
+		upper, knownUpper := p.constants.instant(n.child("upper"))
+		// The bounds get a common type, with which a string would keep its nanoseconds.
+		if !knownLower || !knownUpper || upper.kind == "TIMESTAMP_NS" && lower.kind == "VARCHAR" {
 			p.reject(needsTime)
 		}
-	case p.compare(left, kind, right), p.compare(right, mirrored[kind], left):
+		limitTime(&p.request.Select, "COMPARE_GREATERTHANOREQUALTO", lower)
+		limitTime(&p.request.Select, "COMPARE_LESSTHANOREQUALTO", upper)
 	default:
-		p.visitExpression(n, columnsFirst)
+		if p.constants.isSteady(left) && mirrored[kind] != "" {
+			kind, left, right = mirrored[kind], right, left
+		}
+		applied := p.compare(left, kind, right)
+		if !applied {
+			p.visitExpression(n, columnsFirst)
+		}
 	}
 }
 

@@ -30,6 +30,8 @@ func TestMetricsAreTables(t *testing.T) {
 		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND '1970-01-01 01:00+01'":                                           "n\n2\n",
 		"SELECT count(*) AS n FROM cpu WHERE time < TIMESTAMP '1970-01-01T05:30:02+05:30' AND host <> 'é'":                                                    "n\n3\n",
 		"SELECT count(*) AS n FROM cpu WHERE time IN ('1970-01-01 01:00:00+01:00') AND host <> '1970-01-01 01:00:00+01:00'":                                   "n\n2\n",
+		"/* a */ SELECT 1 AS /* b */ explain": "explain\n1\n",
+		"SELECT count(*) AS n FROM cpu WHERE time BETWEEN '1970-01-01 01:00:01 Europe/Berlin' AND now()": "n\n3\n",
 		"SHOW TABLES;": "name\ncpu\nhttp.time\nmem\n",
 		"SELECT t.name FROM (SHOW TABLES FROM main) t WHERE name LIKE 'm%'":                   "name\nmem\n",
 		"SELECT column_names[3:] AS c, column_types[2:3] AS t FROM (SHOW ALL TABLES) LIMIT 1": "c,t\n\"[host, zone]\",\"[DOUBLE, VARCHAR]\"\n",
