@@ -48,7 +48,9 @@ func (r reader) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.
 // evaluator reads three samples for each query, which has no result.
 type evaluator struct{}
 
-func (evaluator) Evaluate(context.Context, statement.PromQL, consistency.Requirement, outbound.ResultFunc) (int64, error) {
+func (evaluator) Evaluate(
+	context.Context, statement.PromQL, consistency.Requirement, outbound.ResultFunc,
+) (int64, error) {
 	return 3, nil
 }
 
@@ -82,7 +84,8 @@ func TestTables(t *testing.T) {
 		}
 		return source.PromQL(ctx, statement.PromQL{Text: "up"}, nil)
 	}
-	if n, err := analysis.New(r, evaluator{}, engine(use)).RunStatement(t.Context(), request(t), io.Discard); n != 3 || err != nil {
+	n, err := analysis.New(r, evaluator{}, engine(use)).RunStatement(t.Context(), request(t), io.Discard)
+	if n != 3 || err != nil {
 		t.Errorf("read %d samples, %v, want 3", n, err)
 	}
 	wide := func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
@@ -90,7 +93,8 @@ func TestTables(t *testing.T) {
 		return err
 	}
 	r.tags = make([]string, statement.TagsMax+1)
-	if _, err := analysis.New(r, nil, engine(wide)).RunStatement(t.Context(), request(t), io.Discard); !errors.Is(err, statement.ErrTooWide) {
+	_, err = analysis.New(r, nil, engine(wide)).RunStatement(t.Context(), request(t), io.Discard)
+	if !errors.Is(err, statement.ErrTooWide) {
 		t.Errorf("%v, want %v", err, statement.ErrTooWide)
 	}
 }

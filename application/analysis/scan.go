@@ -69,7 +69,8 @@ func (s *scan) read(ctx context.Context, selector rawdata.Selector, use func(*ra
 	if err != nil {
 		return nil, err
 	}
-	answer, release, err := s.tables.reader.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: s.tables.need})
+	request := inbound.SamplesRequest{Query: query, Requirement: s.tables.need}
+	answer, release, err := s.tables.reader.Samples(ctx, request)
 	if err != nil {
 		return s.splitAfter(ctx, selector, err)
 	}

@@ -130,7 +130,8 @@ func TestScansHaveEachSampleOnce(t *testing.T) {
 			s.add(t, fmt.Sprintf(tags, i), times, []float64{1, 1, 1, math.NaN()}[random.IntN(4)])
 		}
 		from, to := metric.Timestamp(-random.Int64N(spans[seed%4])), metric.Timestamp(random.Int64N(spans[seed/4%4]))
-		span, err := aggregate.NewTimeRange([]*metric.Timestamp{nil, &from}[seed/16%2], []*metric.Timestamp{nil, &to}[seed/32%2])
+		span, err := aggregate.NewTimeRange([]*metric.Timestamp{nil, &from}[seed/16%2],
+			[]*metric.Timestamp{nil, &to}[seed/32%2])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -160,7 +161,8 @@ func TestPagesAreFull(t *testing.T) {
 		}
 		_, largest, err := scanAll(t, s, aggregate.Everything())
 		if err != nil || largest > 100 || s.reads > 2*9000/100 {
-			t.Errorf("%d series: %d pages of at most %d samples, %v, want about 90 of 100", series, s.reads, largest, err)
+			t.Errorf("%d series: %d pages of at most %d samples, %v, want about 90 of 100", series, s.reads, largest,
+				err)
 		}
 		name, _ := metric.New("m")
 		count, err := (&tables{reader: s}).Count(t.Context(), rawdata.Selector{Metric: name})

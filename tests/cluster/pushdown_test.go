@@ -53,10 +53,13 @@ func TestBytesToGateway(t *testing.T) {
 	scanned := received(http.MethodPost, "/sql", fmt.Sprintf(hourly, "median(value)"))
 	t.Logf("%9d bytes for SQL that scans all %d samples", scanned, series*samples)
 	for name, bytes := range map[string]int64{
-		"SQL avg and max by namespace and hour": received(http.MethodPost, "/sql", fmt.Sprintf(hourly, "avg(value), max(value)")),
-		"the same by /aggregate":                received(http.MethodGet, "/aggregate?metric=requests&group_by=namespace&window=1h&agg=avg,max", ""),
+		"SQL avg and max by namespace and hour": received(http.MethodPost, "/sql",
+			fmt.Sprintf(hourly, "avg(value), max(value)")),
+		"the same by /aggregate": received(http.MethodGet,
+			"/aggregate?metric=requests&group_by=namespace&window=1h&agg=avg,max", ""),
 		"PromQL " + rates + " in 73 steps": received(http.MethodGet,
-			fmt.Sprintf("/api/v1/query_range?query=%s&start=%d&end=%d&step=300", url.QueryEscape(rates), begin, end), ""),
+			fmt.Sprintf("/api/v1/query_range?query=%s&start=%d&end=%d&step=300", url.QueryEscape(rates), begin, end),
+			""),
 		"the same by promql() in SQL": received(http.MethodPost, "/sql",
 			fmt.Sprintf("FROM promql('%s', to_timestamp(%d), to_timestamp(%d), 300)", rates, begin, end)),
 	} {

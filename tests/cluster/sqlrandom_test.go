@@ -23,7 +23,8 @@ import (
 var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomSQL for each cluster and storage")
 
 // TestRandomSQL runs random statements twice: as they are, and with the metric in a subquery. That hides it from the
-// pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a run.
+// pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a
+// run.
 func TestRandomSQL(t *testing.T) {
 	t.Parallel()
 	seed := cmp.Or(*seedFlag, rand.Uint64())
@@ -141,10 +142,14 @@ type sqlGenerator struct {
 func (g *sqlGenerator) samples() string {
 	var lines strings.Builder
 	begin := time.Date(2024, 10, 26, 20, 0, 0, 0, time.UTC)
-	for _, tags := range []string{"", ",host=a,zone=x", ",host=b,zone=x", ",host=B,zone=y", ",host=c", ",zone=y,value=v"} {
+	for _, tags := range []string{
+		"", ",host=a,zone=x", ",host=b,zone=x", ",host=B,zone=y", ",host=c",
+		",zone=y,value=v",
+	} {
 		at := begin.Add(time.Duration(g.IntN(100)) * time.Minute)
 		for range 2000 {
-			at = at.Add(oneOf(g, 0, time.Microsecond, 15*time.Second, time.Minute, time.Minute, 83_456*time.Millisecond))
+			at = at.Add(oneOf(g, 0, time.Microsecond, 15*time.Second, time.Minute, time.Minute,
+				83_456*time.Millisecond))
 			switch g.IntN(200) {
 			case 0:
 				at = at.Add(11 * time.Hour)
@@ -244,7 +249,8 @@ func (g *sqlGenerator) where() string {
 	conditions := append(g.several(0, 2, g.timeCondition), g.several(0, 1, g.tagCondition)...)
 	if g.IntN(4) == 0 {
 		conditions = append(conditions, g.rarely(
-			"value "+oneOf(g, ">", ">=", "<", "<=", "=", "<>")+" "+oneOf(g, "0", "-3.25", "5e1", "'12.5'", "10 / 4", "1000"),
+			"value "+oneOf(g, ">", ">=", "<", "<=", "=", "<>")+" "+oneOf(g, "0", "-3.25", "5e1", "'12.5'", "10 / 4",
+				"1000"),
 			"value BETWEEN 0 AND 10", "(value > 70 OR host = 'a')", "value > 0 AND value < 9",
 		))
 	}
@@ -255,14 +261,16 @@ func (g *sqlGenerator) where() string {
 }
 
 func (g *sqlGenerator) tagCondition() string {
-	return oneOf(g, "host = 'a'", "'b' = m.host", "host IN ('a', 'B', '')", "host <> 'a'", "zone IS NULL", "host ILIKE 'b'",
+	return oneOf(g, "host = 'a'", "'b' = m.host", "host IN ('a', 'B', '')", "host <> 'a'", "zone IS NULL",
+		"host ILIKE 'b'",
 		"(host = 'c' OR zone = 'y')", "host NOT IN ('c')", "host = 'none'", "host = 'b' COLLATE NOCASE")
 }
 
 func (g *sqlGenerator) timeCondition() string {
 	comparison := oneOf(g, " > ", " >= ", " < ", " <= ")
 	return g.rarely(oneOf(g,
-		"time"+comparison+g.time(), "time"+comparison+g.time(), g.time()+comparison+"m.time", "time"+oneOf(g, " = ", " > ")+g.time(),
+		"time"+comparison+g.time(), "time"+comparison+g.time(), g.time()+comparison+"m.time",
+		"time"+oneOf(g, " = ", " > ")+g.time(),
 		"time BETWEEN "+g.time()+" AND DATE '2024-11-01'", "date_trunc('hour', time)"+comparison+g.time(),
 		"time < now() - INTERVAL 1 DAY",
 	), "time <> "+g.time(), "time + INTERVAL 1 HOUR"+comparison+g.time())
@@ -273,7 +281,8 @@ func (g *sqlGenerator) time() string {
 	const form = "2006-01-02 15:04:05.999999999"
 	at := oneOf(g, g.times...)
 	zoned := at.In(time.FixedZone("", oneOf(g, 7200, -12600))).Format(time.RFC3339Nano)
-	return oneOf(g, "'"+at.Format(form)+"'", "'"+zoned+"'", "TIMESTAMPTZ '"+zoned+"'", "DATE '"+at.Format(time.DateOnly)+"'",
+	return oneOf(g, "'"+at.Format(form)+"'", "'"+zoned+"'", "TIMESTAMPTZ '"+zoned+"'",
+		"DATE '"+at.Format(time.DateOnly)+"'",
 		"TIMESTAMP '"+at.Truncate(time.Hour).Format(form)+"' - INTERVAL 1 HOUR",
 		"'"+at.Add(oneOf[time.Duration](g, -600, -1, 1, 600)).Format(form)+"'::TIMESTAMP_NS")
 }

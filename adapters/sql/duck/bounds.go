@@ -6,8 +6,8 @@ import (
 )
 
 // zonedBounds returns the constants of the type TIMESTAMPTZ that WHERE clauses use as bounds of time, such as
-// now() - INTERVAL 1 DAY. To compare with one, DuckDB converts the time of each row with a calendar, which takes several
-// times as long as the rest of a scan.
+// now() - INTERVAL 1 DAY. To compare with one, DuckDB converts the time of each row with a calendar, which takes
+// several times as long as the rest of a scan.
 func (r *run) zonedBounds(parsed node) (bounds []node) {
 	var visit func(condition node)
 	add := func(left node, others ...node) {

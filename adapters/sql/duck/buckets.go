@@ -18,7 +18,8 @@ const (
 // units has the length of the windows within which a part of a time does not change. Each is a unit of date_trunc and
 // date_part, or a function.
 var units = map[string]int64{
-	"second": second, "minute": minute, "hour": hour, "day": day, "week": day, "month": day, "quarter": day, "year": day,
+	"second": second, "minute": minute, "hour": hour, "day": day, "week": day, "month": day, "quarter": day,
+	"year":   day,
 	"decade": day, "isoyear": day, "yearweek": day, "weekofyear": day, "dow": day, "isodow": day, "dayofweek": day,
 	"weekday": day, "doy": day, "dayofyear": day, "dayofmonth": day, "dayname": day, "monthname": day, "last_day": day,
 }
@@ -34,7 +35,8 @@ func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
 		return width, width > 0
 	}
 	arguments := nodes(of.list("children"))
-	if of.text("class") != "FUNCTION" || !strings.EqualFold(of.text("function_name"), "local_time") || !isPlainCall(of) ||
+	if of.text("class") != "FUNCTION" || !strings.EqualFold(of.text("function_name"), "local_time") ||
+		!isPlainCall(of) ||
 		len(arguments) != 2 || !p.isColumn(arguments[0], columnTime) {
 		return 0, false
 	}
@@ -76,7 +78,8 @@ func (r *run) alignedInZones(partials string, window int64, zones []string) (boo
 		misaligned, _, err := r.db.query(fmt.Sprintf(`SELECT count(*)::VARCHAR
 			FROM (SELECT DISTINCT time_bucket(to_microseconds(%[1]d), time) AS start FROM %[2]s())
 			WHERE epoch_us(local_time(start, %[3]s)) %% %[1]d <> 0
-			OR local_time(start + to_microseconds(%[1]d - 1), %[3]s) <> local_time(start, %[3]s) + to_microseconds(%[1]d - 1)`,
+			OR local_time(start + to_microseconds(%[1]d - 1), %[3]s)
+				<> local_time(start, %[3]s) + to_microseconds(%[1]d - 1)`,
 			window, partials, quoteText(zone)))
 		if err != nil || misaligned != "0" {
 			return false, err

@@ -9,8 +9,8 @@ import (
 
 // steady are the functions that return the same at each call in a statement, as far as times are made of them.
 var steady = setOf(`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
-	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours to_minutes
-	to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`)
+	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours
+	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`)
 
 // constants evaluates the expressions of a statement that have the same value for all rows.
 type constants struct {
@@ -84,8 +84,8 @@ type instant struct {
 
 // instant returns the time that an expression is when it is compared with the column time.
 func (c *constants) instant(expression node) (at instant, known bool) {
-	const template = `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT, ($x::TIMESTAMP < $x)::INT,
-		typeof($x))`
+	const template = `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT,
+		($x::TIMESTAMP < $x)::INT, typeof($x))`
 	text, known := c.evaluate(template, expression)
 	var micros, above, below int64
 	_, err := fmt.Sscan(text, &micros, &above, &below, &at.kind)

@@ -39,8 +39,6 @@ const explainAnalyze = "EXPLAIN ANALYZE "
 // step is a row of the result of EXPLAIN.
 type step struct{ key, value string }
 
-const keyScan = "scan"
-
 // explain replaces the statement by one that returns how it is computed.
 func (r *run) explain(keywords string) error {
 	plan, _, err := r.db.query(keywords + r.sql)
@@ -58,7 +56,8 @@ func (r *run) explain(keywords string) error {
 			samples = fmt.Sprint(t.read.Load(), " samples")
 		}
 		obstacle := cmp.Or(r.obstacles[name], "no SELECT aggregates only this metric")
-		steps = append(steps, step{keyScan, "The nodes stream " + samples + " of " + describeSelect(t.selected) + ", because " + obstacle})
+		text := fmt.Sprintf("The nodes stream %s of %s, because %s", samples, describeSelect(t.selected), obstacle)
+		steps = append(steps, step{"scan", text})
 	}
 	key := "physical_plan"
 	if keywords == explainAnalyze {

@@ -10,8 +10,8 @@
 //  5. selects finds the times and tags that the rest of the statement can need (select.go).
 //  6. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //
-// Use it in a process of its own, as package process does: DuckDB does not count all of its memory, and some functions do
-// not end when they are interrupted. ../DESIGN.md has the reasons.
+// Use it in a process of its own, as package process does: DuckDB does not count all of its memory, and some functions
+// do not end when they are interrupted. ../DESIGN.md has the reasons.
 package duck
 
 import (
@@ -151,7 +151,8 @@ func (i *instance) describe(sql string) (columns []column, err error) {
 	}
 	for c := range mapping.PreparedStatementColumnCount(prepared) {
 		columns = append(columns, column{
-			name: mapping.PreparedStatementColumnName(prepared, c), kind: mapping.PreparedStatementColumnType(prepared, c),
+			name: mapping.PreparedStatementColumnName(prepared, c),
+			kind: mapping.PreparedStatementColumnType(prepared, c),
 		})
 	}
 	return columns, nil

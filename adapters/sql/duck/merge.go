@@ -58,7 +58,8 @@ var synonyms = map[string]string{
 	"mean": "avg", "favg": "avg", "fsum": "sum", "kahan_sum": "sum", "sumkahan": "sum",
 	"argmin": "arg_min", "min_by": "arg_min", "argmax": "arg_max", "max_by": "arg_max",
 
-	"count()": "count_star()", "count(value)": "count_star()", "count(time)": "count_star()", "count(1)": "count_star()",
+	"count()": "count_star()", "count(value)": "count_star()", "count(time)": "count_star()",
+	"count(1)":                   "count_star()",
 	"first(value ORDER BY time)": "arg_min(value, time)", "last(value ORDER BY time DESC)": "arg_min(value, time)",
 	"last(value ORDER BY time)": "arg_max(value, time)", "first(value ORDER BY time DESC)": "arg_max(value, time)",
 }

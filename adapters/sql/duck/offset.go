@@ -61,6 +61,9 @@ func (i *instance) registerTimeCasts() error {
 	return nil
 }
 
+// raftmetrics_cast_time is the cast of a vector of strings, each of which has 16 bytes.
+//
+//nolint:gosec // DuckDB's memory for count rows, and a message that it copies
 //export raftmetrics_cast_time
 func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output unsafe.Pointer) C.bool {
 	from, to := mapping.Vector{Ptr: input}, mapping.Vector{Ptr: output}
@@ -72,25 +75,25 @@ func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output 
 	var number int64
 	var err error
 	parsed, success := false, true
-	texts := unsafe.Slice((*[2]uint64)(mapping.VectorGetData(from)), count) //nolint:gosec // DuckDB's strings of 16 bytes
+	texts := unsafe.Slice((*[2]uint64)(mapping.VectorGetData(from)), count)
 	for row := range texts {
 		if valid != nil && !mapping.ValidityRowIsValid(valid, mapping.IdxT(row)) {
 			setNull(to, row)
 			continue
 		}
 		if !parsed || texts[row] != previous {
-			number, err = parseTime(mapping.StringTData((*mapping.StringT)(unsafe.Pointer(&texts[row]))), kind) //nolint:gosec // as above
+			number, err = parseTime(mapping.StringTData((*mapping.StringT)(unsafe.Pointer(&texts[row]))), kind)
 			parsed, previous = true, texts[row]
 		}
 		switch {
 		case err != nil:
 			message := append([]byte(err.Error()), 0)
-			C.duckdb_cast_function_set_row_error(info, (*C.char)(unsafe.Pointer(&message[0])), C.uint64_t(row), output) //nolint:gosec // copied
+			C.duckdb_cast_function_set_row_error(info, (*C.char)(unsafe.Pointer(&message[0])), C.uint64_t(row), output)
 			success = false
 		case kind == mapping.TypeDate:
-			unsafe.Slice((*int32)(numbers), count)[row] = int32(number) //nolint:gosec // DuckDB's memory for count rows
+			unsafe.Slice((*int32)(numbers), count)[row] = int32(number)
 		default:
-			unsafe.Slice((*int64)(numbers), count)[row] = number //nolint:gosec // as above
+			unsafe.Slice((*int64)(numbers), count)[row] = number
 		}
 	}
 	return C.bool(success)
@@ -131,7 +134,8 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 	case kind != mapping.TypeDate:
 		return written - offset, nil
 	case utc < written*day || utc >= (written+1)*day:
-		return 0, fmt.Errorf("%q is on another date in UTC; write TIMESTAMPTZ %s for the instant, or DATE '%s' for the date",
+		return 0, fmt.Errorf(
+			"%q is on another date in UTC; write TIMESTAMPTZ %s for the instant, or DATE '%s' for the date",
 			text, quoteText(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
 	}
 	return written, nil
@@ -141,7 +145,8 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 var offsetEnd = regexp.MustCompile(`:[\d.]+[+-]\d`)
 
 func invalidTime(text string, kind mapping.Type) error {
-	return fmt.Errorf("invalid %s field format: %q, expected format is %s", timeTypes[kind].name, text, timeTypes[kind].format)
+	return fmt.Errorf("invalid %s field format: %q, expected format is %s", timeTypes[kind].name, text,
+		timeTypes[kind].format)
 }
 
 // defaultCast casts a string as DuckDB does by itself. It makes a list of it, because the functions that convert a

@@ -25,7 +25,8 @@ const promQLMacro = `CREATE MACRO promql
 
 // preparePromQL defines promql() and evaluates its calls, if the statement has any.
 func (r *run) preparePromQL(parsed node) error {
-	if !slices.ContainsFunc(calls(parsed, kindValue), func(c call) bool { return c.listed == listed{kindTable, "promql"} }) {
+	isPromQL := func(c call) bool { return c.listed == listed{kindTable, "promql"} }
+	if !slices.ContainsFunc(calls(parsed, kindValue), isPromQL) {
 		return nil
 	}
 	all := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
@@ -112,7 +113,7 @@ func promQLOf(arguments []mapping.Value) (query statement.PromQL, err error) {
 		}
 		times = append(times, at)
 	}
-	query = statement.PromQL{Text: strings.Clone(mapping.GetVarchar(arguments[0])), From: times[0], To: times[len(times)-1]}
+	query = statement.PromQL{Text: mapping.GetVarchar(arguments[0]), From: times[0], To: times[len(times)-1]}
 	if len(times) == 1 {
 		return query, nil
 	}

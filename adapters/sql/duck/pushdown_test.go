@@ -11,16 +11,18 @@ import (
 // TestWhatIsPushedDown checks the requests for partials. Package tests/cluster compares the results.
 func TestWhatIsPushedDown(t *testing.T) {
 	for text, want := range map[string]string{
-		"SELECT count(*), avg(value) FROM cpu":                                                                            "[count sum] by [] every 0",
-		"SELECT DISTINCT zone FROM cpu WHERE host LIKE 'a%'":                                                              "[] by [zone host] every 0",
-		"SELECT count(DISTINCT host), min(value) FROM cpu":                                                                "[] by [host] every 0",
-		"SELECT host, last(value ORDER BY time) FROM cpu GROUP BY 1":                                                      "[last last_time] by [host] every 0",
-		"SELECT hour(time), time::DATE FROM cpu GROUP BY 1, 2":                                                            "[] by [] every 3600000000",
-		"SELECT DISTINCT strftime(time, '%d.%-m. %H:%M') FROM cpu":                                                        "[] by [] every 60000000",
-		"SELECT DISTINCT local_time(time, 'Europe/Rome')::DATE FROM cpu":                                                  "[] by [] every 3600000000",
-		"SELECT DISTINCT local_time(time, 'Asia/Kolkata')::DATE FROM cpu":                                                 "[] by [] every 1800000000",
-		"SELECT time_bucket('14m', time) AS time, max(value) AS value FROM cpu GROUP BY 1 HAVING value > 1 ORDER BY time": "[max] by [] every 120000000",
-		"SELECT count(*) FROM cpu WHERE 1e0 < value AND time >= current_date - 1":                                         "[count] by [] every 0 > 1",
+		"SELECT count(*), avg(value) FROM cpu":                            "[count sum] by [] every 0",
+		"SELECT DISTINCT zone FROM cpu WHERE host LIKE 'a%'":              "[] by [zone host] every 0",
+		"SELECT count(DISTINCT host), min(value) FROM cpu":                "[] by [host] every 0",
+		"SELECT host, last(value ORDER BY time) FROM cpu GROUP BY 1":      "[last last_time] by [host] every 0",
+		"SELECT hour(time), time::DATE FROM cpu GROUP BY 1, 2":            "[] by [] every 3600000000",
+		"SELECT DISTINCT strftime(time, '%d.%-m. %H:%M') FROM cpu":        "[] by [] every 60000000",
+		"SELECT DISTINCT local_time(time, 'Europe/Rome')::DATE FROM cpu":  "[] by [] every 3600000000",
+		"SELECT DISTINCT local_time(time, 'Asia/Kolkata')::DATE FROM cpu": "[] by [] every 1800000000",
+
+		"SELECT time_bucket('14m', time) AS time FROM cpu GROUP BY 1 ORDER BY time": "[] by [] every 120000000",
+		"SELECT max(value) AS value FROM cpu HAVING value > 1":                      "[max] by [] every 0",
+		"SELECT count(*) FROM cpu WHERE 1e0 < value AND time >= current_date - 1":   "[count] by [] every 0 > 1",
 	} {
 		s := newSource()
 		got, err := run(t, s, "EXPLAIN "+text, statement.CSV)

@@ -125,8 +125,8 @@ func (r *run) execute(start wire.Start) error {
 	if parsed.top().child("from_table").text("type") == typeShow { // COPY takes DESCRIBE only as a subquery
 		before, after = "COPY (FROM (", "\n))"
 	}
-	err = r.db.exec(before + r.sql + after + " TO " + quoteText(r.db.options.Output) + " (" + options[start.Format] + ")")
-	return r.located(err, before)
+	after += " TO " + quoteText(r.db.options.Output) + " (" + options[start.Format] + ")"
+	return r.located(r.db.exec(before+r.sql+after), before)
 }
 
 // located returns an error of r.sql, in front of which other SQL stood, with its position in the client's statement.

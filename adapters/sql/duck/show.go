@@ -31,7 +31,8 @@ func tableLists(parsed node) (found []node) {
 const (
 	showTables    = `(SELECT name FROM %s())`
 	showAllTables = `(SELECT 'memory' AS database, 'main' AS schema, name, split(names, chr(10)) AS column_names,
-		list_resize(['TIMESTAMP', 'DOUBLE'], len(column_names), 'VARCHAR') AS column_types, false AS temporary FROM %s())`
+		list_resize(['TIMESTAMP', 'DOUBLE'], len(column_names), 'VARCHAR') AS column_types,
+		false AS temporary FROM %s())`
 )
 
 // listTables makes an item of tableLists list all metrics. DuckDB knows only those that the statement names.

@@ -150,11 +150,13 @@ func TestPromQLIsATable(t *testing.T) {
 			statement.PromQL{Text: "mem", To: day, Step: 5 * time.Minute},
 		},
 		{
-			"SELECT sum(p.value) AS v FROM promql('mem', today(), now(), 90) p JOIN cpu USING (time, host)", "v\n60.0\n",
+			"SELECT sum(p.value) AS v FROM promql('mem', today(), now(), 90) p JOIN cpu USING (time, host)",
+			"v\n60.0\n",
 			statement.PromQL{Text: "mem", From: day, To: day, Step: 90 * time.Second},
 		},
 		{
-			"SELECT max(value) AS v FROM promql('mem', now() - INTERVAL 1 DAY)", "v\n30.0\n", statement.PromQL{Text: "mem"},
+			"SELECT max(value) AS v FROM promql('mem', now() - INTERVAL 1 DAY)", "v\n30.0\n",
+			statement.PromQL{Text: "mem"},
 		},
 		{
 			"SELECT job, p.pod FROM promql('nothing') p JOIN mem USING (host)", "job,pod\n",
@@ -173,13 +175,17 @@ func TestPromQLIsATable(t *testing.T) {
 func TestOffsetsCountEverywhere(t *testing.T) {
 	const at, utc = "'1970-01-01T02:00:01+02:00'", "TIMESTAMP '1970-01-01 00:00:01'"
 	conditions := []string{
-		"date_trunc('second', time) = " + at, "t = " + at, "t IN (" + at + ")", "t = greatest(" + at + ", t - INTERVAL 1 DAY)",
+		"date_trunc('second', time) = " + at, "t = " + at, "t IN (" + at + ")",
+		"t = greatest(" + at + ", t - INTERVAL 1 DAY)",
 		"t = (SELECT max(time) FROM mem GROUP BY time HAVING max(time) = " + at + ")",
-		"local_time(t, 'Asia/Tokyo') = local_time(" + at + ", 'Asia/Tokyo')", "t = coalesce(NULL::TIMESTAMP, " + at + ")",
+		"local_time(t, 'Asia/Tokyo') = local_time(" + at + ", 'Asia/Tokyo')",
+		"t = coalesce(NULL::TIMESTAMP, " + at + ")",
 		"t = $$1970-01-01T02:00:01+02:00$$", "t = '1970-01-01 2:00:01+02'", "t = '1969/12/31 23:30:01-0030'",
 		"t = '1970-01-01 02:00:01 +02'", "t = ('1970-01-01 02:00:01' || '+02:00')::TIMESTAMP",
-		"t = " + at + "::TIMESTAMP_S", "t = " + at + "::TIMESTAMP_MS", "t = " + at + "::TIMESTAMP_NS", "t = TIMESTAMPTZ " + at,
-		"t::TIME = '02:00:01+02'", "t::TIME = " + at, "t = ([" + at + "]::TIMESTAMP[])[1]", "date_diff('second', " + at + ", t) = 0",
+		"t = " + at + "::TIMESTAMP_S", "t = " + at + "::TIMESTAMP_MS", "t = " + at + "::TIMESTAMP_NS",
+		"t = TIMESTAMPTZ " + at,
+		"t::TIME = '02:00:01+02'", "t::TIME = " + at, "t = ([" + at + "]::TIMESTAMP[])[1]",
+		"date_diff('second', " + at + ", t) = 0",
 		"t = " + utc + " AND t::DATE = " + at, "t = strptime(" + at + ", '%Y-%m-%dT%H:%M:%S%z')",
 		"t = " + utc + " AND " + at + " LIKE '%+02:00' AND TRY_CAST(host AS TIMESTAMP) IS NULL",
 	}

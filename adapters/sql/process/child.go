@@ -38,7 +38,9 @@ func RunChild() int {
 	}
 	missing := fence()
 	// The database is not closed: the end of the process frees it faster.
-	db, err := duck.Open(duck.Options{MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout"})
+	db, err := duck.Open(duck.Options{
+		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
+	})
 	if err != nil {
 		return failed(err)
 	}

@@ -28,7 +28,8 @@ type conversation struct {
 	scans  map[int]outbound.SampleScan
 }
 
-// run serves requests until the statement has ended, and returns how it did. Its errors are errGone and those of source.
+// run serves requests until the statement has ended, and returns how it did. Its errors are errGone and those of
+// source.
 func (c *conversation) run(ctx context.Context) (*wire.Outcome, error) {
 	for {
 		var request wire.Request

@@ -142,7 +142,9 @@ func (e *Engine) begin(s statement.Statement) (*sandbox, error) {
 }
 
 // RunStatement implements outbound.StatementEngine. The process has ended when it returns.
-func (e *Engine) RunStatement(ctx context.Context, s statement.Statement, source outbound.TableSource, to io.Writer) error {
+func (e *Engine) RunStatement(
+	ctx context.Context, s statement.Statement, source outbound.TableSource, to io.Writer,
+) error {
 	process, err := e.begin(s)
 	if err != nil {
 		return err
@@ -167,7 +169,8 @@ func (e *Engine) RunStatement(ctx context.Context, s statement.Statement, source
 		}
 	})
 	c := &conversation{
-		from: wire.NewReader(process.requests), to: process.messages, source: source, scans: map[int]outbound.SampleScan{},
+		from: wire.NewReader(process.requests), to: process.messages, source: source,
+		scans: map[int]outbound.SampleScan{},
 	}
 	outcome, err := c.run(ctx)
 	if err != nil {

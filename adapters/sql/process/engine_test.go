@@ -41,11 +41,14 @@ func newEngine(t *testing.T) *process.Engine {
 	t.Helper()
 	return process.New(process.Options{
 		MemoryBytesMax: 128 << 20, Threads: 2,
-		Failed: func(err error) { t.Log(err) }, Unfenced: func(missing []string) { t.Logf("this kernel has no %v", missing) },
+		Failed:   func(err error) { t.Log(err) },
+		Unfenced: func(missing []string) { t.Logf("this kernel has no %v", missing) },
 	})
 }
 
-func runOn(ctx context.Context, t *testing.T, e *process.Engine, s source, text string, format statement.Format) (string, error) {
+func runOn(
+	ctx context.Context, t *testing.T, e *process.Engine, s source, text string, format statement.Format,
+) (string, error) {
 	t.Helper()
 	parsed, err := statement.New(text, format)
 	if err != nil {
@@ -77,7 +80,8 @@ func TestStatementsRunInAProcess(t *testing.T) {
 	if _, err = run(t.Context(), t, source{}, "SELECT * FROM mem", statement.JSON); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("%v, want NotFound", err)
 	}
-	if _, err = run(t.Context(), t, source{scanFailure: errNoQuorum}, "SELECT * FROM cpu", statement.JSON); !errors.Is(err, errNoQuorum) {
+	_, err = run(t.Context(), t, source{scanFailure: errNoQuorum}, "SELECT * FROM cpu", statement.JSON)
+	if !errors.Is(err, errNoQuorum) {
 		t.Errorf("%v, want the error of the source", err)
 	}
 }
@@ -98,17 +102,20 @@ func TestAggregationsFallBackToScans(t *testing.T) {
 			t.Errorf("%+v:\n%s%v, want\n%s", s, got, err, want)
 		}
 	}
-	if _, err := run(t.Context(), t, source{aggregateFailure: errNoQuorum}, text, statement.CSV); !errors.Is(err, errNoQuorum) {
+	_, err := run(t.Context(), t, source{aggregateFailure: errNoQuorum}, text, statement.CSV)
+	if !errors.Is(err, errNoQuorum) {
 		t.Errorf("%v, want %v", err, errNoQuorum)
 	}
 }
 
 func TestPromQLResultsAreBounded(t *testing.T) {
 	const text = "SELECT job, count(*) AS n FROM promql('up') GROUP BY job"
-	if got, err := run(t.Context(), t, source{results: 2}, text, statement.CSV); got != "job,n\nnode,20000\n" || err != nil {
+	got, err := run(t.Context(), t, source{results: 2}, text, statement.CSV)
+	if got != "job,n\nnode,20000\n" || err != nil {
 		t.Errorf("%s%v, want 20000 points", got, err)
 	}
-	if _, err := run(t.Context(), t, source{results: 1000}, text, statement.CSV); !errors.Is(err, statement.ErrTooLarge) {
+	_, err = run(t.Context(), t, source{results: 1000}, text, statement.CSV)
+	if !errors.Is(err, statement.ErrTooLarge) {
 		t.Errorf("%v, want %v", err, statement.ErrTooLarge)
 	}
 }

@@ -16,7 +16,8 @@ import (
 // aggregations has what the nodes compute for each measure.
 var aggregations = map[wire.Measure]aggregate.Aggregation{
 	wire.Count: aggregate.Count, wire.Sum: aggregate.Sum, wire.Max: aggregate.Max,
-	wire.First: aggregate.First, wire.Last: aggregate.Last, wire.FirstTime: aggregate.First, wire.LastTime: aggregate.Last,
+	wire.First: aggregate.First, wire.Last: aggregate.Last, wire.FirstTime: aggregate.First,
+	wire.LastTime: aggregate.Last,
 }
 
 // sumMax bounds a partial sum, so that DuckDB can add up all of them. Its compensated sum would turn an overflow into
@@ -24,7 +25,9 @@ var aggregations = map[wire.Measure]aggregate.Aggregation{
 const sumMax = math.MaxFloat64 / aggregate.CellsMax
 
 // sendPartials sends the partial aggregates that a process requests, or returns the limit that they exceed.
-func (c *conversation) sendPartials(ctx context.Context, a *wire.Aggregate, bytesMax int64) (declined string, err error) {
+func (c *conversation) sendPartials(
+	ctx context.Context, a *wire.Aggregate, bytesMax int64,
+) (declined string, err error) {
 	var answer aggregate.Answer
 	query, err := queryOf(a)
 	if err == nil {

@@ -32,7 +32,8 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the program for a statement: %w", err)
 	}
-	s := &sandbox{cmd: exec.Command(program, Command)} //nolint:gosec,noctx // this program itself; it outlives its caller
+	//nolint:gosec,noctx // this program itself, and a spare process outlives its caller
+	s := &sandbox{cmd: exec.Command(program, Command)}
 	if err := s.start(); err != nil {
 		s.closePipes()
 		return nil, fmt.Errorf("start a process for the statement: %w", err)
@@ -89,6 +90,7 @@ func (h *head) Write(b []byte) (int, error) {
 
 // isMemory reports whether Go or C++ ended the process because it got no memory.
 func (h *head) isMemory() bool {
-	return bytes.Contains(h.text, []byte("out of memory")) || bytes.Contains(h.text, []byte("cannot allocate memory")) ||
+	return bytes.Contains(h.text, []byte("out of memory")) ||
+		bytes.Contains(h.text, []byte("cannot allocate memory")) ||
 		bytes.Contains(h.text, []byte("bad_alloc"))
 }

@@ -24,7 +24,8 @@ func cpuSeries() (series []rawdata.Series) {
 			panic(err)
 		}
 		series = append(series, rawdata.Series{Series: one, Columns: []rawdata.Column{
-			rawdata.NewRegularColumn(0, 1e6, []float64{1, 2, 3}), rawdata.NewColumn([]int64{5e6, 7e6, 8e6}, []float64{4, 5, 6}),
+			rawdata.NewRegularColumn(0, 1e6, []float64{1, 2, 3}),
+			rawdata.NewColumn([]int64{5e6, 7e6, 8e6}, []float64{4, 5, 6}),
 		}})
 	}
 	return series

@@ -13,12 +13,16 @@ import (
 
 // TestSpareRunsOneStatement follows spare processes: one is used, one dies while it waits, and one outlasts the engine.
 func TestSpareRunsOneStatement(t *testing.T) {
-	e := New(Options{MemoryBytesMax: 128 << 20, Threads: 1, Failed: func(err error) { t.Error(err) }, Unfenced: func([]string) {}})
+	e := New(Options{
+		MemoryBytesMax: 128 << 20, Threads: 1, Failed: func(err error) { t.Error(err) },
+		Unfenced: func([]string) {},
+	})
 	run := func() {
 		t.Helper()
 		s, err := statement.New("SELECT 42 AS n", statement.CSV)
 		var result strings.Builder
-		if err = errors.Join(err, e.RunStatement(t.Context(), s, nil, &result)); err != nil || result.String() != "n\n42\n" {
+		err = errors.Join(err, e.RunStatement(t.Context(), s, nil, &result))
+		if err != nil || result.String() != "n\n42\n" {
 			t.Fatalf("%q %v, want 42", result.String(), err)
 		}
 	}

@@ -14,8 +14,8 @@ const (
 	watchInterval = 10 * time.Millisecond
 )
 
-// watchMemory returns statement.ErrTooLarge once all processes together use more memory than they may, and this one more
-// than half of that. It returns nil when ctx ends.
+// watchMemory returns statement.ErrTooLarge once all processes together use more memory than they may, and this one
+// more than half of that. It returns nil when ctx ends.
 //
 // DuckDB does not count all of its memory, such as the values that median() keeps. The limit that the system enforces
 // on a process includes address space that is never used, so it is too high to protect a small container.

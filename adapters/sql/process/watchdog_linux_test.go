@@ -29,7 +29,8 @@ func TestWatchdogEndsTheGreedyStatement(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*watchInterval+time.Millisecond)
 			defer cancel()
 			if err := e.watchMemory(ctx, os.Getpid()); !errors.Is(err, c.want) || e.resident.Load() != others {
-				t.Errorf("%s: %v with %d bytes left counted, want %v and %d", name, err, e.resident.Load(), c.want, others)
+				t.Errorf("%s: %v with %d bytes left counted, want %v and %d", name, err, e.resident.Load(), c.want,
+					others)
 			}
 		})
 	}
