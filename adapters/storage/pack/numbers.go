@@ -106,18 +106,20 @@ func (n *numbers) appendExceptions(b []byte, values []float64, from, to int) []b
 	return b
 }
 
-// exceptions sets those values that are exceptions.
-func (r *reader) exceptions(values []float64) {
+// exceptions sets those values of a pack of count samples that are exceptions.
+func (r *reader) exceptions(values []float64, count int, placed *placement) {
 	for value := uint64(0); len(r.rest) > 0; {
 		place := r.uvarint()
 		if place%2 == 0 {
 			value = binary.LittleEndian.Uint64(r.bytes(8))
 		}
-		if place/2 >= uint64(len(values)) {
+		if place/2 >= uint64(count) {
 			r.fail()
 			return
 		}
-		values[place/2] = math.Float64frombits(value)
+		if i, ok := placed.of(int(place / 2)); ok {
+			values[i] = math.Float64frombits(value)
+		}
 	}
 }
 

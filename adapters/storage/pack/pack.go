@@ -181,31 +181,3 @@ func (s *Samples) Between(from, to int64) Samples {
 	}
 	return s.Slice(lo, max(lo, hi))
 }
-
-// Unpack replaces the samples by those of a pack.
-func (s *Samples) Unpack(data []byte) error {
-	r := reader{rest: data}
-	h, times := r.head()
-	digits, number := r.byte(), r.varint()
-	var values sequence
-	if h.Count > 1 {
-		values = sequence{step: r.varint(), factor: r.varint()}
-	}
-	if r.err != nil || digits > digitsMax && digits != asBits {
-		return ErrMalformed
-	}
-	s.Times, s.Values = slices.Grow(s.Times[:0], h.Count)[:h.Count], slices.Grow(s.Values[:0], h.Count)[:h.Count]
-	group := [groupSize]int64{number}
-	s.Times[0] = h.First
-	setValues(s.Values[:1], group[:1], digits)
-	for from := 1; from < h.Count; from += groupSize {
-		to := min(from+groupSize, h.Count)
-		times.read(&r, s.Times[from-1], s.Times[from:to])
-		number = values.read(&r, number, group[:to-from])
-		setValues(s.Values[from:to], group[:to-from], digits)
-	}
-	if r.exceptions(s.Values); s.Times[h.Count-1] != h.Last {
-		r.fail()
-	}
-	return r.err
-}

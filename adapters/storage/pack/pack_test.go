@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 var (
@@ -153,6 +154,42 @@ func TestGolden(t *testing.T) {
 }
 
 // FuzzUnpack reads any bytes. Their values, if they have some, must come back from a pack.
+// TestWindowsKeepTheirSamples decodes packs with random windows. Every sample in a window must come back, and whatever
+// else does must be right, too.
+func TestWindowsKeepTheirSamples(t *testing.T) {
+	t.Logf("-seed %d", *seed)
+	r := rand.New(rand.NewPCG(*seed, 1))
+	var e pack.Encoder
+	decoded, all := 0, 0
+	for range 1000 {
+		s := series(r, r.IntN(len(clocks)), r.IntN(len(kinds)), 2+r.IntN(2000))
+		slices.Sort(s.Times)
+		step := 2 + (s.Times[s.Len()-1]-s.Times[0])/(1+r.Int64N(20))
+		windows := rawdata.Windows{Start: s.Times[r.IntN(s.Len())], Step: step, Width: 1 + r.Int64N(1+step/4)}
+		var got pack.Samples
+		for _, data := range packsOf(&e, s) {
+			if err := got.AppendPack(data, windows); err != nil {
+				t.Fatal(err)
+			}
+		}
+		next := 0
+		for i, at := range s.Times {
+			if next < got.Len() && got.Times[next] == at && math.Float64bits(got.Values[next]) == math.Float64bits(s.Values[i]) {
+				next++
+			} else if windows.Overlap(at, at) {
+				t.Fatalf("sample %d at %d is missing in %+v", i, at, windows)
+			}
+		}
+		if next < got.Len() {
+			t.Fatalf("%v at %d is no sample", got.Values[next], got.Times[next])
+		}
+		decoded, all = decoded+got.Len(), all+s.Len()
+	}
+	if 4*decoded > 3*all {
+		t.Errorf("%d of %d samples were decoded, want those between the windows left out", decoded, all)
+	}
+}
+
 func FuzzUnpack(f *testing.F) {
 	for i := range kinds {
 		f.Add(packsOf(&pack.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0])

@@ -118,6 +118,72 @@ func (s sequence) read(r *reader, last int64, numbers []int64) int64 {
 	return last
 }
 
+// readValues is read for the numbers of values. It overwrites scratch, which has the size of the group.
+func (s sequence) readValues(r *reader, last int64, digits uint8, values []float64, scratch []int64) int64 {
+	switch {
+	case s.factor == 0 && s.step == 0:
+		scratch[0] = last
+		setValues(values, scratch[:1], digits)
+		for i := range values {
+			values[i] = values[0]
+		}
+		return last
+	case s.factor == 0 || digits == asBits || !r.atUsualGroup():
+		last = s.read(r, last, scratch)
+		setValues(values, scratch, digits)
+		return last
+	}
+	// The usual group takes one loop, in which the processor unpacks the next number while it divides the last.
+	base, width := r.layout(r.byte())
+	data, mask, at := r.rest, uint64(1)<<width-1, uint(0)
+	step, scale := s.step+s.factor*base, tens[digits]
+	for i := range values {
+		last += step + s.factor*int64(binary.LittleEndian.Uint64(data[at/8:at/8+8])>>(at%8)&mask)
+		v := float64(last)
+		if digits > 0 {
+			v /= scale
+		}
+		values[i] = v
+		at += width
+	}
+	r.bytes(int(at+7) / 8)
+	return last
+}
+
+// atUsualGroup reports whether the next group has no mask, and enough bytes behind it to be read 8 at a time.
+func (r *reader) atUsualGroup() bool {
+	if len(r.rest) == 0 {
+		return false
+	}
+	width := int(r.rest[0] &^ hasBase) // more than widthMax with a mask
+	return width <= widthMax && len(r.rest) >= 1+binary.MaxVarintLen64+width*groupSize/8+8
+}
+
+// advance is read for a group whose numbers are not needed. It overwrites scratch, which has the size of the group.
+func (s sequence) advance(r *reader, last int64, scratch []int64) int64 {
+	rests := int64(0)
+	if s.factor != 0 {
+		r.group(scratch)
+		for _, rest := range scratch {
+			rests += rest
+		}
+	}
+	return last + s.step*int64(len(scratch)) + s.factor*rests
+}
+
+// skip moves past the next group, of so many numbers, without decoding it.
+func (s sequence) skip(r *reader, size int) {
+	if s.factor == 0 {
+		return
+	}
+	form := r.byte()
+	if form&hasMask != 0 {
+		size = bits.OnesCount32(binary.LittleEndian.Uint32(r.bytes(4)))
+	}
+	_, width := r.layout(form)
+	r.bytes((size*int(width) + 7) / 8)
+}
+
 // group sets the rests of a group.
 func (r *reader) group(rests []int64) {
 	form := r.byte()
@@ -138,15 +204,21 @@ func (r *reader) group(rests []int64) {
 	}
 }
 
-// bits sets the rests that a group stores.
-func (r *reader) bits(form byte, rests []int64) {
-	base, width := int64(0), uint(form&^(hasBase|hasMask))
+// layout returns the base and the width of the rests that a group stores.
+func (r *reader) layout(form byte) (base int64, width uint) {
 	if form&hasBase != 0 {
 		base = r.varint()
 	}
+	width = uint(form &^ (hasBase | hasMask))
 	if width > widthMax {
 		width = 64
 	}
+	return base, width
+}
+
+// bits sets the rests that a group stores.
+func (r *reader) bits(form byte, rests []int64) {
+	base, width := r.layout(form)
 	data := r.rest
 	if own := r.bytes((len(rests)*int(width) + 7) / 8); len(r.rest) < 8 { // Reading takes 8 bytes at a time.
 		var padded [8*groupSize + 8]byte
