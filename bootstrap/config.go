@@ -38,6 +38,7 @@ const (
 	memtableBytesMax     = 256 << 20
 	memtableBytesMin     = 16 << 20 // of the default, too
 	answerMemoryMax      = 512 << 20
+	queryMemoryMin       = 16 << 20
 	statementMemoryMax   = 1 << 30
 	statementMemoryMin   = 64 << 20 // DuckDB does not work with less
 	memoryBytesUnknown   = 4 << 30  // assumed when the machine's memory cannot be read
@@ -81,6 +82,9 @@ type Config struct {
 	MemtableMemory    byteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then refused with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, at most 256MiB"`
 	FlushEvery        time.Duration `env:"FLUSH_EVERY" envDefault:"1h" expect:"a duration of at least 1s, such as 5m" help:"how long samples wait at most in memory and in the Raft log before they are written to the shard files; shorter: less is lost with a damaged log; longer: less work"`
 	QueryCacheMemory  byteSize      `env:"QUERY_CACHE_MEMORY_LIMIT" expect:"a size such as 256MiB, or 0" help:"maximum memory of the cache of samples for queries, a quarter of which is for the newest ones; 0: no cache; default: an eighth of the machine's or container's, at most 1GiB"`
+	QueryMemory       byteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that the queries on a node hold at once: results, groups and batches of samples; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
+	QueryTimeout      time.Duration `env:"QUERY_TIMEOUT" envDefault:"30s" expect:"a duration from 1s to 1h, such as 2m" help:"maximum time of a query, in PromQL, SQL or the native API"`
+	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, and of use to rule out a fault of the faster way"`
 	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one question, of which at most 128 are used; 0: one for each CPU"`
 	RecoverWithoutLog bool          `env:"RECOVER_WITHOUT_LOG" envDefault:"false" expect:"true or false" help:"true: a single node whose Raft log is lost or corrupt starts with the data in its shard files; acknowledged samples that were only in the log are lost"`
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written" help:"directory for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
@@ -227,6 +231,9 @@ func complete(c *Config) error {
 	if c.FlushEvery < time.Second {
 		return wrong("FlushEvery", c.FlushEvery.String())
 	}
+	if c.QueryTimeout < time.Second || c.QueryTimeout > time.Hour {
+		return wrong("QueryTimeout", c.QueryTimeout.String())
+	}
 	if c.SlowQuery < 0 {
 		return wrong("SlowQuery", c.SlowQuery.String())
 	}
@@ -275,6 +282,12 @@ func completeMemoryOf(c *Config, bytes int64) error {
 	if !c.explicit["QUERY_CACHE_MEMORY_LIMIT"] {
 		c.QueryCacheMemory = byteSize(min(bytes/8, queryCacheBytesMax))
 	}
+	if !c.explicit["QUERY_MEMORY_LIMIT"] {
+		c.QueryMemory = byteSize(max(queryMemoryMin, min(bytes/8, answerMemoryMax)))
+	}
+	if c.QueryMemory < queryMemoryMin {
+		return wrong("QueryMemory", c.QueryMemory.String())
+	}
 	if !c.explicit["MEMTABLE_MEMORY_LIMIT"] {
 		c.MemtableMemory = byteSize(max(memtableBytesMin, min(bytes/8, memtableBytesMax)))
 	}
@@ -288,7 +301,12 @@ func completeMemoryOf(c *Config, bytes int64) error {
 }
 
 // promQLOptions returns the options of the engines that evaluate clients' queries and rules.
-func (c Config) promQLOptions() promql.Options { return promql.Options{Parser: c.features.Parser()} }
+func (c Config) promQLOptions() promql.Options {
+	return promql.Options{
+		Parser: c.features.Parser(), DisablePushdown: !c.PromQLPushdown,
+		Timeout: c.QueryTimeout, MemoryBytesMax: int64(c.QueryMemory),
+	}
+}
 
 // cacheBytes returns the limit of the query cache in the form that storage expects: -1 for no cache.
 func (c Config) cacheBytes() int64 {
@@ -297,10 +315,6 @@ func (c Config) cacheBytes() int64 {
 	}
 	return int64(c.QueryCacheMemory)
 }
-
-// answerMemory returns the memory for the groups and windows of all queries: an eighth of the machine's or container's.
-// It is no option: a query that needs more asks for too much.
-func answerMemory(bytes int64) int64 { return min(bytes/8, answerMemoryMax) }
 
 // statementMemory returns the memory of DuckDB for one statement in SQL: an eighth of the machine's or container's.
 func statementMemory(bytes int64) int64 {

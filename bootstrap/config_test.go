@@ -370,7 +370,7 @@ func TestMemory(t *testing.T) {
 		if err := completeMemoryOf(&c, bytes); err != nil {
 			t.Fatal(err)
 		}
-		most := answerMemory(bytes) + int64(c.QueryCacheMemory+c.MemtableMemory)
+		most := int64(c.QueryMemory + c.QueryCacheMemory + c.MemtableMemory)
 		if got := goMemoryOf(bytes, int64(c.DuckDBMemory)); most > got*2/3 {
 			t.Errorf("of %d bytes Go gets %d, its parts may take %d", bytes, got, most)
 		}

@@ -175,7 +175,7 @@ func (n *Node) buildServer() (err error) {
 	n.server, err = httpapi.New(httpapi.Config{
 		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: confine.NewHealth(n.health), NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
-		ConnectionsMax: connections, PromQL: n.config.promQLOptions(),
+		ConnectionsMax: connections, PromQL: n.config.promQLOptions(), QueryTimeout: n.config.QueryTimeout,
 	})
 	n.onReload(func(c Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
 	return err

@@ -135,7 +135,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	n := m.node
 	m.clock = &clustermember.Clock{Clock: n.clock, ClusterTime: func() (metric.Timestamp, bool) { return m.heartbeat.ClusterTime() }}
 	where := route.NewMap(n.self().ID(), m.view.State, m.replication.Shard, n.clock)
-	room := query.NewAnswerMemory(answerMemory(memoryBytes()))
+	room := query.NewAnswerMemory(int64(n.config.QueryMemory))
 	m.registrar = ingest.NewRegistrar(m.replication, m.machine)
 	m.own = ownNode{query.NewLocal(m.replication, m.storage.shards, room), m}
 	m.members = route.Peers{Self: n.self().ID(), Own: m.own, Others: func(id cluster.NodeID) outbound.Node { return m.peers.Client(id) }}

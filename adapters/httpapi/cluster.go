@@ -183,7 +183,7 @@ func adminWithin(x *response.Exchange, p params.Params, r *http.Request, otherwi
 		timeout = otherwise
 	}
 	timeout = min(timeout, AdminTimeoutMax)
-	if timeout > admission.QueryTimeoutMax {
+	if timeout > writeMargin-adminMargin {
 		// The connection's deadline is meant for queries. This fails only in tests without a connection.
 		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(timeout + adminMargin))
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -30,11 +31,13 @@ const (
 	ConnectionsMaxDefault       = 4096
 	RequestsInFlightMaxDefault  = 1024
 	BodyBytesInFlightMaxDefault = 128 << 20
+	QueryTimeoutDefault         = 30 * time.Second
 	ShutdownTimeoutDefault      = 10 * time.Second
 
 	readHeaderTimeout = 5 * time.Second
-	// writeTimeout starts at the end of the headers. It covers reading the body, the longest query and sending the answer.
-	writeTimeout = admission.ReadTimeoutMax + admission.QueryTimeoutMax + 15*time.Second
+	// writeMargin is what a connection gets after the headers besides the time of a query: to read the body, and to send
+	// the answer.
+	writeMargin = admission.ReadTimeoutMax + 15*time.Second
 	// idleTimeout is longer than load balancers keep idle connections: 10 minutes those of Google, 1 those of Amazon. If it were
 	// shorter, they would send requests on connections that are just being closed, and answer 502.
 	idleTimeout = 11 * time.Minute
@@ -104,6 +107,8 @@ type Config struct {
 	Logger zerolog.Logger
 	// SlowAfter is the duration from which on a request is logged at level info. Zero logs none for being slow.
 	SlowAfter time.Duration
+	// QueryTimeout is how long a read may take.
+	QueryTimeout time.Duration
 	// PromQL configures the engine of Prometheus' query API.
 	PromQL promql.Options
 	// ConnectionsMax bounds the open connections of clients. A new connection beyond it closes the one that was idle
@@ -142,6 +147,7 @@ func (c *Config) fill() error {
 	if c.BodyBytesInFlightMax == 0 {
 		c.BodyBytesInFlightMax = BodyBytesInFlightMaxDefault
 	}
+	c.QueryTimeout = cmp.Or(c.QueryTimeout, QueryTimeoutDefault)
 	if c.ShutdownTimeout == 0 {
 		c.ShutdownTimeout = ShutdownTimeoutDefault
 	}

@@ -18,8 +18,11 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
@@ -35,6 +38,7 @@ const received = metric.Timestamp(1_722_513_600_000_000) // 2024-08-01T12:00:00Z
 
 // rig is a server over mocks, with what it logged.
 type rig struct {
+	memory queryMemory
 	*Server
 	recorder   *inboundmock.MockRecorder
 	questions  *inboundmock.MockQuestions
@@ -71,12 +75,29 @@ func (b *syncBuffer) String() string {
 const refusedRead = 100
 
 // refuseSweep leaves every aggregation to the engine, after it has read refusedRead samples for it.
-func refuseSweep(_ context.Context, req inbound.SweepRequest) (rangefunc.Answer, func(), error) {
+func refuseSweep(_ context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
 	answer := make(rangefunc.Answer, len(req.Query.Parts()))
 	for i := range answer {
 		answer[i].Refused, answer[i].SamplesRead = true, refusedRead
 	}
-	return answer, func() {}, nil
+	return answer, nil
+}
+
+// queryMemory is the memory of a rig's queries. It has 100 MiB, and notes how much was held.
+type queryMemory struct{ held, most int64 }
+
+func (m *queryMemory) Take(bytes int64) error {
+	m.most = max(m.most, m.held+bytes)
+	if m.held+bytes > 100<<20 {
+		return fault.New(fault.Unprocessable, "question_too_large", "too large")
+	}
+	m.held += bytes
+	return nil
+}
+
+func (m *queryMemory) reserve(context.Context) (aggregate.Allowance, func(), error) {
+	scope := allowance.NewScope(m)
+	return scope, scope.Release, nil
 }
 
 func newRig(tb testing.TB, change func(*Config)) *rig {
@@ -111,6 +132,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		tb.Fatal(err)
 	}
 	rg.questions.EXPECT().Sweep(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(refuseSweep)
+	rg.questions.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Questions: rg.questions, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards, Notifications: &notifications{}, Now: received.Time,

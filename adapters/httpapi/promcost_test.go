@@ -32,8 +32,8 @@ func TestQueriesReserveMemory(t *testing.T) {
 	}{
 		{"max_over_time(vector(1)[1h:10ms])", 10 * mega},
 		{"max_over_time(vector(1)[100000h:1ms])", 1000 * mega},
-		{"max_over_time(cpu[1h:10ms])", 10 * mega},
-		{"max_over_time(max_over_time(cpu[100y:1y])[1h:10ms])", 10 * mega},
+		{"max_over_time(cpu[1h:10ms])", 5 * mega},
+		{"max_over_time(max_over_time(cpu[100y:1y])[1h:10ms])", 5 * mega},
 		{`cpu{host=~"` + strings.Repeat("x", 50_000) + `"}`, 5 * mega},
 		{nest(`label_join(?,"a","","a","a")`, 12), mega},
 		{nest(`label_join(?,"a","`+strings.Repeat("-", 1000)+`","a","a")`, 8), mega},
@@ -49,19 +49,12 @@ func TestQueriesReserveMemory(t *testing.T) {
 				answer[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
 				return answer, func() {}, nil
 			})
-		held, most := int64(0), int64(0)
-		rg.questions.EXPECT().Reserve(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, bytes int64) (func(), error) {
-			held += bytes
-			if most = max(most, held); bytes > 100*mega {
-				return nil, rawdata.ErrTooMany
-			}
-			return func() { held -= bytes }, nil
-		})
 		w := rg.prom("query", url.Values{"query": {c.query}, "time": {"1700000020"}})
-		if most < c.least || c.least == 0 && most > 0 {
-			t.Errorf("%.60s reserved %d bytes, want at least %d, and none for a small query; %d %.200s", c.query, most, c.least, w.Code, w.Body)
+		held, most := rg.memory.held, rg.memory.most
+		if most < c.least || c.least == 0 && most > 64<<10 {
+			t.Errorf("%.60s reserved %d bytes, want at least %d, and little for a small query; %d %.200s", c.query, most, c.least, w.Code, w.Body)
 		}
-		if w.Code == http.StatusOK && held != 0 {
+		if held != 0 {
 			t.Errorf("%.60s still holds %d bytes after the answer", c.query, held)
 		}
 	}
@@ -81,12 +74,8 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 				}
 				return answer, func() {}, nil
 			})
-		total := int64(0)
-		rg.questions.EXPECT().Reserve(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, bytes int64) (func(), error) {
-			total += bytes
-			return func() {}, nil
-		})
 		w := rg.prom("query_range", url.Values{"query": {query}, "start": {"1700000000"}, "end": {"1700001000"}, "step": {"1"}})
+		total := rg.memory.most
 		if least := values * steps * 16; total < least && least > 64<<10 || total > 2*least+steps*16*64 {
 			t.Errorf("%s reserved %d bytes, want about %d; %d %.200s", query, total, least, w.Code, w.Body)
 		}
@@ -96,7 +85,6 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 // TestCostlyPatternsAreRefused sends patterns that take gigabytes to compile, or minutes to compare.
 func TestCostlyPatternsAreRefused(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().Reserve(gomock.Any(), gomock.Any()).AnyTimes().Return(func() {}, nil)
 	repeated := "(?:" + strings.Repeat(".?", 400) + "){1000}"
 	for _, c := range []struct{ path, name, text, want string }{
 		{"query", "query", `cpu{host=~"` + repeated + `"}`, "more than 100000 states"},

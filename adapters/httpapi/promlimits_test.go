@@ -56,45 +56,41 @@ func TestFormsAreBounded(t *testing.T) {
 	}
 }
 
-// answerKeeper notes whether the memory of a question was released before its answer was written.
+// answerKeeper notes how much memory the query holds when the end of its answer is written.
 type answerKeeper struct {
 	*httptest.ResponseRecorder
-	released *bool
-	early    bool
+	memory *queryMemory
+	held   int64
 }
 
 func (k *answerKeeper) Write(b []byte) (int, error) {
-	k.early = k.early || *k.released
+	k.held = k.memory.held
 	return k.ResponseRecorder.Write(b)
 }
 
 // TestComputedSeriesTakeMemory: what a question computes counts like what it reads, until the answer is sent.
 func TestComputedSeriesTakeMemory(t *testing.T) {
-	rg := newRig(t, nil)
-	rg.questions.EXPECT().Reserve(gomock.Any(), gomock.Any()).AnyTimes().Return(func() {}, nil)
 	for query, points := range map[string]int64{
 		"query?query=cpu&time=1700000020":                                            1,
 		"query?query=rate(cpu[1h])&time=1700000020":                                  1,
 		"query_range?query=cpu&start=1700000000&end=1700000020&step=1":               21,
 		"query_range?query=rate(cpu[1h])&start=1700000000&end=1700000020&step=1":     21,
-		"query?query=max_over_time(cpu[1h:1s])&time=1700000020":                      3601,
-		"query?query=cpu%2Bmax_over_time(rate(cpu[1d])[1h:1s])&time=1700000020":      3601,
+		"query?query=max_over_time(cpu[1h:1s])&time=1700000020":                      3600,
+		"query?query=cpu%2Bmax_over_time(rate(cpu[1d])[1h:1s])&time=1700000020":      3600,
 		"query_range?query=cpu%20offset%201h&start=1700000000&end=1700000001&step=1": 2,
 	} {
-		released := false
-		rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(
+		rg := newRig(t, nil)
+		rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).MinTimes(1).DoAndReturn(
 			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-				if got := req.SeriesBytes / 16; got != points {
-					t.Errorf("%s: memory for %d points of each series, want %d", query, got, points)
-				}
 				answer := make(rawdata.Answer, len(req.Query.Selectors()))
 				answer[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
-				return answer, func() { released = true }, nil
+				return answer, func() {}, nil
 			})
-		w := &answerKeeper{ResponseRecorder: httptest.NewRecorder(), released: &released}
+		w := &answerKeeper{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
 		rg.ServeHTTP(w, request("GET", "/api/v1/"+query, ""))
-		if w.Code != http.StatusOK || w.early || !released {
-			t.Errorf("%s: %d %s; released before the answer: %v, at the end: %v", query, w.Code, w.Body, w.early, released)
+		if w.Code != http.StatusOK || w.held < points*16 || rg.memory.held != 0 {
+			t.Errorf("%s: %d %s; %d bytes held while the answer is sent and %d afterwards, want %d points and nothing",
+				query, w.Code, w.Body, w.held, rg.memory.held, points)
 		}
 	}
 }

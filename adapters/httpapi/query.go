@@ -27,7 +27,7 @@ func (s *Server) reading(x *response.Exchange, r *http.Request, p params.Params,
 	}
 	x.Header()[headerLevel] = []string{levelOf(need)}
 	x.Asked = askedBy(x, r)
-	ctx, done := s.ports.Running.Watch(r.Context(), admission.Shorter(timeout, admission.QueryTimeoutMax), x.Asked)
+	ctx, done := s.ports.Running.Watch(r.Context(), admission.Shorter(timeout, s.config.QueryTimeout), x.Asked)
 	return ctx, func(err error) error { return done(x.SamplesRead, err) }, nil
 }
 

@@ -211,7 +211,7 @@ func TestDeadlines(t *testing.T) {
 	f("POST", "/metrics?timeout=1h", oneSample, admission.RecordTimeoutMax)
 	f("POST", "/write", oneLine, admission.RecordTimeoutMax)
 	f("POST", "/api/v2/write?timeout=2s", oneLine, 2*time.Second)
-	f("GET", "/metrics/a", "", admission.QueryTimeoutMax)
+	f("GET", "/metrics/a", "", QueryTimeoutDefault)
 	f("GET", "/metrics/a?timeout=10s", "", 10*time.Second)
 }
 

@@ -67,7 +67,7 @@ func TestSeriesAreAskedForAsTheClientSays(t *testing.T) {
 				if l.Kind() != kind || l.Metric() != name || l.Key() != key || l.Limit() != limit || req.Requirement.Level() != level {
 					t.Errorf("%s: asked for %+v", target, req)
 				}
-				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > admission.QueryTimeoutMax {
+				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > QueryTimeoutDefault {
 					t.Errorf("%s: no deadline", target)
 				}
 				return inbound.Listed{}, nil

@@ -154,7 +154,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		Handler:           s,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       admission.ReadTimeoutMax,
-		WriteTimeout:      writeTimeout,
+		WriteTimeout:      s.config.QueryTimeout + writeMargin,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    HeaderBytesMax,
 		ErrorLog:          log.New(serverLog{s.config.Logger}, "", 0),

@@ -162,7 +162,7 @@ func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
 		s.health.EXPECT().Health(gomock.Any()).Return(healthy)
 		conn := s.raw(t, "GET /health HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\n\r\n")
 		defer closeNow(t, conn)
-		<-time.After(writeTimeout + time.Second)
+		<-time.After(QueryTimeoutDefault + writeMargin + time.Second)
 		if got, err := io.ReadAll(conn); err != nil || len(got) > 0 {
 			t.Errorf("read %q, %v; want nothing: the answer was abandoned", got, err)
 		}
@@ -179,8 +179,8 @@ func TestQueriesGetTheirWholeDeadline(t *testing.T) {
 			})
 		began := time.Now()
 		status, text := s.do(t, "GET", "/metrics/a", "")
-		if took := time.Since(began); status != http.StatusGatewayTimeout || took != admission.QueryTimeoutMax {
-			t.Errorf("after %s: %d %s; want 504 after %s", took, status, text, admission.QueryTimeoutMax)
+		if took := time.Since(began); status != http.StatusGatewayTimeout || took != QueryTimeoutDefault {
+			t.Errorf("after %s: %d %s; want 504 after %s", took, status, text, QueryTimeoutDefault)
 		}
 	})
 }

@@ -97,10 +97,10 @@ func (q *Questions) SamplesPage(ctx context.Context, req inbound.PageRequest) (p
 }
 
 // Sweep implements inbound.Questions.
-func (q *Questions) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, release func(), err error) {
+func (q *Questions) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Query, err = req.Query.OfPart(part); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	return q.Questions.Sweep(ctx, req)

@@ -21,9 +21,9 @@ const (
 // memory which other questions use.
 var (
 	ErrTableTooLarge = fault.New(fault.Unprocessable, "question_too_large",
-		"the question needs more memory than there is for answers; ask for fewer groups, windows, steps or aggregations")
+		"the query needs more memory than QUERY_MEMORY_LIMIT allows; select fewer series, groups, windows or steps")
 	ErrNoRoom = fault.New(fault.Exhausted, "question_memory",
-		"other questions take the memory that there is for answers; try again shortly or ask another node").WithRetryAfter(retryAfter)
+		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").WithRetryAfter(retryAfter)
 )
 
 // AnswerMemory is the memory that the tables of all questions on a node share, from when they are computed until their answers
@@ -52,6 +52,18 @@ type reservation struct {
 }
 
 var _ aggregate.Allowance = (*reservation)(nil)
+
+// allowance returns where a query takes memory from: given, or else a new reservation, which release closes.
+func (r *AnswerMemory) allowance(ctx context.Context, given aggregate.Allowance) (_ aggregate.Allowance, release func(), err error) {
+	if given != nil {
+		return given, func() {}, nil
+	}
+	memory, err := r.open(ctx)
+	if err != nil {
+		return nil, nil, classify(ctx, err)
+	}
+	return memory, memory.close, nil
+}
 
 // open returns an empty reservation, for which it waits a little. It must be closed.
 func (r *AnswerMemory) open(ctx context.Context) (*reservation, error) {
@@ -113,6 +125,9 @@ func (s *reservation) Take(bytes int64) error {
 		s.held += missing
 	}
 	s.used += bytes
+	if bytes < 0 {
+		s.release(s.held - max(s.used, shareBytesMin))
+	}
 	return nil
 }
 

@@ -34,22 +34,10 @@ func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *A
 	return &Local{replicas: replicas, store: store, pool: pool, computing: make(chan struct{}, ComputingMax)}
 }
 
-// allowance returns where a query takes memory from: given, or a new part of pool if another node asks, which sends none.
-func (l *Local) allowance(ctx context.Context, given aggregate.Allowance) (_ aggregate.Allowance, release func(), err error) {
-	if given != nil {
-		return given, func() {}, nil
-	}
-	memory, err := l.pool.open(ctx)
-	if err != nil {
-		return nil, nil, classify(ctx, err)
-	}
-	return memory, memory.close, nil
-}
-
 // Partials implements outbound.ShardQuerier. In addition to its errors and those of storage it returns Timeout
 // (query_timeout) and Canceled (query_canceled).
 func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (table aggregate.Table, err error) {
-	memory, release, err := l.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return table, err
 	}
@@ -64,7 +52,7 @@ func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate
 
 // Samples implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (answer rawdata.Answer, err error) {
-	memory, release, err := l.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +67,7 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 
 // Sweep implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (answer rangefunc.Answer, err error) {
-	memory, release, err := l.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return nil, err
 	}

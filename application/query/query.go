@@ -29,8 +29,8 @@ var _ inbound.Questions = (*Service)(nil)
 
 // Limits on queries.
 const (
-	// DeadlineMax bounds a query's time, whatever its context allows.
-	DeadlineMax = 30 * time.Second
+	// DeadlineDefault bounds the time of a query whose context has no deadline.
+	DeadlineDefault = 30 * time.Second
 	// InFlightMax bounds the queries in progress; further ones get query_limit.
 	InFlightMax = 1024
 	// retryAfter is the pause that query_limit advises.
@@ -43,7 +43,7 @@ var (
 		"more than %d queries are waiting; try again later or ask less often", InFlightMax).
 		WithDetail("limit", InFlightMax).WithRetryAfter(retryAfter)
 	ErrTimeout = fault.New(fault.Timeout, "query_timeout",
-		"the query did not finish in time; narrow its range or tags, or allow it more time")
+		"the query did not finish in time; narrow its range or tags, or raise QUERY_TIMEOUT")
 )
 
 // errCalendar refuses windows that nodes of 03c388b do not know.
@@ -135,53 +135,34 @@ func (s *Service) search(ctx context.Context, search *aggregate.Search, memory *
 func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (answer rawdata.Answer, release func(), err error) {
 	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
-		memory, err := s.pool.open(ctx)
-		if err != nil {
+		var memory aggregate.Allowance
+		if memory, release, err = s.pool.allowance(ctx, req.Query.Allowance()); err != nil {
 			return err
 		}
-		if answer, err = s.shards.Samples(ctx, read, req.Query.Within(memory)); err == nil {
-			err = memory.Take(req.SeriesBytes * int64(answer.SeriesCount()))
+		if answer, err = s.shards.Samples(ctx, read, req.Query.Within(memory)); err != nil {
+			release()
 		}
-		if err != nil {
-			memory.close()
-			return err
-		}
-		release = memory.close
-		return nil
+		return err
 	})
-	return answer, release, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return answer, release, nil
 }
 
 // Sweep implements inbound.Questions, with the same errors as Aggregate.
-func (s *Service) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, release func(), err error) {
+func (s *Service) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, err error) {
 	read := s.readOfAll(req.Query.Samples(), req.Requirement)
-	err = s.run(ctx, func(ctx context.Context) error {
-		memory, err := s.pool.open(ctx)
-		if err != nil {
-			return err
-		}
-		if answer, err = s.shards.Sweep(ctx, read, req.Query.Within(memory)); err != nil {
-			memory.close()
-			return err
-		}
-		memory.settle(req.Query.BytesOf(answer)) // without the samples
-		release = memory.close
-		return nil
+	err = s.run(ctx, func(ctx context.Context) (err error) {
+		answer, err = s.shards.Sweep(ctx, read, req.Query)
+		return err
 	})
-	return answer, release, err
+	return answer, err
 }
 
 // Reserve implements inbound.Questions.
-func (s *Service) Reserve(ctx context.Context, bytes int64) (release func(), err error) {
-	memory, err := s.pool.open(ctx)
-	if err != nil {
-		return nil, classify(ctx, err)
-	}
-	if err := memory.Take(bytes); err != nil {
-		memory.close()
-		return nil, err
-	}
-	return memory.close, nil
+func (s *Service) Reserve(ctx context.Context) (memory aggregate.Allowance, release func(), err error) {
+	return s.pool.allowance(ctx, nil)
 }
 
 const (
@@ -203,14 +184,20 @@ func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (list
 		each = listedSeriesBytes
 	}
 	err = s.run(ctx, func(running context.Context) error {
+		list := func(memory aggregate.Allowance) (err error) {
+			if listed.Items, err = s.shards.ListSeries(running, read, req.Listing); err != nil {
+				return err
+			}
+			return memory.Take(bytesOf(listed.Items))
+		}
+		if req.Memory != nil {
+			return list(req.Memory)
+		}
 		memory, err := s.pool.openWith(running, min(each*int64(limit), s.pool.most/listingShare))
 		if err != nil {
 			return err
 		}
-		if listed.Items, err = s.shards.ListSeries(running, read, req.Listing); err == nil {
-			err = memory.Take(bytesOf(listed.Items))
-		}
-		if err != nil {
+		if err := list(memory); err != nil {
 			memory.close()
 			return err
 		}
@@ -272,9 +259,9 @@ func (s *Service) readOfAll(q rawdata.Query, need consistency.Requirement) consi
 
 // run calls read within the limits on time and on queries in progress.
 func (s *Service) run(ctx context.Context, read func(context.Context) error) error {
-	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > DeadlineMax { // mostly the caller has set one
+	if _, ok := ctx.Deadline(); !ok { // mostly the caller has set one
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, DeadlineMax)
+		ctx, cancel = context.WithTimeout(ctx, DeadlineDefault)
 		defer cancel()
 	}
 	select {

@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -250,7 +251,7 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 		}
 		return want, q.Allowance().Take(poolBytes * 3 / 4)
 	}
-	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).Times(4).DoAndReturn(read)
+	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).Times(3).DoAndReturn(read)
 	request := inbound.SamplesRequest{Query: q, Requirement: none}
 	answer, release, err := r.Samples(t.Context(), request)
 	if err != nil || len(answer) != 3 || len(answer[1]) != 1 {
@@ -263,13 +264,42 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 		t.Fatalf("after the release: %v", err)
 	}
 	release()
-	request.SeriesBytes = poolBytes / 2
-	_, _, err = r.Samples(t.Context(), request)
-	wantFault(t, err, fault.Unprocessable, "question_too_large")
 }
 
-// TestSweepKeepsOnlyGroups reads many samples twice: the first answer keeps their memory no longer than they are read.
-func TestSweepKeepsOnlyGroups(t *testing.T) {
+// TestCallsOfAQueryShareItsAccount exceeds the limit with two calls that each fit. That is the query's own fault, so
+// the error must not say to try again.
+func TestCallsOfAQueryShareItsAccount(t *testing.T) {
+	r := newRig(t)
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: cpu(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, _ []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+			return rawdata.Answer{nil}, q.Allowance().Take(poolBytes * 3 / 4)
+		})
+	memory, release, err := r.Reserve(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	stage := allowance.NewScope(memory)
+	own, other := inbound.SamplesRequest{Query: q.Within(stage), Requirement: none}, inbound.SamplesRequest{Query: q, Requirement: none}
+	if _, _, err := r.Samples(t.Context(), own); err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = r.Samples(t.Context(), own)
+	wantFault(t, err, fault.Unprocessable, "question_too_large")
+	_, _, err = r.Samples(t.Context(), other)
+	wantFault(t, err, fault.Exhausted, "question_memory")
+	stage.Release()
+	if _, _, err := r.Samples(t.Context(), other); err != nil {
+		t.Errorf("after a stage of the query has ended: %v, want its memory free for others", err)
+	}
+}
+
+// TestSweepWaitsForWrites also checks that a query without an account keeps no memory.
+func TestSweepWaitsForWrites(t *testing.T) {
 	r := newRig(t)
 	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{Metric: cpu(t), Function: rangefunc.Newest, Range: time.Second, First: 1, Aggregation: rangefunc.Sum})
 	if err != nil {
@@ -287,17 +317,16 @@ func TestSweepKeepsOnlyGroups(t *testing.T) {
 			return answer, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
 		})
 	for range 2 {
-		answer, release, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
+		answer, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer release()
 		if values, ok := answer[0].Groups[0].Values(rangefunc.Sum); !ok || !slices.Equal(values, []float64{7}) {
 			t.Errorf("values=%v, want the newest, 7", values)
 		}
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(outbound.ErrNotProposed)
-	_, _, err = r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
+	_, err = r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
 	wantFault(t, err, fault.Unavailable, "no_leader")
 }
 
@@ -377,15 +406,20 @@ func TestDeadline(t *testing.T) {
 		want       time.Duration
 		wantedCode string
 	}{
-		{"default", time.Hour, query.DeadlineMax, "query_timeout"},
+		{"default", 0, query.DeadlineDefault, "query_timeout"},
+		{"later", time.Hour, time.Hour, "query_timeout"},
 		{"sooner", time.Second, time.Second, "query_timeout"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				r.replicas.EXPECT().Fence(gomock.Any(), r.shards).DoAndReturn(hang)
-				ctx, cancel := context.WithTimeout(t.Context(), c.own)
-				defer cancel()
+				ctx := t.Context()
+				if c.own > 0 {
+					var cancel context.CancelFunc
+					ctx, cancel = context.WithTimeout(ctx, c.own)
+					defer cancel()
+				}
 				begin := time.Now()
 				_, err := r.aggregate(ctx, linearizable)
 				wantFault(t, err, fault.Timeout, c.wantedCode)

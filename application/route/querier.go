@@ -49,11 +49,13 @@ func (q *Querier) Partials(ctx context.Context, read consistency.Read, query agg
 	return b.Table(), nil
 }
 
-// Samples implements outbound.ShardQuerier.
+// Samples implements outbound.ShardQuerier. If the query defers series, the nodes share its samples by their shards.
 func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawdata.Query) (rawdata.Answer, error) {
-	answers, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rawdata.Answer, error) {
-		return q.peers.At(node).Samples(ctx, read, query)
-	})
+	ask := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (rawdata.Answer, error) {
+		share := (query.InlineMax()*len(part.Shards) + len(read.Shards) - 1) / len(read.Shards)
+		return q.peers.At(node).Samples(ctx, part, query.Deferring(share))
+	}
+	answers, err := spread(ctx, q, read, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +78,7 @@ func (q *Querier) Sweep(ctx context.Context, read consistency.Read, query rangef
 	}
 	b := rangefunc.NewBuilder(query)
 	for _, answer := range answers {
-		if err := b.Merge(answer); err != nil {
-			return nil, err
-		}
+		b.Merge(answer)
 	}
 	return b.Answer(), nil
 }

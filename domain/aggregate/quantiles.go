@@ -300,7 +300,7 @@ func (t *target) take(p Partial, rank uint64, span Span, count *SpanCount) {
 	case count.Values == nil: // more came than are kept
 		t.settle(span.Low, span.High, count.Inside)
 	default:
-		t.found, t.value = true, selectRank(count.Values, int(rank-count.Below))
+		t.found, t.value = true, SelectRank(count.Values, int(rank-count.Below))
 	}
 }
 
@@ -333,9 +333,9 @@ func apart(bins []Bin, i int) bool {
 	return true
 }
 
-// selectRank returns the rank-th least of values, from 1, whose order it changes: Hoare's selection (CACM 4,
-// 1961) with the median of three as pivot. Where pivots turn out badly it sorts instead.
-func selectRank(values []float64, rank int) float64 {
+// SelectRank returns the rank-th least of values, from 1, and moves the greater ones behind it: Hoare's selection
+// (CACM 4, 1961) with the median of three as pivot. Where pivots turn out badly it sorts instead.
+func SelectRank(values []float64, rank int) float64 {
 	k := rank - 1
 	for tries := 0; len(values) > 12 && tries < 32; tries++ {
 		n := len(values)

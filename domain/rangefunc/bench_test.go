@@ -44,9 +44,9 @@ func BenchmarkDay(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			builder := rangefunc.NewBuilder(q)
+			builder, scratch := rangefunc.NewBuilder(q), new(rangefunc.Scratch)
 			for b.Loop() {
-				if err := builder.Add(0, series.Series.Tags(), series.Columns); err != nil {
+				if err := builder.Add(0, rangefunc.Series{Tags: series.Series.Tags(), Columns: series.Columns}, scratch, never); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -1,7 +1,9 @@
 package rangefunc
 
 import (
+	"errors"
 	"slices"
+	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
@@ -12,10 +14,8 @@ type Builder struct {
 	query  Query
 	tables []table
 
-	points points
-	row    []float64
-	tags   []metric.Tag
-	key    []byte
+	tags []metric.Tag
+	key  []byte
 }
 
 // table is a Table that grows.
@@ -24,24 +24,28 @@ type table struct {
 	index map[string]*Group
 }
 
-// NewBuilder returns a builder of an answer to q.
-func NewBuilder(q Query) *Builder {
-	b := &Builder{query: q, tables: make([]table, len(q.parts)), row: make([]float64, q.steps)}
-	for i := range b.tables {
-		b.tables[i].index = map[string]*Group{}
-	}
-	return b
+// Series is the data of one series of a part.
+type Series struct {
+	Tags    metric.Tags
+	Columns []rawdata.Column
+	// Rollups, ascending, stand in for the samples of their hours, whether or not Columns has these. They are allowed
+	// where Query.UsesRollups is true and Query.SplitsHour is false.
+	Rollups []Rollup
 }
+
+// NewBuilder returns a builder of an answer to q.
+func NewBuilder(q Query) *Builder { return &Builder{query: q, tables: make([]table, len(q.parts))} }
 
 // Compute returns the answer to q for the answer to its Samples. It ends with the error that ended returns, if any.
 func Compute(q Query, samples rawdata.Answer, ended func() error) (Answer, error) {
 	b := NewBuilder(q)
+	var scratch Scratch
 	for i := range samples {
-		for k := range samples[i] {
+		for _, s := range samples[i] {
 			if err := ended(); err != nil {
 				return nil, err
 			}
-			if err := b.Add(i, samples[i][k].Series.Tags(), samples[i][k].Columns); err != nil {
+			if err := b.Add(i, Series{Tags: s.Series.Tags(), Columns: s.Columns}, &scratch, ended); err != nil {
 				return nil, err
 			}
 		}
@@ -49,46 +53,75 @@ func Compute(q Query, samples rawdata.Answer, ended func() error) (Answer, error
 	return b.Answer(), nil
 }
 
-// Add adds a series of a part, with all its samples. Each series may come once. It keeps only the texts of tags.
-func (b *Builder) Add(part int, tags metric.Tags, columns []rawdata.Column) error {
+// Add adds a series of a part, with all its samples. Each series may come once. It keeps only the texts of tags. A long
+// computation ends with the error that ended returns, if any.
+func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) error {
 	t, p := &b.tables[part], &b.query.parts[part]
-	t.SamplesRead += int64(rawdata.LenOf(columns))
-	if t.Refused {
-		return nil
-	}
-	if !b.points.load(columns) || !b.points.evaluate(p, b.query.step, b.row) {
+	t.SamplesRead += int64(rawdata.LenOf(s.Columns))
+	w := &scratch.window
+	if t.Refused || !w.load(s.Columns, p.Function) {
 		t.refuse()
 		return nil
 	}
-	if !slices.ContainsFunc(b.row, func(v float64) bool { return v == v }) {
+	f := p.Function
+	if len(s.Rollups) > 0 {
+		t.SamplesRead += w.mergeRollups(s.Rollups, f)
+		if f == CountOverTime {
+			f = SumOverTime
+		}
+	}
+	first, row, err := w.evaluate(&b.query, p, f, ended)
+	if errors.Is(err, errNotFinite) {
+		t.refuse()
 		return nil
 	}
-	b.tags = p.appendTags(b.tags[:0], tags)
-	g, err := b.group(part, b.tags)
-	if g != nil {
-		g.add(b.row, p.Aggregation)
+	if err != nil || !slices.ContainsFunc(row, func(v float64) bool { return v == v }) {
+		return err
 	}
-	return err
+	if !p.Function.KeepsName() {
+		t.requireMetadata(metadataOf(s.Tags))
+	}
+	if t.Refused {
+		return nil
+	}
+	b.tags = p.appendTags(b.tags[:0], s.Tags)
+	g := b.find(t, b.tags)
+	if g == nil {
+		if err := b.query.TakeGroups(part, 1); err != nil {
+			return err
+		}
+		g = p.NewGroup(slices.Clone(b.tags), b.query.steps)
+		b.insert(t, g)
+	}
+	g.add(first, row, p.Aggregation)
+	return nil
 }
 
-// Merge adds an answer for other series.
-func (b *Builder) Merge(other Answer) error {
+// IsRefused reports whether a part is refused, so that its further series need not be read.
+func (b *Builder) IsRefused(part int) bool { return b.tables[part].Refused }
+
+// Merge adds an answer for other series, and takes over its groups.
+func (b *Builder) Merge(other Answer) {
 	for i := range other {
-		b.tables[i].SamplesRead += other[i].SamplesRead
+		t := &b.tables[i]
+		t.SamplesRead += other[i].SamplesRead
 		if other[i].Refused {
-			b.tables[i].refuse()
+			t.refuse()
+		}
+		if len(other[i].Groups) > 0 {
+			t.requireMetadata(other[i].Metadata)
+		}
+		if t.Refused {
+			continue
 		}
 		for _, o := range other[i].Groups {
-			g, err := b.group(i, o.Tags)
-			if err != nil {
-				return err
-			}
-			if g != nil {
+			if g := b.find(t, o.Tags); g != nil {
 				g.merge(o, b.query.parts[i].Aggregation)
+			} else {
+				b.insert(t, o)
 			}
 		}
 	}
-	return nil
 }
 
 // Answer returns the answer. The builder must not be used afterwards.
@@ -100,48 +133,49 @@ func (b *Builder) Answer() Answer {
 	return answer
 }
 
-// group returns the group with these tags, or nil if the part is refused.
-func (b *Builder) group(part int, tags []metric.Tag) (*Group, error) {
-	t := &b.tables[part]
-	if t.Refused {
-		return nil, nil //nolint:nilnil // the part has no groups
-	}
+// find returns the group with these tags, or nil.
+func (b *Builder) find(t *table, tags []metric.Tag) *Group {
 	b.key = appendKey(b.key[:0], tags)
-	if g := t.index[string(b.key)]; g != nil {
-		return g, nil
+	return t.index[string(b.key)]
+}
+
+// insert adds the group that the last call of find did not find.
+func (b *Builder) insert(t *table, g *Group) {
+	if t.index == nil {
+		t.index = map[string]*Group{}
 	}
-	if (len(t.Groups)+1)*b.query.steps > CellsMax {
-		t.refuse()
-		return nil, nil //nolint:nilnil // as above
-	}
-	if err := b.query.TakeGroups(1); err != nil {
-		return nil, err
-	}
-	g := b.query.parts[part].NewGroup(slices.Clone(tags), b.query.steps)
 	t.index[string(b.key)], t.Groups = g, append(t.Groups, g)
-	return g, nil
+}
+
+// requireMetadata refuses the table if its series have another type or unit than a further one. Series that differ
+// only in those are equal once a function has dropped them, which may be an error that only the engine can find.
+func (t *table) requireMetadata(metadata string) {
+	if len(t.Groups) > 0 && t.Metadata != metadata {
+		t.refuse()
+	}
+	t.Metadata = metadata
+}
+
+// metadataOf returns a text that is equal for series of the same type and unit, and empty for those without.
+func metadataOf(tags metric.Tags) (metadata string) {
+	for i := range tags.Len() {
+		if tag := tags.At(i); tag.Key == "__type__" || tag.Key == "__unit__" {
+			metadata += tag.Key + strconv.Quote(tag.Value)
+		}
+	}
+	return metadata
 }
 
 // groupBytes is the memory of a group without steps.
 const groupBytes = 512
 
-// TakeGroups takes the memory of so many groups.
-func (q Query) TakeGroups(count int) error {
+// TakeGroups takes the memory of so many groups of a part.
+func (q Query) TakeGroups(part, count int) error {
 	if q.Allowance() == nil {
 		return nil
 	}
-	return q.Allowance().Take(q.bytesOf(count))
+	return q.Allowance().Take(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
 }
-
-// BytesOf returns the memory that an answer to q takes.
-func (q Query) BytesOf(a Answer) (bytes int64) {
-	for i := range a {
-		bytes += q.bytesOf(len(a[i].Groups))
-	}
-	return bytes
-}
-
-func (q Query) bytesOf(groups int) int64 { return int64(groups) * int64(groupBytes+cellBytes*q.steps) }
 
 func (t *table) refuse() { t.Refused, t.Groups, t.index = true, nil, nil }
 

@@ -1,67 +1,95 @@
 package rangefunc
 
 import (
+	"errors"
 	"math"
 	"slices"
-
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// evaluate sets row to the function's value at each step, or to NaN where there is none. It returns false if a value is not
-// finite.
-func (p *points) evaluate(part *Part, step int64, row []float64) bool {
-	if part.Function != Newest {
-		p.dropStale()
-	}
-	w := window{
-		points: p, width: part.Range.Milliseconds(), seconds: part.Range.Seconds(),
-		counter: part.Function == Rate || part.Function == Increase,
-	}
-	apart := slide{apart: step >= w.width || len(row) == 1}
-	w.sums, w.drops, w.extremes = apart, apart, apart
-	special := 0.0 // becomes NaN with the first value that is not finite
-	for i := range row {
-		w.moveTo(part.First + int64(i)*step)
-		v, ok := w.value(part.Function)
-		if !ok {
-			row[i] = math.NaN()
-			continue
-		}
-		special += v - v
-		row[i] = v
-	}
-	return special == 0
-}
+// errNotFinite ends the evaluation of a series whose result only the engine has the rules for.
+var errNotFinite = errors.New("a result is not finite")
 
-// window is a range that moves over the samples of a series: those from first to before next.
+// checkSamples is about how many samples are visited between two checks whether the query has ended.
+const checkSamples = 1 << 20
+
+// window is a range that moves over the samples of a series: those from first to before next. It keeps memory from
+// series to series.
 type window struct {
-	*points
-	width       int64   // milliseconds
-	seconds     float64 // the same in seconds
-	at          int64   // its end, which it includes
+	points
+	part        *Part
+	function    Function // that of part, unless rollups stand in for samples
+	width       int64    // milliseconds
+	at          int64    // its end, which it includes
 	first, next int
-	counter     bool
-	drop        int // of a counter: the last sample before next that is less than the one before it
+	stride      int // by which next has last moved
 
-	sums, drops, extremes slide
+	slide   slide
+	events  events
+	scratch []float64
+	row     []float64
 }
 
-func (w *window) moveTo(at int64) {
-	w.at = at
-	if !w.counter {
-		w.next = after(w.times, w.next, at)
-		w.first = after(w.times[:w.next], w.first, at-w.width)
-		return
-	}
-	for w.next < len(w.times) && w.times[w.next] <= at {
-		if w.next > 0 && w.values[w.next] < w.values[w.next-1] {
-			w.drop = w.next
+// Scratch is memory for computing one series after the other, also of different queries. It is for one goroutine.
+type Scratch struct{ window window }
+
+// evaluate returns the values of a function of the points at the steps from first on, with NaN where there is none. It
+// leaves out the steps before and after the life of the series. The values are valid until the next call.
+func (w *window) evaluate(q *Query, part *Part, f Function, ended func() error) (first int, row []float64, err error) {
+	w.part, w.function, w.width, w.first, w.next = part, f, part.Range.Milliseconds(), 0, 0
+	first, next := w.liveSteps(q)
+	w.slide.reset(q.step >= w.width || q.steps == 1)
+	w.events.find(w.values, f)
+	w.row = slices.Grow(w.row[:0], next-first)[:next-first]
+	visited := 0
+	for i := range w.row {
+		w.moveTo(part.First + int64(first+i)*q.step)
+		v, ok := w.value()
+		switch {
+		case !ok:
+			v = math.NaN()
+		case v-v != 0:
+			return 0, nil, errNotFinite
 		}
-		w.next++
+		w.row[i] = v
+		visited += w.next - w.first
+		if visited > checkSamples {
+			if err := ended(); err != nil {
+				return 0, nil, err
+			}
+			visited = 0
+		}
 	}
-	for w.first < w.next && w.times[w.first] <= at-w.width {
-		w.first++
+	return first, w.row, nil
+}
+
+// liveSteps returns steps, from first to before next, outside of which no range has a sample.
+func (w *window) liveSteps(q *Query) (first, next int) {
+	switch {
+	case len(w.times) == 0:
+		return 0, 0
+	case q.steps == 1:
+		return 0, 1
 	}
+	stepOf := func(at int64) int { return int(min(max(0, at-w.part.First)/q.step, int64(q.steps-1))) }
+	return stepOf(millis(w.times[0])), stepOf(millis(w.times[len(w.times)-1])+w.width) + 1
+}
+
+// moveTo moves the end of the window forward to a millisecond.
+func (w *window) moveTo(at int64) {
+	end := (at+1)*microsPerMilli - 1
+	w.at = at
+	next := afterAbout(w.times, w.next, w.stride, end)
+	w.next, w.stride = next, next-w.next
+	w.first = afterAbout(w.times[:w.next], w.first, w.stride, end-w.width*microsPerMilli)
+}
+
+// afterAbout is after, which first tries the index i+guess: with regular samples each step moves by as many.
+func afterAbout(times []int64, i, guess int, at int64) int {
+	k := i + guess
+	if k > 0 && k < len(times) && times[k-1] <= at && times[k] > at {
+		return k
+	}
+	return after(times, i, at)
 }
 
 // after returns the index of the first time after at. The times before i are not. It is fast if that is near i.
@@ -73,64 +101,4 @@ func after(times []int64, i int, at int64) int {
 	}
 	n, _ := slices.BinarySearch(times[i:min(i+step, len(times))], at+1)
 	return i + n
-}
-
-// value returns the function's value, and whether it has one.
-func (w *window) value(f Function) (v float64, ok bool) {
-	if w.first == w.next {
-		return 0, false
-	}
-	last := w.values[w.next-1]
-	switch f {
-	case Newest:
-		return last, !metric.IsStale(last)
-	case LastOverTime:
-		return last, true
-	case CountOverTime:
-		return float64(w.next - w.first), true
-	case SumOverTime:
-		sum := w.sums.sum(w.values, w.first, w.next)
-		return sum.High + sum.Low, true
-	case AvgOverTime:
-		sum, n := w.sums.sum(w.values, w.first, w.next), float64(w.next-w.first)
-		return sum.High/n + sum.Low/n, true
-	case MinOverTime, MaxOverTime:
-		return w.extremes.extreme(w.values, w.first, w.next, f == MaxOverTime), true
-	case Rate, Increase, Delta:
-		return w.rate(f)
-	default:
-		return math.Inf(1), true // the query was checked; not finite is refused
-	}
-}
-
-// rate returns the increase in the range as PromQL extrapolates it to the range's ends, see its documentation.
-func (w *window) rate(f Function) (v float64, ok bool) {
-	steps := w.next - w.first - 1
-	if steps == 0 {
-		return 0, false
-	}
-	first := w.values[w.first]
-	v = w.values[w.next-1] - first
-	if w.counter && w.drop > w.first {
-		v = w.drops.dropped(w.values, w.first, w.next, v)
-	}
-	firstAt, lastAt := w.times[w.first], w.times[w.next-1]
-	toStart, toEnd := float64(firstAt-(w.at-w.width))/1000, float64(w.at-lastAt)/1000
-	sampled := float64(lastAt-firstAt) / 1000
-	average := sampled / float64(steps)
-	far := average * 1.1 // from an end: the series begins or ends inside the range
-	if toStart >= far {
-		toStart = average / 2
-	}
-	if w.counter && v > 0 && first >= 0 {
-		toStart = min(toStart, sampled*(first/v)) // a counter was not negative
-	}
-	if toEnd >= far {
-		toEnd = average / 2
-	}
-	factor := (sampled + toStart + toEnd) / sampled
-	if f == Rate {
-		factor /= w.seconds
-	}
-	return v * factor, true
 }

@@ -1,81 +1,79 @@
 package rangefunc
 
 import (
-	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
-// points are the samples of a series as PromQL sees them: exact to milliseconds, the last one of each counts.
+// points are the samples of a series as PromQL sees them: of several in one millisecond only the last one counts.
 type points struct {
-	times  []int64 // milliseconds since 1970, ascending
+	times  []int64 // microseconds since 1970, ascending; may be the memory of a column
 	values []float64
-	stale  bool // some values are stale markers
+
+	ownTimes  []int64
+	ownValues []float64
 }
 
-// load replaces p by the samples in columns. It returns false if they have values for which only the engine has rules.
-func (p *points) load(columns []rawdata.Column) bool {
-	p.times, p.values, p.stale = p.times[:0], p.values[:0], false
-	for i := range columns {
-		c := &columns[i]
-		if c.Len() == 0 {
-			continue
-		}
-		for _, v := range c.Values() {
-			if v-v == 0 {
-				continue
-			}
-			if !metric.IsStale(v) {
-				return false
-			}
-			p.stale = true
-		}
-		first := metric.Timestamp(c.At(0)).UnixMilli()
-		step, regular := c.Step()
-		if n := len(p.times); regular && step >= microsPerMilli && step%microsPerMilli == 0 && (n == 0 || p.times[n-1] < first) {
-			p.times = slices.Grow(p.times, c.Len())[:n+c.Len()]
-			for i := n; i < len(p.times); i++ {
-				p.times[i] = first
-				first += step / microsPerMilli
-			}
-			p.values = append(p.values, c.Values()...)
-			continue
-		}
-		p.addEach(c)
+// load replaces p by the samples in columns, without stale markers unless f sees them. It returns false if they have
+// values for which only the engine has rules.
+func (p *points) load(columns []rawdata.Column, f Function) bool {
+	p.gather(columns)
+	i := nextOdd(p.times, p.values, 0)
+	if i == len(p.times) {
+		return true
 	}
+	// The samples that stay are moved in long stretches, since the others are rare.
+	times, values := slices.Grow(p.ownTimes[:0], len(p.times)), slices.Grow(p.ownValues[:0], len(p.times))
+	first := 0
+	for ; i < len(p.times); i = nextOdd(p.times, p.values, i+1) {
+		v := p.values[i]
+		if !metric.IsFinite(v) && !metric.IsStale(v) {
+			return false
+		}
+		shadowed := i+1 < len(p.times) && millis(p.times[i+1]) == millis(p.times[i])
+		if shadowed || v != v && f != Newest {
+			times, values, first = append(times, p.times[first:i]...), append(values, p.values[first:i]...), i+1
+		}
+	}
+	times, values = append(times, p.times[first:]...), append(values, p.values[first:]...)
+	p.times, p.values, p.ownTimes, p.ownValues = times, values, times, values
 	return true
 }
 
-// addEach adds samples of which some may be in the same millisecond.
-func (p *points) addEach(c *rawdata.Column) {
-	n, last := len(p.times), int64(math.MinInt64)
-	if n > 0 {
-		last = p.times[n-1]
-	}
-	times, values := slices.Grow(p.times, c.Len())[:n+c.Len()], slices.Grow(p.values, c.Len())[:n+c.Len()]
-	for i, v := range c.Values() {
-		if at := metric.Timestamp(c.At(i)).UnixMilli(); at != last {
-			times[n], last = at, at
-			n++
+// gather sets times and values to all samples in columns. It copies them unless one column has them in that form.
+func (p *points) gather(columns []rawdata.Column) {
+	if len(columns) == 1 {
+		if _, regular := columns[0].Step(); !regular {
+			p.times, p.values = columns[0].Times(0, columns[0].Len(), nil), columns[0].Values()
+			return
 		}
-		values[n-1] = v
 	}
-	p.times, p.values = times[:n], values[:n]
+	n := rawdata.LenOf(columns)
+	times, values := slices.Grow(p.ownTimes[:0], n), slices.Grow(p.ownValues[:0], n)
+	for i := range columns {
+		c := &columns[i]
+		times = append(times, c.Times(0, c.Len(), times[len(times):])...)
+		values = append(values, c.Values()...)
+	}
+	p.times, p.values, p.ownTimes, p.ownValues = times, values, times, values
 }
 
-// dropStale removes the stale markers: functions of ranges do not see them.
-func (p *points) dropStale() {
-	if !p.stale {
-		return
-	}
-	kept := 0
-	for i, v := range p.values {
-		if v == v {
-			p.times[kept], p.values[kept] = p.times[i], v
-			kept++
+// nextOdd returns the first index from i on whose value is not finite, or whose time is less than a millisecond before
+// the next one; len(times) if there is none.
+func nextOdd(times []int64, values []float64, i int) int {
+	values = values[:len(times)]
+	for ; i < len(times)-1; i++ {
+		if v := values[i]; v-v != 0 || times[i+1]-times[i] < microsPerMilli {
+			return i
 		}
 	}
-	p.times, p.values = p.times[:kept], p.values[:kept]
+	if i < len(times) && metric.IsFinite(values[i]) {
+		i++
+	}
+	return i
 }
+
+// millis returns the millisecond of a time in microseconds.
+func millis(at int64) int64 { return metric.Timestamp(at).UnixMilli() }

@@ -32,8 +32,21 @@ const (
 	MaxOverTime
 	CountOverTime
 	LastOverTime
+	IRate
+	IDelta
+	Changes
+	Resets
+	PresentOverTime
+	QuantileOverTime // Part.Parameter is the quantile
+	StddevOverTime
+	StdvarOverTime
+	Deriv
+	PredictLinear // Part.Parameter is the number of seconds after the end of the range
 	functionsEnd
 )
+
+// KeepsName reports whether PromQL keeps the metric name, type and unit in the function's result.
+func (f Function) KeepsName() bool { return f == Newest || f == LastOverTime }
 
 // Aggregation combines the values of several series. The numbers travel between nodes: only add to them.
 type Aggregation uint8
@@ -53,12 +66,10 @@ func (a Aggregation) sums() bool     { return a == Sum || a == Avg }
 func (a Aggregation) extremes() bool { return a == Min || a == Max }
 
 const (
-	// StepsMax bounds the steps of a query.
+	// StepsMax bounds the steps of a query. More are evaluated in several queries.
 	StepsMax = 11_000
 	// PartsMax bounds the parts of a query.
 	PartsMax = 100
-	// CellsMax bounds groups × steps of a part.
-	CellsMax = 4_000_000
 )
 
 // Part is one aggregation of a Query.
@@ -66,7 +77,8 @@ type Part struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
 
-	Function Function
+	Function  Function
+	Parameter float64 // of the functions that have one
 	// Range is the length of the ranges. Each excludes its beginning and includes its end, which is the step.
 	Range time.Duration
 	// First is the end of the first range in milliseconds since 1970: the first step, or earlier for an offset.
@@ -107,7 +119,8 @@ func NewQuery(step int64, steps int, parts ...Part) (Query, error) {
 			return Query{}, err
 		}
 		selectors[i] = rawdata.Selector{
-			Metric: parts[i].Metric, Matchers: parts[i].Matchers, Range: span, Newest: parts[i].Function == Newest && steps == 1,
+			Metric: parts[i].Metric, Matchers: parts[i].Matchers, Range: span,
+			Newest: parts[i].Function == Newest && steps == 1, Windows: parts[i].windows(step),
 		}
 	}
 	var err error
@@ -122,6 +135,8 @@ func (p *Part) check(step int64, steps int) (span aggregate.TimeRange, err error
 		return span, errUnknown
 	case p.Aggregation < Sum || p.Aggregation >= aggregationsEnd:
 		return span, errUnknown
+	case p.Function == QuantileOverTime && !(p.Parameter >= 0 && p.Parameter <= 1):
+		return span, fault.Field("quantile", "is out of range", "a number from 0 to 1")
 	case p.Range < time.Millisecond:
 		return span, fault.Field("range", "is too short", "at least a millisecond")
 	}
@@ -135,6 +150,14 @@ func (p *Part) check(step int64, steps int) (span aggregate.TimeRange, err error
 	return aggregate.NewTimeRange(&from, &to)
 }
 
+// windows returns the ranges of p at steps that are so many milliseconds apart.
+func (p *Part) windows(step int64) rawdata.Windows {
+	width := p.Range.Milliseconds()
+	return rawdata.Windows{
+		Start: (p.First - width + 1) * microsPerMilli, Step: step * microsPerMilli, Width: width * microsPerMilli,
+	}
+}
+
 // OfPart returns q about only those series that are in p.
 func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	if q.samples, err = q.samples.OfPart(p); err != nil {
@@ -145,6 +168,12 @@ func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 		q.parts[i].Matchers = s.Matchers
 	}
 	return q, nil
+}
+
+// OnlyPart returns q with only one of its parts, for a Builder that merges the tables of several metrics into one.
+func (q Query) OnlyPart(i int) Query {
+	q.parts = q.parts[i : i+1]
+	return q
 }
 
 // Parts returns the parts; callers must not change them.

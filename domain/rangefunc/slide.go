@@ -20,6 +20,9 @@ type slide struct {
 	restMost float64
 }
 
+// reset prepares for another series.
+func (s *slide) reset(apart bool) { s.apart, s.started = apart, false }
+
 // turn makes the window [first, next) the part before middle. It returns false if that need not be.
 func (s *slide) turn(first, next int) bool {
 	if s.started && first < s.middle {
@@ -40,7 +43,7 @@ func (s *slide) sum(values []float64, first, next int) (sum aggregate.Compensate
 		parts := all.Parts()
 		return aggregate.Compensated{High: parts.Sum, Low: parts.Compensation}
 	}
-	return s.long(first, next, func(i int) float64 { return values[i] })
+	return s.long(values, first, next)
 }
 
 func sumOf(values []float64) (sum aggregate.Compensated) {
@@ -51,38 +54,18 @@ func sumOf(values []float64) (sum aggregate.Compensated) {
 	return sum
 }
 
-// dropped returns increase and all values in the window that a smaller one follows: a counter began anew there.
-func (s *slide) dropped(values []float64, first, next int, increase float64) float64 {
-	if s.apart || next-first <= shortMax {
-		for i := first + 1; i < next; i++ {
-			if values[i] < values[i-1] {
-				increase += values[i-1]
-			}
-		}
-		return increase
-	}
-	lost := s.long(first+1, next, func(i int) float64 {
-		if values[i] < values[i-1] {
-			return values[i-1]
-		}
-		return 0
-	})
-	lost.Add(aggregate.Compensated{High: increase})
-	return lost.High + lost.Low
-}
-
-// long returns the sum of value(i) from first to before next.
-func (s *slide) long(first, next int, value func(int) float64) aggregate.Compensated {
+// long is sum for long windows that overlap.
+func (s *slide) long(values []float64, first, next int) aggregate.Compensated {
 	if s.turn(first, next) {
 		s.suffixes, s.rest = append(s.suffixes[:0], make([]aggregate.Compensated, next-first)...), aggregate.Compensated{}
 		sum := aggregate.Compensated{}
 		for i := next - 1; i >= first; i-- {
-			sum.Add(aggregate.Compensated{High: value(i)})
+			sum.Add(aggregate.Compensated{High: values[i]})
 			s.suffixes[i-first] = sum
 		}
 	}
 	for ; s.end < next; s.end++ {
-		s.rest.Add(aggregate.Compensated{High: value(s.end)})
+		s.rest.Add(aggregate.Compensated{High: values[s.end]})
 	}
 	sum := s.suffixes[first-s.begin]
 	sum.Add(s.rest)

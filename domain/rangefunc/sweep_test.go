@@ -150,9 +150,8 @@ func TestNodesShareAGroup(t *testing.T) {
 		return answer
 	}
 	b := rangefunc.NewBuilder(q)
-	if err := errors.Join(b.Merge(compute(here)), b.Merge(compute(there))); err != nil {
-		t.Fatal(err)
-	}
+	b.Merge(compute(here))
+	b.Merge(compute(there))
 	merged, whole := b.Answer(), compute(slices.Concat(here, there))
 	want := map[int]string{ // by dc
 		0: "map[[]:[1e+100 4 4] [{dc a}]:[0.30000000000000004 -1 NaN] [{dc b}]:[7 NaN 5]]",
@@ -187,8 +186,10 @@ func TestSpecialValuesAreRefused(t *testing.T) {
 		t.Errorf("answer=%+v, %v, want the first and the last part refused", answer, err)
 	}
 	b := rangefunc.NewBuilder(q)
-	if err := errors.Join(b.Merge(rangefunc.Answer{{}, answer[1], {}}), b.Merge(rangefunc.Answer{{}, {Refused: true}, {}})); err != nil || !b.Answer()[1].Refused {
-		t.Errorf("a part that one of two nodes refused is not refused: %v", err)
+	b.Merge(rangefunc.Answer{{}, answer[1], {}})
+	b.Merge(rangefunc.Answer{{}, {Refused: true}, {}})
+	if !b.IsRefused(1) {
+		t.Error("a part that one of two nodes refused is not refused")
 	}
 }
 

@@ -15,7 +15,9 @@ type Table struct {
 	Groups []*Group
 	// Refused is set if only PromQL's engine can compute the part, from the samples. There are no groups then.
 	Refused bool
-	// SamplesRead is how many samples were read for the part, also if it is refused.
+	// Metadata is the type and unit that all series in the groups have in their tags, if the function drops these.
+	Metadata string
+	// SamplesRead is how many samples were read for the part, or until it was refused.
 	SamplesRead int64
 }
 
@@ -28,8 +30,16 @@ type Group struct {
 	Extremes []float64               // for Min and Max
 }
 
-// cellBytes is the most memory that a step of a group takes.
-const cellBytes = 4 + 16
+// cellBytes returns the memory that a step of a group takes.
+func (a Aggregation) cellBytes() int {
+	switch {
+	case a.sums():
+		return 4 + 16
+	case a.extremes():
+		return 4 + 8
+	}
+	return 4
+}
 
 // NewGroup returns an empty group for so many steps of p.
 func (p *Part) NewGroup(tags []metric.Tag, steps int) *Group {
@@ -68,13 +78,15 @@ func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 	return values, true
 }
 
-// add adds the value of a series at each step; a NaN is none.
-func (g *Group) add(row []float64, a Aggregation) {
-	for i, v := range row {
+// add adds the values of a series from step first on; a NaN is none.
+func (g *Group) add(first int, row []float64, a Aggregation) {
+	for k, v := range row {
 		if v != v {
 			continue
 		}
-		if g.Counts[i]++; g.Counts[i] == 1 {
+		i := first + k
+		g.Counts[i]++
+		if g.Counts[i] == 1 {
 			g.set(i, v)
 			continue
 		}

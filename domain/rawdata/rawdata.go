@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// SamplesMax bounds the samples of an answer.
+	// SamplesMax bounds the samples of an answer that defers no series.
 	SamplesMax = 20_000_000
-	// SelectorsMax bounds the selectors of a query. Questions for the newest samples of more metrics are several queries.
+	// SelectorsMax bounds the selectors of a query. More metrics are read with several queries.
 	SelectorsMax = 1000
 )
 
@@ -36,6 +36,10 @@ type Selector struct {
 	// Newest says that of each series only the newest sample in Range is needed, or the newest payload. Others may be
 	// answered, too: an older node does so.
 	Newest bool
+	// Windows are the parts of Range that are needed. The answer may have samples between them, too.
+	Windows Windows
+	// Keys, unless empty, are the keys of the only series that are needed. Nodes of release 078e8c6 return all.
+	Keys []string
 }
 
 // OfPart returns the selector of those series that are in p.
@@ -53,6 +57,37 @@ func (s Selector) Query() (aggregate.Query, error) {
 type Series struct {
 	Series  metric.Series
 	Columns []Column // ascending: each begins after the end of the one before, or at the same time
+	// Deferred stands in for Columns if the series did not fit into the answer, see Query.Deferring.
+	Deferred Summary
+}
+
+// IsDeferred reports whether the samples of the series still have to be read.
+func (s *Series) IsDeferred() bool { return s.Deferred.Samples > 0 }
+
+// Summary returns the summary of the series' samples, deferred or not.
+func (s *Series) Summary() Summary {
+	summary := s.Deferred
+	for i := range s.Columns {
+		if c := &s.Columns[i]; c.Len() > 0 {
+			summary.Add(Summary{Samples: c.Len(), First: c.At(0), Last: c.At(c.Len() - 1)})
+		}
+	}
+	return summary
+}
+
+// Summary bounds samples of one series: there are at most Samples, none before First or after Last (microseconds).
+type Summary struct {
+	Samples     int
+	First, Last int64
+}
+
+// Add extends s by further samples, at least one.
+func (s *Summary) Add(more Summary) {
+	if s.Samples == 0 {
+		*s = more
+		return
+	}
+	*s = Summary{Samples: s.Samples + more.Samples, First: min(s.First, more.First), Last: max(s.Last, more.Last)}
 }
 
 // Len returns the number of samples.
@@ -99,6 +134,7 @@ func (a Answer) Merge(other Answer) {
 type Query struct {
 	selectors []Selector
 	allowance aggregate.Allowance
+	inlineMax int
 }
 
 // NewQuery returns a query for 1 to SelectorsMax selectors, which must not be changed afterwards.
@@ -143,46 +179,13 @@ func (q Query) Within(a aggregate.Allowance) Query {
 // Allowance returns where q takes memory from; nil is without bound.
 func (q Query) Allowance() aggregate.Allowance { return q.allowance }
 
-// Budget returns what one reader of the query counts its samples with.
-func (q Query) Budget() *Budget { return &Budget{left: SamplesMax, allowance: q.allowance} }
-
-const (
-	// sampleBytes is the memory of a sample with its time.
-	sampleBytes = 16
-	// seriesBytes is the memory of a series in an answer, without its texts, and tagBytes that of each of its tags.
-	seriesBytes, tagBytes = 256, 32
-)
-
-// Budget bounds the samples of an answer. It is for one goroutine.
-type Budget struct {
-	left      int64
-	passed    int // the most samples of a Pass
-	allowance aggregate.Allowance
+// Deferring returns q with an answer that has the columns of only about so many samples. Further series are deferred:
+// they have a Summary instead, and the caller reads them later by their Keys. So an answer of any size can be streamed.
+// With 0 nothing is deferred. Nodes of release 078e8c6 defer nothing.
+func (q Query) Deferring(samples int) Query {
+	q.inlineMax = samples
+	return q
 }
 
-// TakeSeries counts the memory of one more series, without its samples.
-func (b *Budget) TakeSeries(s metric.Series) error {
-	if b.allowance == nil {
-		return nil
-	}
-	return b.allowance.Take(seriesBytes + tagBytes*int64(s.Tags().Len()) + int64(len(s.Key())))
-}
-
-// Take counts n more samples, and returns an error if they are too many.
-func (b *Budget) Take(n int) error {
-	if b.left -= int64(n); b.left < 0 {
-		return ErrTooMany
-	}
-	if b.allowance == nil || n == 0 {
-		return nil
-	}
-	return b.allowance.Take(int64(n) * sampleBytes)
-}
-
-// Pass is Take for samples whose memory is used again for those of the next call.
-func (b *Budget) Pass(n int) error {
-	more := max(0, n-b.passed)
-	b.passed += more
-	b.left -= int64(n - more)
-	return b.Take(more)
-}
+// InlineMax returns the number of samples that was given to Deferring, or 0.
+func (q Query) InlineMax() int { return q.inlineMax }

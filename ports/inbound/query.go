@@ -27,9 +27,6 @@ type AggregateRequest struct {
 type SamplesRequest struct {
 	Query       rawdata.Query
 	Requirement consistency.Requirement
-	// SeriesBytes is the memory that the caller needs for each selected series until it calls release. It counts like
-	// that of the samples.
-	SeriesBytes int64
 }
 
 // PageSamplesMax bounds the samples of a page.
@@ -62,6 +59,8 @@ type SweepRequest struct {
 type ListRequest struct {
 	Listing     metric.Listing
 	Requirement consistency.Requirement
+	// Memory, unless nil, accounts for the items. See Questions.Reserve.
+	Memory aggregate.Allowance
 }
 
 // Listed is the answer to a ListRequest.
@@ -95,13 +94,15 @@ type Questions interface {
 	// SamplesPage returns a complete page or an error, as Samples does. It reads little more than what the page
 	// has. Pages have every sample once if nothing is written meanwhile.
 	SamplesPage(ctx context.Context, req PageRequest) (page Page, release func(), err error)
-	// Sweep returns a complete answer or an error. Tables may be refused, see package rangefunc. The caller must call release
-	// once it does not use the answer any more.
-	Sweep(ctx context.Context, req SweepRequest) (answer rangefunc.Answer, release func(), err error)
+	// Sweep returns a complete answer or an error. Tables may be refused, see package rangefunc. The query's allowance
+	// accounts for the answer.
+	Sweep(ctx context.Context, req SweepRequest) (rangefunc.Answer, error)
 	// ListSeries returns a complete answer or an error. A listing without items is not an error. The answer counts against
 	// the memory for answers until ctx ends.
 	ListSeries(ctx context.Context, req ListRequest) (Listed, error)
-	// Reserve takes bytes of it, for which it waits a little. It returns Exhausted (question_memory) if other queries use
-	// them and Unprocessable (question_too_large) if there are fewer. The caller must call release once.
-	Reserve(ctx context.Context, bytes int64) (release func(), err error)
+	// Reserve opens the memory account of a query that makes several calls, for which it waits a little. Requests that
+	// have the account as their allowance take from it, and from no other. Its Take returns Unprocessable
+	// (question_too_large) if the query alone would exceed the memory for queries, and Exhausted (question_memory) if
+	// other queries use the rest. The caller must call release once.
+	Reserve(ctx context.Context) (memory aggregate.Allowance, release func(), err error)
 }

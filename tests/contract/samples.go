@@ -58,6 +58,9 @@ func (d *differential) checkSweep(r *rapid.T, selectors []rawdata.Selector, at i
 		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int { return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags)) })
 	}
 	for i := range want {
+		if got[i].Refused && want[i].Refused {
+			continue // after any number of samples
+		}
 		if !reflect.DeepEqual(got[i], want[i]) {
 			d.Fatalf("part %d: Sweep has %d groups, want %d with the same values", i, len(got[i].Groups), len(want[i].Groups))
 		}

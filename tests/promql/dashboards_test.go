@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/promqltest"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/teststorage"
 
@@ -56,11 +54,24 @@ func TestDashboards(t *testing.T) {
 		}
 		return found != nil
 	})
-	ours, theirs := adapter.New(s, true), promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)
+	ours := adapter.New(s, adapter.Options{})
 	for _, text := range questions {
 		panel := adapter.Question{Text: text, Start: scrapeEnd.Add(-28 * time.Minute), End: scrapeEnd, Step: 47 * time.Second}
 		table := adapter.Question{Text: text, Start: scrapeEnd, End: scrapeEnd}
-		if compareWithPrometheus(t, panel, ours, theirs, prometheus)+compareWithPrometheus(t, table, ours, theirs, prometheus) == 0 {
+		numbers := 0
+		for _, q := range []adapter.Question{panel, table} {
+			want := askPrometheus(t.Context(), prometheus, q)
+			if want.err != nil {
+				t.Errorf("%s: %v", text, want.err)
+			}
+			compare(t, q, ask(t.Context(), ours, q), want)
+			for _, v := range want.points {
+				if !math.IsNaN(v) {
+					numbers++
+				}
+			}
+		}
+		if numbers == 0 {
 			t.Errorf("%s is empty", text)
 		}
 	}
@@ -133,52 +144,4 @@ func fillBoth(t *testing.T, ours *store, prometheus storage.Storage) (names []st
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// compareWithPrometheus returns how many numbers an answer has.
-func compareWithPrometheus(t *testing.T, q adapter.Question, ours *adapter.Engine, theirs *promql.Engine, in storage.Queryable) (numbers int) {
-	t.Helper()
-	var query promql.Query
-	var err error
-	if q.Step == 0 {
-		query, err = theirs.NewInstantQuery(t.Context(), in, nil, q.Text, q.Start)
-	} else {
-		query, err = theirs.NewRangeQuery(t.Context(), in, nil, q.Text, q.Start, q.End, q.Step)
-	}
-	if err != nil {
-		t.Errorf("%s: %v", q.Text, err)
-		return 0
-	}
-	defer query.Close()
-	want := query.Exec(t.Context())
-	got, err := ours.Ask(t.Context(), q)
-	if err != nil || want.Err != nil {
-		t.Errorf("%s: %v, and %v of Prometheus", describe(q), err, want.Err)
-		return 0
-	}
-	defer got.Close()
-	warnings, infos := want.Warnings.AsStrings(q.Text, 0, 0)
-	for _, remarks := range [][]string{warnings, infos, got.Warnings, got.Infos} { // they come in any order
-		slices.Sort(remarks)
-	}
-	if !slices.Equal(got.Warnings, warnings) || !slices.Equal(got.Infos, infos) {
-		t.Errorf("%s: warnings %q and %q, want %q and %q", describe(q), got.Warnings, got.Infos, warnings, infos)
-	}
-	a, b := pointsOf(&adapter.Result{Value: want.Value}), pointsOf(got)
-	for key, v := range a {
-		if other, ok := b[key]; !ok || !near(v, other) {
-			t.Errorf("%s: %s is %v (%v), want %v", describe(q), key, other, ok, v)
-			return 1
-		}
-		if !math.IsNaN(v) {
-			numbers++
-		}
-	}
-	if len(a) != len(b) {
-		t.Errorf("%s: %d points, want %d", describe(q), len(b), len(a))
-	}
-	if _, scalar := got.Value.(promql.Scalar); scalar {
-		return 1
-	}
-	return numbers
 }

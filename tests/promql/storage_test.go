@@ -47,7 +47,15 @@ func newStore(tb testing.TB) storage.Storage {
 
 func openStore(tb testing.TB) *store {
 	tb.Helper()
-	files, err := duckdb.New(duckdb.Options{Directory: tb.TempDir(), Cluster: "c", Packs: func() bool { return true }})
+	return openCaching(tb, 0)
+}
+
+// openCaching returns a store with files and a cache of so many bytes: 0 is the default, and -1 none.
+func openCaching(tb testing.TB, cacheBytes int64) *store {
+	tb.Helper()
+	files, err := duckdb.New(duckdb.Options{
+		Directory: tb.TempDir(), Cluster: "c", Packs: func() bool { return true }, CacheBytesMax: cacheBytes,
+	})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -66,7 +74,8 @@ func open(tb testing.TB, data outbound.Storage, closeIt func() error) *store {
 			tb.Fatal(err)
 		}
 	}
-	s.Queryable = adapter.NewQueryable(s, false)
+	// With batches of 32 samples Prometheus' tests are streamed, too.
+	s.Queryable = adapter.New(s, adapter.Options{MemoryBytesMax: 8 << 10}).Queryable()
 	return s
 }
 

@@ -24,18 +24,16 @@ type sweeping struct {
 }
 
 // Sweep implements inbound.Questions. Each shard is another node.
-func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, func(), error) {
+func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
 	b := rangefunc.NewBuilder(req.Query)
 	for _, id := range s.shards.All() {
 		answer, err := s.data.Sweep(ctx, []shard.ID{id}, req.Query)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		if err := b.Merge(answer); err != nil {
-			return nil, nil, err
-		}
+		b.Merge(answer)
 	}
-	return b.Answer(), func() {}, nil
+	return b.Answer(), nil
 }
 
 // over returns the storage that queries over q read, and the store behind it, if it is one of this package.
@@ -44,7 +42,7 @@ func (e *sweeping) over(q storage.Queryable) (storage.Queryable, bool) {
 	if !ok {
 		return q, false
 	}
-	return adapter.NewQueryable(sweeper{e, s}, true), true
+	return adapter.New(sweeper{e, s}, adapter.Options{}).Queryable(), true
 }
 
 // sweeper counts what it computes.
@@ -53,8 +51,8 @@ type sweeper struct {
 	*store
 }
 
-func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, func(), error) {
-	answer, release, err := s.store.Sweep(ctx, req)
+func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
+	answer, err := s.store.Sweep(ctx, req)
 	for i := range answer {
 		if answer[i].Refused {
 			s.engine.refused++
@@ -62,7 +60,7 @@ func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc
 			s.engine.swept++
 		}
 	}
-	return answer, release, err
+	return answer, err
 }
 
 // replace has parts of a query computed by the store.

@@ -6,13 +6,8 @@ import (
 	"time"
 )
 
-// Limits of the time for answers.
-const (
-	// RecordTimeoutMax is how long a write may take once its body is read.
-	RecordTimeoutMax = 4 * time.Second
-	// QueryTimeoutMax is how long a read may take.
-	QueryTimeoutMax = 30 * time.Second
-)
+// RecordTimeoutMax is how long a write may take once its body is read.
+const RecordTimeoutMax = 4 * time.Second
 
 // Bounded returns the request's context with a deadline: timeoutMax from now, or earlier if the client asked for it.
 func Bounded(r *http.Request, asked, timeoutMax time.Duration) (context.Context, context.CancelFunc) {

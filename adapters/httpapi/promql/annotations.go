@@ -27,12 +27,16 @@ func isAnnotation(key string) bool {
 
 // Annotations are the exemplars, or the metadata, that were asked for. The caller must call Close.
 type Annotations struct {
-	Series []rawdata.Series // ascending by their keys
-	held   held
+	Series  []rawdata.Series // ascending by their keys
+	release func()
 }
 
 // Close releases the memory for other questions.
-func (a *Annotations) Close() { a.held.release() }
+func (a *Annotations) Close() {
+	if a.release != nil {
+		a.release()
+	}
+}
 
 // annotations reads the selected series.
 func (e *Engine) annotations(ctx context.Context, need consistency.Requirement, selectors []rawdata.Selector) (*Annotations, error) {
@@ -44,7 +48,7 @@ func (e *Engine) annotations(ctx context.Context, need consistency.Requirement, 
 	if err != nil {
 		return nil, err
 	}
-	a := &Annotations{Series: slices.Concat(answer...), held: held{releases: []func(){release}}}
+	a := &Annotations{Series: slices.Concat(answer...), release: release}
 	slices.SortFunc(a.Series, func(a, b rawdata.Series) int { return strings.Compare(a.Series.Key(), b.Series.Key()) })
 	a.Series = slices.CompactFunc(a.Series, func(a, b rawdata.Series) bool { return a.Series.Key() == b.Series.Key() })
 	return a, nil

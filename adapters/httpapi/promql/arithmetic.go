@@ -2,7 +2,6 @@ package promql
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 
@@ -27,7 +26,7 @@ func isArithmetic(n *parser.BinaryExpr) bool {
 }
 
 // arithmetic returns the result of an operator if its sides have one or are numbers, and otherwise nil.
-func (q *queryable) arithmetic(ctx context.Context, n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet) (set *seriesSet, err error) {
+func (q *queryable) arithmetic(n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet) (set *seriesSet, err error) {
 	side := func(e parser.Expr) (operand, bool) {
 		if number, ok := unwrap(e).(*parser.NumberLiteral); ok {
 			return operand{number: number.Val}, true
@@ -41,7 +40,7 @@ func (q *queryable) arithmetic(ctx context.Context, n *parser.BinaryExpr, steps 
 		return nil, nil //nolint:nilnil // the engine computes it
 	}
 	if all, ok := pairs(n, left, right); ok {
-		if err = q.take(ctx, len(all)*steps*valueBytes); err == nil {
+		if err = q.take(float64(len(all) * steps * valueBytes)); err == nil {
 			set = combine(n.Op, all, left, right)
 		}
 	}

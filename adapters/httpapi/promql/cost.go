@@ -1,17 +1,18 @@
 package promql
 
 import (
-	"context"
+	"cmp"
 	"math"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/strutil"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 const (
@@ -21,8 +22,8 @@ const (
 	stateBytes = 200
 	// stepBytes is the memory of a step that needs no samples, with what the engine notes about it.
 	stepBytes = 64
-	// freeBytes is what a query takes without asking for it.
-	freeBytes = 64 << 10
+	// pointBytes is the memory of a point of a computed series, and histogramBytes about that of its histogram.
+	pointBytes, histogramBytes = 16, 1024
 	// pointsMade is how many points the engine makes room for in a series that begins, at most.
 	pointsMade = 5000
 )
@@ -31,10 +32,13 @@ const (
 var ErrTooManyStates = fault.Newf(fault.Invalid, "query_patterns",
 	"the patterns of the query have more than %d states; repeat less in them, or split the query", StatesMax).WithDetail("limit", StatesMax)
 
-// cost is the memory that an evaluation takes beyond the samples that it reads and a point for each of their steps.
+// cost is the memory that an evaluation takes beyond the samples that it reads.
 // Prometheus' engine asks nobody for it, so it is estimated from the query's text. Numbers are floats, which do not overflow.
 type cost struct {
 	fixed float64 // bytes, whatever the selectors select
+	// perPoint is the bytes of each point of a selected series. An operator holds its input and its output, so a range
+	// query, which can be split if that is too much, counts both.
+	perPoint float64
 	// For each selected series functions make labels as long as its key, keys times, and labelBytes more.
 	keys, labelBytes float64
 	// valueSeries is set if count_values makes a series of each value, storedValues if these are the stored ones.
@@ -59,6 +63,10 @@ type size struct{ keys, bytes float64 }
 
 // costOf returns the cost of a parsed query, or an error if a pattern in it costs too much for each series.
 func costOf(s *parser.EvalStmt) (c cost, err error) {
+	c.perPoint = pointBytes
+	if s.End.After(s.Start) {
+		c.perPoint *= 2
+	}
 	_, _, err = c.add(s.Expr, grid{seconds: s.End.Sub(s.Start).Seconds(), step: s.Interval.Seconds()})
 	return c, err
 }
@@ -148,30 +156,62 @@ func checkReplacing(call *parser.Call) error {
 	return metric.CheckPattern("the pattern of label_replace", textOf(call.Args[4]))
 }
 
-// ofAnswer returns the bytes that the selected series cost, of each of which points are computed.
-func (c *cost) ofAnswer(answer rawdata.Answer, points int64) (bytes float64) {
-	if c.keys == 0 && !c.valueSeries {
+// ofSeries returns the bytes that the engine takes for a selected series of which it makes so many points. columns may
+// be nil if the samples are not known yet.
+func (c *cost) ofSeries(ls labels.Labels, points int64, columns []rawdata.Column) float64 {
+	bytes := float64(points)*c.perPoint + c.keys*float64(ls.ByteSize()) + c.labelBytes
+	if !c.valueSeries {
+		return bytes
+	}
+	values := points
+	if c.storedValues && columns != nil {
+		values = min(points, int64(distinctValues(columns)))
+	}
+	return bytes + float64(values)*float64(min(points, pointsMade))*pointBytes
+}
+
+// reads says how the engine reads the series of a selector.
+type reads struct {
+	steps       int64
+	step, width millis // of the windows
+	holdsWindow bool   // a function gets all samples of a window
+	raw         bool   // the samples are the result
+}
+
+func readsOf(hints *storage.SelectHints, lookback millis) reads {
+	r := reads{steps: 1, step: hints.Step, width: cmp.Or(hints.Range, lookback), holdsWindow: hints.Range > 0}
+	r.raw = r.holdsWindow && hints.Func == ""
+	if r.step > 0 {
+		r.steps = max(0, hints.End-hints.Start-r.width+1)/r.step + 1 // a range does not include its start
+	}
+	return r
+}
+
+// points returns how many points the engine makes room for: one for each step in which the series lives, but no
+// fewer than it allocates for a new series.
+func (r reads) points(s rawdata.Summary) int64 {
+	switch {
+	case r.raw:
+		return int64(s.Samples)
+	case r.steps <= pointsMade:
+		return r.steps
+	}
+	lives := ((s.Last-s.First)/microsPerMilli+r.width)/r.step + 1
+	return min(r.steps, max(lives, pointsMade))
+}
+
+// window returns about how many samples of a series the engine holds for a function.
+func (r reads) window(s rawdata.Summary) float64 {
+	if !r.holdsWindow || r.raw {
 		return 0
 	}
-	for _, found := range answer {
-		for i := range found {
-			bytes += c.keys*float64(len(found[i].Series.Key())) + c.labelBytes
-			if c.valueSeries {
-				values := points
-				if c.storedValues {
-					values = min(points, int64(distinctValues(&found[i])))
-				}
-				bytes += float64(values*min(points, pointsMade)) * pointBytes
-			}
-		}
-	}
-	return bytes
+	return float64(s.Samples) * min(1, float64(r.width)*microsPerMilli/float64(s.Last-s.First+1))
 }
 
 // distinctValues returns how many values a series has.
-func distinctValues(s *rawdata.Series) int {
+func distinctValues(columns []rawdata.Column) int {
 	seen := map[uint64]struct{}{}
-	for _, column := range s.Columns {
+	for _, column := range columns {
 		for _, v := range column.Values() {
 			seen[math.Float64bits(v)] = struct{}{}
 		}
@@ -198,17 +238,4 @@ func patternStates(text string) (states int, err error) {
 		}
 		pattern = item.Typ == parser.EQL_REGEX || item.Typ == parser.NEQ_REGEX
 	}
-}
-
-// take holds so many bytes of the memory for answers, until the question ends.
-func (h *held) take(ctx context.Context, questions inbound.Questions, bytes float64) error {
-	if bytes <= freeBytes {
-		return nil
-	}
-	release, err := questions.Reserve(ctx, int64(min(bytes, math.MaxInt64/2)))
-	if err != nil {
-		return err
-	}
-	h.releases = append(h.releases, release)
-	return nil
 }

@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"context"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -34,13 +33,13 @@ func operandsOf(e parser.Expr) []*parser.Expr {
 }
 
 // derive puts the result of an expression in the place of those of its operands, if it can be computed from them.
-func (q *queryable) derive(ctx context.Context, e parser.Expr, steps int, results map[parser.Expr]*seriesSet) (err error) {
+func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*seriesSet) (err error) {
 	operands := operandsOf(e)
 	var set *seriesSet
 	first := results[unwrapParentheses(*operands[0])]
 	switch n := e.(type) {
 	case *parser.BinaryExpr:
-		set, err = q.arithmetic(ctx, n, steps, results)
+		set, err = q.arithmetic(n, steps, results)
 	case *parser.AggregateExpr:
 		if set = first; set != nil {
 			keepTop(n, set)
@@ -63,7 +62,7 @@ func (q *queryable) derive(ctx context.Context, e parser.Expr, steps int, result
 // with returns a series with other labels and values at the steps of s.
 func (s *series) with(ls labels.Labels, values []float64) *series {
 	step, _ := s.columns[0].Step()
-	return &series{labels: ls, columns: []rawdata.Column{rawdata.NewRegularColumn(s.columns[0].At(0), step, values)}, from: noTime}
+	return &series{labels: ls, columns: []rawdata.Column{rawdata.NewRegularColumn(s.columns[0].At(0), step, values)}}
 }
 
 // signature writes a text into the memory of text that is equal for the series of a group.

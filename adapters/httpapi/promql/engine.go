@@ -1,11 +1,9 @@
-// Package promql answers questions in PromQL with the engine of Prometheus over this system's samples.
-//
-// An Engine evaluates a Question. The engine's selectors become one rawdata.Query (queryable.go), so that they
-// are read in one round. iterator.go reads the samples, matchers.go selects series, histogram.go has the
-// samples that are more than a number, cost.go and parser.go bound what a question costs. What Prometheus calls labels are tags here, and __name__ is the metric.
+// Package promql evaluates PromQL with the engine of Prometheus over this system's samples. What Prometheus calls labels
+// are tags here, and __name__ is the metric. DESIGN.md describes pushdown, streaming and the memory limit.
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +24,8 @@ import (
 const (
 	// StepsMax bounds the steps of a range question, as in Prometheus.
 	StepsMax = 11_000
-	// evaluationMax bounds an evaluation whatever its context allows.
-	evaluationMax = 30 * time.Second
+	// timeoutDefault and memoryBytesDefault stand in for Options that are not set.
+	timeoutDefault, memoryBytesDefault = 30 * time.Second, 512 << 20
 	// remarksMax bounds the warnings, and the infos, of a result.
 	remarksMax      = 10
 	lookbackDefault = 5 * time.Minute
@@ -38,7 +36,7 @@ const (
 // Engine evaluates questions. It is safe for concurrent use.
 type Engine struct {
 	questions inbound.Questions
-	sweeps    bool
+	options   Options
 	engine    *promql.Engine
 	parser    parser.Parser
 }
@@ -47,8 +45,12 @@ type Engine struct {
 type Options struct {
 	// Parser decides which functions queries may use. Nil allows those that are stable in Prometheus.
 	Parser parser.Parser
-	// DisablePushdown keeps the nodes from computing aggregations of their own samples.
+	// DisablePushdown leaves all computation to Prometheus' engine.
 	DisablePushdown bool
+	// Timeout bounds a query whatever its context allows.
+	Timeout time.Duration
+	// MemoryBytesMax is the memory for queries on this node, from which the size of a batch of samples follows.
+	MemoryBytesMax int64
 }
 
 // New returns an engine that reads through questions.
@@ -56,9 +58,12 @@ func New(questions inbound.Questions, o Options) *Engine {
 	if o.Parser == nil {
 		o.Parser = parser.NewParser(parser.Options{})
 	}
+	o.Timeout, o.MemoryBytesMax = cmp.Or(o.Timeout, timeoutDefault), cmp.Or(o.MemoryBytesMax, memoryBytesDefault)
 	p := boundedParser{o.Parser}
-	return &Engine{questions: questions, sweeps: !o.DisablePushdown, parser: p, engine: promql.NewEngine(promql.EngineOpts{
-		MaxSamples: rawdata.SamplesMax, Timeout: evaluationMax, EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
+	return &Engine{questions: questions, options: o, parser: p, engine: promql.NewEngine(promql.EngineOpts{
+		// The engine's own count of points backs up the estimate of cost.go.
+		MaxSamples: int(max(rawdata.SamplesMax, o.MemoryBytesMax/pointBytes)),
+		Timeout:    o.Timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return subqueryStep.Milliseconds() },
 	})}
 }
@@ -81,56 +86,28 @@ func (e *Engine) Ask(ctx context.Context, q Question) (*Result, error) {
 	if q.Lookback == 0 {
 		q.Lookback = lookbackDefault
 	}
-	from := &queryable{questions: e.questions, sweeps: e.sweeps, need: q.Requirement, lookback: q.Lookback.Milliseconds(), held: &held{}}
-	query, err := e.prepare(ctx, q, from)
-	if err != nil {
-		from.held.release()
-		return nil, err
-	}
-	result, computed := from.computed(query)
-	if !computed {
-		result = query.Exec(ctx)
-	}
-	r := &Result{Value: result.Value, SamplesRead: from.samplesRead.Load(), query: query, held: from.held}
-	if result.Err != nil {
-		r.Close()
-		return nil, classify(result.Err)
-	}
-	r.Warnings, r.Infos = result.Warnings.AsStrings(q.Text, remarksMax, remarksMax)
-	return r, nil
-}
-
-// prepare reads a question's text, and takes the memory that it says the evaluation needs.
-func (e *Engine) prepare(ctx context.Context, q Question, from *queryable) (query promql.Query, err error) {
 	states, err := patternStates(q.Text)
-	if err == nil {
-		err = from.held.take(ctx, e.questions, float64(states)*stateBytes)
-	}
 	if err != nil {
 		return nil, err
 	}
-	options := promql.NewPrometheusQueryOpts(false, q.Lookback, nil)
-	if q.Step == 0 {
-		query, err = e.engine.NewInstantQuery(ctx, from, options, q.Text, q.Start)
-	} else {
-		query, err = e.engine.NewRangeQuery(ctx, from, options, q.Text, q.Start, q.End, q.Step)
-	}
+	ctx, cancel := context.WithTimeout(ctx, e.options.Timeout)
+	defer cancel()
+	memory, release, err := e.questions.Reserve(ctx)
 	if err != nil {
-		return nil, invalidQuery(err)
-	}
-	if statement, ok := query.Statement().(*parser.EvalStmt); ok {
-		if from.cost, err = costOf(statement); err == nil {
-			err = from.held.take(ctx, e.questions, from.cost.fixed)
-		}
-		if err == nil {
-			err = Sweep(ctx, from, statement)
-		}
-	}
-	if err != nil {
-		query.Close()
 		return nil, err
 	}
-	return query, nil
+	x := execution{engine: e, query: q}
+	var o outcome
+	if err = memory.Take(int64(states) * stateBytes); err == nil {
+		o, err = x.run(ctx, memory)
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	r := &Result{Value: o.value, SamplesRead: x.samplesRead, close: func() { o.close(); release() }}
+	r.Warnings, r.Infos = o.warnings.AsStrings(q.Text, remarksMax, remarksMax)
+	return r, nil
 }
 
 // Result is the value of a question. Its points are valid until Close.
@@ -139,15 +116,11 @@ type Result struct {
 	Warnings    []string // what may make the value wrong
 	Infos       []string // what may be a mistake in the question
 	SamplesRead int64
-	query       promql.Query
-	held        *held
+	close       func()
 }
 
-// Close releases the result's memory for other questions.
-func (r *Result) Close() {
-	r.query.Close()
-	r.held.release()
-}
+// Close releases the result's memory for other queries.
+func (r *Result) Close() { r.close() }
 
 // classify returns the error of an evaluation as a fault.
 func classify(err error) error {
@@ -161,12 +134,13 @@ func classify(err error) error {
 		return known
 	case errors.As(err, &stored): // it does not unwrap by itself
 		return fault.From(stored.Err)
-	case errors.As(err, &timeout):
-		return fault.Wrap(err, fault.Timeout, "query_timeout", "the query did not finish in time; ask for a shorter range or fewer series")
+	case errors.As(err, &timeout), errors.Is(err, context.DeadlineExceeded):
+		return fault.Wrap(err, fault.Timeout, "query_timeout", "the query did not finish in time; select a shorter range or fewer series, or raise QUERY_TIMEOUT")
 	case errors.As(err, &canceled):
 		return ending.Fault(fmt.Errorf("evaluate: %w", context.Canceled))
 	case errors.As(err, &tooMany):
-		return rawdata.ErrTooMany.WithCause(err)
+		return fault.Wrap(err, fault.Unprocessable, rawdata.ErrTooMany.Code(),
+			"the query holds too many samples at once; select fewer series or a shorter range")
 	}
 	return fault.Wrap(err, fault.Unprocessable, "execution", err.Error())
 }

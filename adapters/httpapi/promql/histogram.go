@@ -24,12 +24,15 @@ func (it *iterator) decode() {
 	}
 	it.histogram = stored.ToFloatHistogram()
 	it.hint = it.histogram.CounterResetHint
+	if from, _ := it.series.source.selector.Windows.Next(it.at * microsPerMilli); it.beforeAt*microsPerMilli < from {
+		it.before = nil // the samples between two windows may be missing
+	}
 	// Prometheus' own storage never says that there was a reset, only that there was none.
 	if before := it.before; it.hint == histogram.UnknownCounterReset && before != nil && before.CounterResetHint != histogram.GaugeType &&
 		!value.IsStaleNaN(it.histogram.Sum) && !it.histogram.DetectReset(before) {
 		it.hint = histogram.NotCounterReset
 	}
-	it.before = it.histogram
+	it.before, it.beforeAt = it.histogram, it.at
 }
 
 // AtHistogram implements chunkenc.Iterator.

@@ -21,6 +21,19 @@ type selection struct {
 	truncated bool
 }
 
+// ErrTooManyMetrics is the error of a selector that matches more metrics than a listing has.
+var ErrTooManyMetrics = fault.Newf(fault.Unprocessable, "too_many_selectors",
+	"a selector matches more than %d metrics; name fewer", metric.ListingMax).WithDetail("limit", metric.ListingMax)
+
+// selectAll is selectSeries for a query, which needs all metrics.
+func (q *querier) selectAll(ctx context.Context, matchers []*labels.Matcher) (selection, error) {
+	s, err := q.selectSeries(ctx, matchers)
+	if err == nil && s.truncated {
+		return s, ErrTooManyMetrics
+	}
+	return s, err
+}
+
 // selectSeries returns the selection of matchers. It lists metrics only if no matcher names one.
 func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) (s selection, err error) {
 	var names []*labels.Matcher
@@ -113,7 +126,11 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inb
 	if err != nil {
 		return listed, err
 	}
-	return q.questions.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: q.need})
+	request := inbound.ListRequest{Listing: listing, Requirement: q.need}
+	if q.memory != nil {
+		request.Memory = q.memory
+	}
+	return q.questions.ListSeries(ctx, request)
 }
 
 // PartOf reads which series a selector such as {team="a",__name__=~"app_.*"} selects.

@@ -2,9 +2,8 @@ package promql
 
 import (
 	"context"
+	"math"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -15,46 +14,61 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// queryable lets Prometheus' engine read samples, as up to date as needed.
+// queryable lets Prometheus' engine read samples for one evaluation, as up to date as needed. It is for one goroutine.
 type queryable struct {
-	questions inbound.Questions
-	sweeps    bool // nodes compute aggregations of their own samples
-	need      consistency.Requirement
-	lookback  millis
-	cost      cost
-	held      *held // nil: a querier's memory is released when it is closed
+	questions    inbound.Questions
+	need         consistency.Requirement
+	lookback     millis
+	batchSamples int // see stream.go
+	cost         cost
+	memory       *allowance.Scope
+	closers      []func()
+	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
+	onGrid map[*labels.Matcher]bool
 	// swept has the results of what Sweep replaced in the statement, by the only matcher of the selector that is there now.
 	swept map[*labels.Matcher]*seriesSet
-	// samplesRead counts the samples that were read, here and for Sweep. Evaluations may run concurrently.
-	samplesRead atomic.Int64
+
+	warnings    annotations.Annotations // of subqueries
+	failure     error                   // of the first iterator that could not read its samples
+	samplesRead int64                   // here and for Sweep
 }
 
-// held is the memory that a question uses, from when its samples are read until its result is sent.
-type held struct{ releases []func() }
-
-func (h *held) release() {
-	for _, release := range h.releases {
-		release()
+func (e *Engine) newQueryable(q Question, memory aggregate.Allowance) *queryable {
+	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
+	const batchShare, batchSamplesMax = 16, 1 << 21
+	return &queryable{
+		questions: e.questions, need: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: allowance.NewScope(memory),
+		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchShare/rawdata.SampleBytes, batchSamplesMax))),
 	}
-	h.releases = nil
 }
 
-// NewQueryable returns what an engine other than an Engine's reads samples through, such as that of Prometheus' tests. Its
-// lookback is the usual one.
-func NewQueryable(questions inbound.Questions, sweeps bool) storage.Queryable {
-	return &queryable{questions: questions, sweeps: sweeps, lookback: lookbackDefault.Milliseconds()}
+// Queryable returns what another instance of Prometheus' engine reads samples through, such as that of its tests. It has
+// the default lookback, and no memory limit.
+func (e *Engine) Queryable() storage.Queryable {
+	return e.newQueryable(Question{Lookback: lookbackDefault}, nil)
+}
+
+// take holds memory until the evaluation is closed.
+func (q *queryable) take(bytes float64) error {
+	return q.memory.Take(int64(min(bytes, math.MaxInt64/4)))
+}
+
+// close releases the memory of the evaluation.
+func (q *queryable) close() {
+	for _, closer := range q.closers {
+		closer()
+	}
+	q.closers = nil
+	q.memory.Release()
 }
 
 // Querier implements storage.Queryable.
 func (q *queryable) Querier(from, to millis) (storage.Querier, error) {
-	querier := &querier{queryable: q, from: from, to: to, held: q.held}
-	if querier.held == nil {
-		querier.held = &held{}
-	}
-	return querier, nil
+	return &querier{queryable: q, from: from, to: to, batchMemory: allowance.NewScope(q.memory)}, nil
 }
 
 // querier reads for one evaluation. The engine calls Select for every selector before it reads the first series. So
@@ -64,55 +78,45 @@ type querier struct {
 	from, to millis
 	since    metric.Timestamp // of listings: series without newer samples are left out
 	before   metric.Timestamp // of listings: series without older samples are left out
-	mu       sync.Mutex       // the engine may read sets concurrently
 	wanted   []*seriesSet
-	held     *held
+
+	batch       []*series // the deferred series whose samples are in memory
+	batchMemory *allowance.Scope
 }
 
 // Select implements storage.Querier.
 func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	if len(matchers) == 0 { // the result of a subquery, which has its series already
+		return storage.EmptySeriesSet()
+	}
 	if len(matchers) == 1 && q.swept[matchers[0]] != nil {
 		return q.swept[matchers[0]]
 	}
-	s := &seriesSet{querier: q, ctx: ctx, matchers: matchers, sorted: sorted, from: q.from, to: q.to, next: -1}
+	s := &seriesSet{
+		querier: q, ctx: ctx, matchers: matchers, sorted: sorted, from: q.from, to: q.to, next: -1,
+		reads: reads{steps: 1}, readsAtOnce: true,
+	}
 	if hints != nil && (hints.Start != 0 || hints.End != 0) {
 		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
-		s.points = q.pointsOf(hints)
+		s.reads = readsOf(hints, q.lookback)
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
+		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
+		if start := micros(hints.Start, 0); q.onGrid[matchers[0]] && start.UnixMilli() == hints.Start {
+			s.windows = rawdata.Windows{Start: int64(start), Step: hints.Step * microsPerMilli, Width: s.reads.width * microsPerMilli}
+		}
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
 	q.wanted = append(q.wanted, s)
 	return s
 }
 
-// pointBytes is what a point of a computed series takes.
-const pointBytes = 16
-
-// pointsOf returns how many points the engine computes at most from each series that it selects with hints.
-func (q *querier) pointsOf(hints *storage.SelectHints) int64 {
-	if hints.Step <= 0 {
-		return 1
-	}
-	before := hints.Range // what is read before the first point
-	if before == 0 {
-		before = q.lookback
-	}
-	return max(0, hints.End-hints.Start-before+1)/hints.Step + 1 // a range does not include its start
-}
-
 // Close implements storage.Querier.
 func (q *querier) Close() error {
-	if q.queryable.held == nil {
-		q.held.release()
-	}
+	q.batchMemory.Release()
 	return nil
 }
 
 // fetch reads the series of all sets that are wanted and not fetched yet.
 func (q *querier) fetch(ctx context.Context) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
 	sets := q.wanted
 	q.wanted = nil
 	err := q.fill(ctx, sets)
@@ -121,122 +125,79 @@ func (q *querier) fetch(ctx context.Context) {
 		if s.sorted {
 			slices.SortFunc(s.series, func(a, b *series) int { return labels.Compare(a.labels, b.labels) })
 		}
+		for i, one := range s.series {
+			if one.deferred != nil {
+				one.deferred.index = i
+			}
+		}
 	}
 }
 
-// histogramLead is how many microseconds earlier the samples of histograms are read: whether a histogram's counters were reset can
-// only be seen by the one before it.
-const histogramLead = 5 * 60 * 1000 * microsPerMilli
-
-// fill reads the series of sets.
+// fill reads the series of sets, and takes the memory that the engine needs for them.
 func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
-	var selectors []rawdata.Selector
-	var of []*seriesSet
-	points := int64(0)
+	var requests []request
 	for _, s := range sets {
-		points = max(points, s.points)
-		selected, err := q.selectSeries(ctx, s.matchers)
-		if err == nil && selected.truncated {
-			err = rawdata.ErrTooManySelectors // there may be metrics that were not compared with the matchers
-		}
+		sources, err := q.sourcesOf(ctx, s)
 		if err != nil {
 			return err
 		}
-		from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
-		if from > to {
-			continue
-		}
-		span, err := aggregate.NewTimeRange(&from, &to)
-		if err != nil {
-			return err
-		}
-		for _, name := range selected.metrics {
-			selectors, of = append(selectors, rawdata.Selector{Metric: name, Matchers: selected.tags, Range: span, Newest: s.newest}), append(of, s)
+		for i := range sources {
+			requests = append(requests, request{source: &sources[i], span: allTime})
 		}
 	}
-	answer, release, err := q.read(ctx, selectors, points)
+	answer, err := q.read(ctx, requests, q.batchSamples, q.memory)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(answer, hasPayloads) {
-		if slices.ContainsFunc(answer, func(found []rawdata.Series) bool { return len(found) > 0 && !hasPayloads(found) }) {
-			q.held.releases = append(q.held.releases, release)
-		} else {
-			release()
-		}
-		if release, err = q.readPayloads(ctx, selectors, answer, points); err != nil {
-			return err
-		}
-	}
-	q.held.releases = append(q.held.releases, release)
-	if err := q.held.take(ctx, q.questions, q.cost.ofAnswer(answer, points)); err != nil {
-		return err
-	}
 	b := labels.NewScratchBuilder(8)
-	for i, found := range answer {
-		for k := range found {
-			of[i].series = append(of[i].series, &series{labels: labelsOf(&b, found[k].Series), columns: found[k].Columns, from: of[i].from})
+	window := 0.0 // the engine holds one at a time
+	for i, all := range answer {
+		of := requests[i].source
+		for _, found := range all {
+			summary := found.Summary()
+			s := &series{labels: labelsOf(&b, found.Series), columns: found.Columns, source: of}
+			if found.IsDeferred() {
+				s.deferred = &deferral{Summary: summary, source: of, key: found.Series.Key()}
+			}
+			s.points, window = of.set.reads.points(summary), max(window, of.set.reads.window(summary))
+			if err := q.take(q.cost.ofSeries(s.labels, s.points, s.columns)); err != nil {
+				return err
+			}
+			if err := q.takeHistograms(s, found); err != nil {
+				return err
+			}
+			of.set.series = append(of.set.series, s)
 		}
 	}
-	return nil
+	return q.take(window * pointBytes)
 }
 
-// read returns what selectors select. Those of newest samples may be many, since no file is read for them: they are asked in
-// several rounds.
-func (q *querier) read(ctx context.Context, selectors []rawdata.Selector, points int64) (answer rawdata.Answer, release func(), err error) {
-	rounds := held{}
-	for len(selectors) > 0 {
-		n := len(selectors)
-		if n > rawdata.SelectorsMax && !slices.ContainsFunc(selectors, func(s rawdata.Selector) bool { return !s.Newest }) {
-			n = rawdata.SelectorsMax
-		}
-		query, err := rawdata.NewQuery(selectors[:n:n]...)
-		if err != nil {
-			rounds.release()
-			return nil, nil, err
-		}
-		found, release, err := q.questions.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.need, SeriesBytes: points * pointBytes})
-		if err != nil {
-			rounds.release()
-			return nil, nil, err
-		}
-		rounds.releases = append(rounds.releases, release)
-		q.samplesRead.Add(int64(found.Len()))
-		answer, selectors = append(answer, found...), selectors[n:]
+// takeHistograms takes the further memory for the points of a series, once it has turned out to have histograms.
+func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
+	if s.hasHistograms || !endsInPayload(found) || s.source.set.reads.raw {
+		return nil
 	}
-	return answer, rounds.release, nil
+	s.hasHistograms = true
+	return q.take(float64(min(s.points, int64(max(found.Len(), s.samples())))) * histogramBytes)
 }
 
-// readPayloads replaces the answer to selectors of histograms by one that begins earlier.
-func (q *querier) readPayloads(ctx context.Context, selectors []rawdata.Selector, answer rawdata.Answer, points int64) (release func(), err error) {
-	var again []rawdata.Selector
-	var of []int
-	for i, s := range selectors {
-		if !hasPayloads(answer[i]) {
-			continue
-		}
-		from, to := max(metric.TimestampMin, s.Range.From()-histogramLead), s.Range.To()
-		if s.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
-			return nil, err
-		}
-		s.Newest = false
-		again, of = append(again, s), append(of, i)
+// sourcesOf returns a source for each metric that a set selects.
+func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error) {
+	selected, err := q.selectAll(ctx, s.matchers)
+	from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
+	if err != nil || from > to {
+		return nil, err
 	}
-	found, release, err := q.read(ctx, again, points)
-	for k, i := range of[:len(found)] {
-		answer[i] = found[k]
+	span, err := aggregate.NewTimeRange(&from, &to)
+	if err != nil {
+		return nil, err
 	}
-	return release, err
-}
-
-// hasPayloads reports whether a series ends with a histogram.
-func hasPayloads(found []rawdata.Series) bool { return slices.ContainsFunc(found, endsInPayload) }
-
-// endsInPayload reports whether the last sample of a series is part of a histogram, as it then mostly is for all.
-func endsInPayload(s rawdata.Series) bool {
-	values := s.Columns[len(s.Columns)-1].Values()
-	part, _ := metric.IsPayload(values[len(values)-1])
-	return part
+	sources := make([]source, len(selected.metrics))
+	for i, name := range selected.metrics {
+		selector := rawdata.Selector{Metric: name, Matchers: selected.tags, Range: span, Newest: s.newest, Windows: s.windows}
+		sources[i] = source{set: s, selector: selector}
+	}
+	return sources, nil
 }
 
 // micros returns the timestamp at, and beyond into, a millisecond, within what can be stored.
@@ -286,8 +247,11 @@ type seriesSet struct {
 	matchers []*labels.Matcher
 	sorted   bool
 	from, to millis
-	points   int64 // computed of each series, at most
-	newest   bool  // only the newest sample of each series is needed: a plain selector at one step
+	reads    reads
+	windows  rawdata.Windows
+	newest   bool // only the newest sample of each series is needed: a plain selector at one step
+	// readsAtOnce is set if the reader keeps the iterators of all series, so that no batch can be dropped.
+	readsAtOnce bool
 
 	fetched  bool
 	series   []*series

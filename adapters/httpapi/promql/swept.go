@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"context"
 	"slices"
 	"sync"
 
@@ -30,7 +29,7 @@ func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, o
 			return nil, false
 		}
 		b.Reset()
-		if of.alone && of.part.Function == rangefunc.Newest { // a selector
+		if of.alone && of.part.Function.KeepsName() {
 			b.Add(model.MetricNameLabel, of.part.Metric.String())
 		}
 		for _, t := range g.Tags {
@@ -38,7 +37,7 @@ func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, o
 		}
 		b.Sort()
 		set.series = append(set.series, &series{
-			labels: b.Labels(), columns: []rawdata.Column{rawdata.NewRegularColumn(first, step, values)}, from: noTime,
+			labels: b.Labels(), columns: []rawdata.Column{rawdata.NewRegularColumn(first, step, values)},
 		})
 	}
 	if of.warn != nil && len(set.series) > 0 {
@@ -50,17 +49,18 @@ func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, o
 // valueBytes is the memory of a step in a result.
 const valueBytes = 8
 
-// take holds memory until the question ends, where that is counted.
-func (q *queryable) take(ctx context.Context, bytes int) error {
-	if q.held == nil {
-		return nil
+// replace puts a selector in the place of an expression, for which Select returns set. isResult says that the expression
+// is all of a range query.
+func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) error {
+	bytes := 0.0
+	for _, s := range set.series {
+		if points := int64(s.columns[0].Len()); isResult {
+			bytes += float64(points) * pointBytes
+		} else {
+			bytes += q.cost.ofSeries(s.labels, points, s.columns)
+		}
 	}
-	return q.held.take(ctx, q.questions, float64(bytes))
-}
-
-// replace puts a selector in the place of an expression, for which Select returns set.
-func (q *queryable) replace(ctx context.Context, at *parser.Expr, steps int, set *seriesSet) error {
-	if err := q.take(ctx, len(set.series)*steps*pointBytes); err != nil {
+	if err := q.take(bytes); err != nil {
 		return err
 	}
 	marker := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "")
@@ -118,6 +118,6 @@ func (q *queryable) points(set *seriesSet) []promql.FPoint {
 	}
 	buffer, _ := pointBuffers.Get().(*[]promql.FPoint)
 	*buffer = slices.Grow((*buffer)[:0], count)[:count]
-	q.held.releases = append(q.held.releases, func() { pointBuffers.Put(buffer) })
+	q.closers = append(q.closers, func() { pointBuffers.Put(buffer) })
 	return *buffer
 }

@@ -25,7 +25,7 @@ const (
 
 // Samples implements outbound.ShardQuerier at the node, over the replicas there.
 func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error) {
-	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q)}
+	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
 	// The call ends when the last part has arrived, and holds its connection until then.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Answer, error) {
 		parts, err := c.rpc.Samples(ctx, request)
@@ -63,7 +63,7 @@ func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *
 	if err != nil {
 		return encodeFault(err)
 	}
-	answer, err := s.own.Samples(ctx, read, q)
+	answer, err := s.own.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
 	if err != nil {
 		return encodeFault(err)
 	}
@@ -74,7 +74,9 @@ func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
 	list := make([]*workerpb.Selector, len(q.Selectors()))
 	for i, s := range q.Selectors() {
 		list[i] = &workerpb.Selector{
-			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()), To: int64(s.Range.To()), Newest: s.Newest,
+			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()), To: int64(s.Range.To()),
+			Newest: s.Newest, Keys: s.Keys,
+			WindowStart: s.Windows.Start, WindowStep: s.Windows.Step, WindowWidth: s.Windows.Width,
 		}
 	}
 	return list
@@ -83,7 +85,8 @@ func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
 func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 	selectors := make([]rawdata.Selector, len(list))
 	for i, m := range list {
-		selectors[i].Newest = m.GetNewest()
+		selectors[i].Newest, selectors[i].Keys = m.GetNewest(), m.GetKeys()
+		selectors[i].Windows = rawdata.Windows{Start: m.GetWindowStart(), Step: m.GetWindowStep(), Width: m.GetWindowWidth()}
 		var err error
 		if selectors[i].Metric, err = metric.New(m.GetMetric()); err != nil {
 			return rawdata.Query{}, err
@@ -109,7 +112,11 @@ func sendSamples(answer rawdata.Answer, send func(*workerpb.SamplesResponse) err
 	}
 	for i := range answer {
 		for k := range answer[i] {
-			series := &workerpb.SampleSeries{Selector: uint32(i), Key: answer[i][k].Series.Key()}
+			deferred := answer[i][k].Deferred
+			series := &workerpb.SampleSeries{
+				Selector: uint32(i), Key: answer[i][k].Series.Key(),
+				DeferredSamples: uint64(deferred.Samples), DeferredFirst: deferred.First, DeferredLast: deferred.Last,
+			}
 			part.Series = append(part.Series, series)
 			for _, column := range answer[i][k].Columns {
 				for first := 0; first < column.Len(); {
@@ -180,7 +187,9 @@ func (a *samplesAnswer) add(part *workerpb.SamplesResponse) error {
 				return err
 			}
 			of := &a.all[m.GetSelector()]
-			*of = append(*of, rawdata.Series{Series: series})
+			*of = append(*of, rawdata.Series{Series: series, Deferred: rawdata.Summary{
+				Samples: int(min(m.GetDeferredSamples(), aggregate.SamplesMax)), First: m.GetDeferredFirst(), Last: m.GetDeferredLast(),
+			}})
 			a.last = &(*of)[len(*of)-1]
 		}
 		if a.last == nil {

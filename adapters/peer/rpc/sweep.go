@@ -15,17 +15,25 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 )
 
-// sweepBytesMax bounds the columns in an answer. Tables beyond it are refused.
-const sweepBytesMax = responseBytesMax / 2
+const (
+	// sweepBytesMax bounds the columns in a response, and sweepCellsMax groups × steps of each of its tables. Tables
+	// beyond them are too large: the gateway then evaluates fewer steps at a time.
+	sweepBytesMax = responseBytesMax / 2
+	sweepCellsMax = 4_000_000
+)
 
 // Sweep implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
-// the query, as one of release 03c388b may, sends the samples, and the answer is computed here.
+// the query, as one of an earlier release may, sends the samples, and the answer is computed here.
 func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
 	response, _, err := call(ctx, c, c.rpc.Sweep, encodeSweep(read, q))
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
-		samples, err := c.Samples(ctx, read, q.Samples())
+		memory := allowance.NewScope(q.Allowance())
+		defer memory.Release()
+		samples, err := c.Samples(ctx, read, q.Samples().Within(memory))
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +65,7 @@ func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*worker
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	return &workerpb.SweepResponse{Tables: encodeSweepTables(answer)}, nil
+	return &workerpb.SweepResponse{Tables: encodeSweepTables(answer, q.Steps())}, nil
 }
 
 func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
@@ -65,7 +73,7 @@ func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepReques
 	for _, p := range q.Parts() {
 		m.Parts = append(m.Parts, &workerpb.SweepPart{
 			Metric: p.Metric.String(), Matchers: encodeMatchers(p.Matchers), Function: uint32(p.Function), RangeNanos: int64(p.Range),
-			First: p.First, Aggregation: uint32(p.Aggregation), Tags: p.Tags, Without: p.Without,
+			First: p.First, Aggregation: uint32(p.Aggregation), Tags: p.Tags, Without: p.Without, Parameter: p.Parameter,
 		})
 	}
 	return m
@@ -85,17 +93,18 @@ func decodeSweep(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 		parts[i] = rangefunc.Part{
 			Metric: name, Matchers: matchers, Function: rangefunc.Function(min(of.GetFunction(), math.MaxUint8)), Range: time.Duration(of.GetRangeNanos()),
 			First: of.GetFirst(), Aggregation: rangefunc.Aggregation(min(of.GetAggregation(), math.MaxUint8)), Tags: of.GetTags(), Without: of.GetWithout(),
+			Parameter: of.GetParameter(),
 		}
 	}
 	return rangefunc.NewQuery(m.GetStep(), int(m.GetSteps()), parts...)
 }
 
-func encodeSweepTables(answer rangefunc.Answer) []*workerpb.SweepTable {
+func encodeSweepTables(answer rangefunc.Answer, steps int) []*workerpb.SweepTable {
 	tables, bytes := make([]*workerpb.SweepTable, len(answer)), 0
 	var raw []byte
 	for i := range answer {
 		read := uint64(max(answer[i].SamplesRead, 0))
-		table := &workerpb.SweepTable{Refused: answer[i].Refused, SamplesRead: read}
+		table := &workerpb.SweepTable{Refused: answer[i].Refused, SamplesRead: read, Metadata: answer[i].Metadata}
 		for _, g := range answer[i].Groups {
 			group := &workerpb.SweepGroup{}
 			for _, t := range g.Tags {
@@ -103,8 +112,9 @@ func encodeSweepTables(answer rangefunc.Answer) []*workerpb.SweepTable {
 			}
 			raw = appendColumns(raw[:0], g)
 			group.Columns = s2.Encode(nil, raw)
-			if bytes += len(group.GetColumns()); bytes > sweepBytesMax {
-				table = &workerpb.SweepTable{Refused: true, SamplesRead: read}
+			bytes += len(group.GetColumns())
+			if bytes > sweepBytesMax || len(answer[i].Groups)*steps > sweepCellsMax {
+				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
 				break
 			}
 			table.Groups = append(table.Groups, group)
@@ -137,11 +147,15 @@ func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangef
 	answer := make(rangefunc.Answer, len(tables))
 	for i, table := range tables {
 		answer[i].Refused, answer[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		answer[i].Metadata = table.GetMetadata()
+		if table.GetTooLarge() {
+			return nil, rawdata.ErrTooMany
+		}
 		groups := len(table.GetGroups())
-		if groups*q.Steps() > rangefunc.CellsMax {
+		if groups*q.Steps() > sweepCellsMax {
 			return nil, errMessage
 		}
-		if err := q.TakeGroups(groups); err != nil {
+		if err := q.TakeGroups(i, groups); err != nil {
 			return nil, err
 		}
 		for _, m := range table.GetGroups() {

@@ -1020,12 +1020,17 @@ func (x *Details) GetSums() []float64 {
 }
 
 type Selector struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Metric        string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
-	Matchers      []*Matcher             `protobuf:"bytes,2,rep,name=matchers,proto3" json:"matchers,omitempty"`
-	From          int64                  `protobuf:"zigzag64,3,opt,name=from,proto3" json:"from,omitempty"`
-	To            int64                  `protobuf:"zigzag64,4,opt,name=to,proto3" json:"to,omitempty"`
-	Newest        bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // rawdata.Selector.Newest; nodes of release 03c388b ignore it
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Metric   string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
+	Matchers []*Matcher             `protobuf:"bytes,2,rep,name=matchers,proto3" json:"matchers,omitempty"`
+	From     int64                  `protobuf:"zigzag64,3,opt,name=from,proto3" json:"from,omitempty"`
+	To       int64                  `protobuf:"zigzag64,4,opt,name=to,proto3" json:"to,omitempty"`
+	Newest   bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // rawdata.Selector.Newest; nodes of release 03c388b ignore it
+	// Nodes of release 078e8c6 ignore the following, and return more than is needed.
+	WindowStart   int64    `protobuf:"zigzag64,6,opt,name=window_start,json=windowStart,proto3" json:"window_start,omitempty"` // rawdata.Windows
+	WindowStep    int64    `protobuf:"varint,7,opt,name=window_step,json=windowStep,proto3" json:"window_step,omitempty"`
+	WindowWidth   int64    `protobuf:"varint,8,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"`
+	Keys          []string `protobuf:"bytes,9,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1095,10 +1100,39 @@ func (x *Selector) GetNewest() bool {
 	return false
 }
 
+func (x *Selector) GetWindowStart() int64 {
+	if x != nil {
+		return x.WindowStart
+	}
+	return 0
+}
+
+func (x *Selector) GetWindowStep() int64 {
+	if x != nil {
+		return x.WindowStep
+	}
+	return 0
+}
+
+func (x *Selector) GetWindowWidth() int64 {
+	if x != nil {
+		return x.WindowWidth
+	}
+	return 0
+}
+
+func (x *Selector) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 type SamplesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Read          *Read                  `protobuf:"bytes,1,opt,name=read,proto3" json:"read,omitempty"`
 	Selectors     []*Selector            `protobuf:"bytes,2,rep,name=selectors,proto3" json:"selectors,omitempty"`
+	InlineMax     uint32                 `protobuf:"varint,3,opt,name=inline_max,json=inlineMax,proto3" json:"inline_max,omitempty"` // rawdata.Query.Deferring; nodes of release 078e8c6 ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1147,6 +1181,13 @@ func (x *SamplesRequest) GetSelectors() []*Selector {
 	return nil
 }
 
+func (x *SamplesRequest) GetInlineMax() uint32 {
+	if x != nil {
+		return x.InlineMax
+	}
+	return 0
+}
+
 // SamplesResponse is a part of the answer.
 type SamplesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1193,12 +1234,15 @@ func (x *SamplesResponse) GetSeries() []*SampleSeries {
 }
 
 type SampleSeries struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Selector      uint32                 `protobuf:"varint,1,opt,name=selector,proto3" json:"selector,omitempty"` // index
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`            // empty: more columns of the series before
-	Columns       []*SampleColumn        `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Selector        uint32                 `protobuf:"varint,1,opt,name=selector,proto3" json:"selector,omitempty"` // index
+	Key             string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`            // empty: more columns of the series before
+	Columns         []*SampleColumn        `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
+	DeferredSamples uint64                 `protobuf:"varint,4,opt,name=deferred_samples,json=deferredSamples,proto3" json:"deferred_samples,omitempty"` // rawdata.Series.Deferred
+	DeferredFirst   int64                  `protobuf:"zigzag64,5,opt,name=deferred_first,json=deferredFirst,proto3" json:"deferred_first,omitempty"`
+	DeferredLast    int64                  `protobuf:"zigzag64,6,opt,name=deferred_last,json=deferredLast,proto3" json:"deferred_last,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SampleSeries) Reset() {
@@ -1250,6 +1294,27 @@ func (x *SampleSeries) GetColumns() []*SampleColumn {
 		return x.Columns
 	}
 	return nil
+}
+
+func (x *SampleSeries) GetDeferredSamples() uint64 {
+	if x != nil {
+		return x.DeferredSamples
+	}
+	return 0
+}
+
+func (x *SampleSeries) GetDeferredFirst() int64 {
+	if x != nil {
+		return x.DeferredFirst
+	}
+	return 0
+}
+
+func (x *SampleSeries) GetDeferredLast() int64 {
+	if x != nil {
+		return x.DeferredLast
+	}
+	return 0
 }
 
 type SampleColumn struct {
@@ -1398,6 +1463,7 @@ type SweepPart struct {
 	Aggregation   uint32                 `protobuf:"varint,6,opt,name=aggregation,proto3" json:"aggregation,omitempty"` // sweep.Aggregation
 	Tags          []string               `protobuf:"bytes,7,rep,name=tags,proto3" json:"tags,omitempty"`
 	Without       bool                   `protobuf:"varint,8,opt,name=without,proto3" json:"without,omitempty"`
+	Parameter     float64                `protobuf:"fixed64,9,opt,name=parameter,proto3" json:"parameter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1488,6 +1554,13 @@ func (x *SweepPart) GetWithout() bool {
 	return false
 }
 
+func (x *SweepPart) GetParameter() float64 {
+	if x != nil {
+		return x.Parameter
+	}
+	return 0
+}
+
 type SweepResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tables        []*SweepTable          `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"` // a part
@@ -1537,6 +1610,8 @@ type SweepTable struct {
 	Refused       bool                   `protobuf:"varint,1,opt,name=refused,proto3" json:"refused,omitempty"`
 	Groups        []*SweepGroup          `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
 	SamplesRead   uint64                 `protobuf:"varint,3,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"` // also if refused
+	TooLarge      bool                   `protobuf:"varint,4,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"`          // refused only because the groups do not fit into a response
+	Metadata      string                 `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`                           // rangefunc.Table.Metadata
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1590,6 +1665,20 @@ func (x *SweepTable) GetSamplesRead() uint64 {
 		return x.SamplesRead
 	}
 	return 0
+}
+
+func (x *SweepTable) GetTooLarge() bool {
+	if x != nil {
+		return x.TooLarge
+	}
+	return false
+}
+
+func (x *SweepTable) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
 }
 
 // SweepGroup has its columns one after the other, little endian and compressed by s2: a count for each step in 4 bytes, then
@@ -4810,22 +4899,32 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"bin_maxima\x18\f \x03(\x01R\tbinMaxima\x12\x16\n" +
 	"\x06values\x18\r \x03(\x01R\x06values\x12\x12\n" +
-	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\x9a\x01\n" +
+	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\x95\x02\n" +
 	"\bSelector\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\x12R\x04from\x12\x0e\n" +
 	"\x02to\x18\x04 \x01(\x12R\x02to\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\x80\x01\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\x12!\n" +
+	"\fwindow_start\x18\x06 \x01(\x12R\vwindowStart\x12\x1f\n" +
+	"\vwindow_step\x18\a \x01(\x03R\n" +
+	"windowStep\x12!\n" +
+	"\fwindow_width\x18\b \x01(\x03R\vwindowWidth\x12\x12\n" +
+	"\x04keys\x18\t \x03(\tR\x04keys\"\x9f\x01\n" +
 	"\x0eSamplesRequest\x12/\n" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12=\n" +
-	"\tselectors\x18\x02 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\tselectors\"N\n" +
+	"\tselectors\x18\x02 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\tselectors\x12\x1d\n" +
+	"\n" +
+	"inline_max\x18\x03 \x01(\rR\tinlineMax\"N\n" +
 	"\x0fSamplesResponse\x12;\n" +
-	"\x06series\x18\x01 \x03(\v2#.raftmetrics.worker.v1.SampleSeriesR\x06series\"{\n" +
+	"\x06series\x18\x01 \x03(\v2#.raftmetrics.worker.v1.SampleSeriesR\x06series\"\xf2\x01\n" +
 	"\fSampleSeries\x12\x1a\n" +
 	"\bselector\x18\x01 \x01(\rR\bselector\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12=\n" +
-	"\acolumns\x18\x03 \x03(\v2#.raftmetrics.worker.v1.SampleColumnR\acolumns\"f\n" +
+	"\acolumns\x18\x03 \x03(\v2#.raftmetrics.worker.v1.SampleColumnR\acolumns\x12)\n" +
+	"\x10deferred_samples\x18\x04 \x01(\x04R\x0fdeferredSamples\x12%\n" +
+	"\x0edeferred_first\x18\x05 \x01(\x12R\rdeferredFirst\x12#\n" +
+	"\rdeferred_last\x18\x06 \x01(\x12R\fdeferredLast\"f\n" +
 	"\fSampleColumn\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x12R\x05first\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x03R\x04step\x12\x14\n" +
@@ -4835,7 +4934,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x03R\x04step\x12\x14\n" +
 	"\x05steps\x18\x03 \x01(\rR\x05steps\x126\n" +
-	"\x05parts\x18\x04 \x03(\v2 .raftmetrics.worker.v1.SweepPartR\x05parts\"\x82\x02\n" +
+	"\x05parts\x18\x04 \x03(\v2 .raftmetrics.worker.v1.SweepPartR\x05parts\"\xa0\x02\n" +
 	"\tSweepPart\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x1a\n" +
@@ -4845,14 +4944,17 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x05first\x18\x05 \x01(\x12R\x05first\x12 \n" +
 	"\vaggregation\x18\x06 \x01(\rR\vaggregation\x12\x12\n" +
 	"\x04tags\x18\a \x03(\tR\x04tags\x12\x18\n" +
-	"\awithout\x18\b \x01(\bR\awithout\"J\n" +
+	"\awithout\x18\b \x01(\bR\awithout\x12\x1c\n" +
+	"\tparameter\x18\t \x01(\x01R\tparameter\"J\n" +
 	"\rSweepResponse\x129\n" +
-	"\x06tables\x18\x01 \x03(\v2!.raftmetrics.worker.v1.SweepTableR\x06tables\"\x84\x01\n" +
+	"\x06tables\x18\x01 \x03(\v2!.raftmetrics.worker.v1.SweepTableR\x06tables\"\xbd\x01\n" +
 	"\n" +
 	"SweepTable\x12\x18\n" +
 	"\arefused\x18\x01 \x01(\bR\arefused\x129\n" +
 	"\x06groups\x18\x02 \x03(\v2!.raftmetrics.worker.v1.SweepGroupR\x06groups\x12!\n" +
-	"\fsamples_read\x18\x03 \x01(\x04R\vsamplesRead\":\n" +
+	"\fsamples_read\x18\x03 \x01(\x04R\vsamplesRead\x12\x1b\n" +
+	"\ttoo_large\x18\x04 \x01(\bR\btooLarge\x12\x1a\n" +
+	"\bmetadata\x18\x05 \x01(\tR\bmetadata\":\n" +
 	"\n" +
 	"SweepGroup\x12\x12\n" +
 	"\x04tags\x18\x01 \x03(\tR\x04tags\x12\x18\n" +

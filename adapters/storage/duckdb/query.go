@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -14,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 )
 
 // attemptsMax bounds the attempts of a query whose files are replaced or lose rows meanwhile.
@@ -59,13 +59,13 @@ func (s *Store) attempts(
 	defer end()
 	replaced := false
 	for n := 1; ; n++ {
-		once, giveBack := attemptMemory(memory)
+		once := allowance.NewScope(memory)
 		open, err := s.usableShards(shards)
 		if err == nil {
 			err = answer(running, open, once, read.Attempt{Alone: replaced, Hold: n == attemptsMax})
 		}
 		if err != nil {
-			giveBack()
+			once.Release()
 		}
 		replaced = replaced || errors.Is(err, errReplaced)
 		if !errors.Is(err, errReplaced) && !errors.Is(err, read.ErrRewritten) || n == attemptsMax {
@@ -111,28 +111,4 @@ func (s *Store) usableTable(id shard.ID) (*memtable.Table, error) {
 		return nil, err
 	}
 	return r.table, nil
-}
-
-// attemptMemory returns where one attempt takes memory from, and a function that gives back what it took, for when it
-// fails. It takes from whole, which is nil for a query without bound.
-func attemptMemory(whole aggregate.Allowance) (_ aggregate.Allowance, giveBack func()) {
-	if whole == nil {
-		return nil, func() {}
-	}
-	a := &attemptAllowance{Allowance: whole}
-	return a, func() { _ = whole.Take(-a.taken.Swap(0)) }
-}
-
-// attemptAllowance counts what an attempt takes.
-type attemptAllowance struct {
-	aggregate.Allowance
-	taken atomic.Int64
-}
-
-func (a *attemptAllowance) Take(bytes int64) error {
-	err := a.Allowance.Take(bytes)
-	if err == nil {
-		a.taken.Add(bytes)
-	}
-	return err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -326,7 +327,9 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 
 // Sweep implements outbound.ShardReader.
 func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
-	samples, err := s.ReadSamples(ctx, shards, q.Samples())
+	memory := allowance.NewScope(q.Allowance())
+	defer memory.Release()
+	samples, err := s.ReadSamples(ctx, shards, q.Samples().Within(memory))
 	if err != nil {
 		return nil, err
 	}
@@ -346,7 +349,7 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 			if err != nil {
 				return nil, err
 			}
-			view, err := table.View(ctx, asked)
+			view, err := table.ViewOf(ctx, asked, selector.Keys)
 			if err != nil {
 				return nil, fmt.Errorf("read shard %d: %w", id, err)
 			}

@@ -33,8 +33,8 @@ func NewSamples(points []Point) rawdata.Column {
 	return rawdata.NewColumn(times, values)
 }
 
-// Samples returns the selected series that have samples in the view's span, each with all of them. It is for storages
-// that have no other samples than those in memory.
+// Samples returns the selected series that have samples in the view's span, each with all of them unless budget defers
+// it. It is for storages that have no other samples than those in memory.
 func (v *View) Samples(ctx context.Context, budget *rawdata.Budget) ([]rawdata.Series, error) {
 	var all []rawdata.Series
 	var w gathered
@@ -46,14 +46,12 @@ func (v *View) Samples(ctx context.Context, budget *rawdata.Budget) ([]rawdata.S
 		if len(points) == 0 {
 			continue
 		}
-		if err := budget.Take(len(points)); err != nil {
-			return nil, err
-		}
 		series, _ := v.list.At(parts[0].series)
-		if err := budget.TakeSeries(series); err != nil {
+		found := rawdata.Series{Series: series, Columns: []rawdata.Column{NewSamples(points)}}
+		if err := budget.Admit(&found); err != nil {
 			return nil, err
 		}
-		all = append(all, rawdata.Series{Series: series, Columns: []rawdata.Column{NewSamples(points)}})
+		all = append(all, found)
 	}
 	return all, nil
 }

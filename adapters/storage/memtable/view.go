@@ -39,17 +39,26 @@ type selection struct {
 	metric catalogue.MetricID
 	known  bool
 	ids    []catalogue.SeriesID
+	all    []catalogue.SeriesID // of the metric
 	list   catalogue.List
 	era    uint32 // see Table.Era
 }
 
 // View returns the view for q. It returns the cause of ctx when that ends.
 func (t *Table) View(ctx context.Context, q aggregate.Query) (*View, error) {
+	return t.ViewOf(ctx, q, nil)
+}
+
+// ViewOf is View for only those selected series that have one of keys, unless keys is empty.
+func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*View, error) {
 	selected, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
 	if err != nil {
 		return nil, err
 	}
 	defer t.mu.RUnlock()
+	if len(keys) > 0 {
+		selected.ids = t.withKeys(selected.ids, keys)
+	}
 	v := &View{query: q, selection: selected}
 	v.durable = t.mu.durable
 	v.from, v.to = int64(q.Range().From()), int64(q.Range().To())
@@ -75,6 +84,19 @@ func (t *Table) View(ctx context.Context, q aggregate.Query) (*View, error) {
 		}
 	}
 	return v, nil
+}
+
+// withKeys returns those of ids that have one of keys. Both lists of series are ascending. The caller holds the lock.
+func (t *Table) withKeys(ids []catalogue.SeriesID, keys []string) (found []catalogue.SeriesID) {
+	numbers := make([]uint32, len(keys))
+	t.mu.catalogue.Number(keys, numbers)
+	slices.Sort(numbers)
+	for _, number := range slices.Compact(numbers) {
+		if i, selected := slices.BinarySearch(ids, catalogue.SeriesID(number-1)); selected && number > 0 {
+			found = append(found, ids[i])
+		}
+	}
+	return found
 }
 
 // withSamples returns generations without the empty ones, which deletions create.
@@ -137,7 +159,7 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 
 func (t *Table) selectionOf(name metric.Metric) selection {
 	id, series, known := t.mu.catalogue.Metric(name)
-	return selection{metric: id, known: known, ids: series, list: t.mu.catalogue.Series(), era: t.era.Load()}
+	return selection{metric: id, known: known, ids: series, all: series, list: t.mu.catalogue.Series(), era: t.era.Load()}
 }
 
 // since returns the series that are newer than those of before.
@@ -165,6 +187,9 @@ func (v *View) Metric() (id catalogue.MetricID, known bool) { return v.metric, v
 // Selected returns the selected series, ascending, including those without samples in the view. Callers must not change
 // them.
 func (v *View) Selected() []catalogue.SeriesID { return v.ids }
+
+// OfMetric returns all series of the metric, selected or not, ascending. Callers must not change them.
+func (v *View) OfMetric() []catalogue.SeriesID { return v.all }
 
 // Series returns all series of the shard as of the view.
 func (v *View) Series() catalogue.List { return v.list }

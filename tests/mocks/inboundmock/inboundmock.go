@@ -681,18 +681,19 @@ func (c *MockQuestionsListSeriesCall) DoAndReturn(f func(context.Context, inboun
 }
 
 // Reserve mocks base method.
-func (m *MockQuestions) Reserve(ctx context.Context, bytes int64) (func(), error) {
+func (m *MockQuestions) Reserve(ctx context.Context) (aggregate.Allowance, func(), error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Reserve", ctx, bytes)
-	ret0, _ := ret[0].(func())
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
+	ret := m.ctrl.Call(m, "Reserve", ctx)
+	ret0, _ := ret[0].(aggregate.Allowance)
+	ret1, _ := ret[1].(func())
+	ret2, _ := ret[2].(error)
+	return ret0, ret1, ret2
 }
 
 // Reserve indicates an expected call of Reserve.
-func (mr *MockQuestionsMockRecorder) Reserve(ctx, bytes any) *MockQuestionsReserveCall {
+func (mr *MockQuestionsMockRecorder) Reserve(ctx any) *MockQuestionsReserveCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Reserve", reflect.TypeOf((*MockQuestions)(nil).Reserve), ctx, bytes)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Reserve", reflect.TypeOf((*MockQuestions)(nil).Reserve), ctx)
 	return &MockQuestionsReserveCall{Call: call}
 }
 
@@ -702,19 +703,19 @@ type MockQuestionsReserveCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQuestionsReserveCall) Return(release func(), err error) *MockQuestionsReserveCall {
-	c.Call = c.Call.Return(release, err)
+func (c *MockQuestionsReserveCall) Return(memory aggregate.Allowance, release func(), err error) *MockQuestionsReserveCall {
+	c.Call = c.Call.Return(memory, release, err)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsReserveCall) Do(f func(context.Context, int64) (func(), error)) *MockQuestionsReserveCall {
+func (c *MockQuestionsReserveCall) Do(f func(context.Context) (aggregate.Allowance, func(), error)) *MockQuestionsReserveCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsReserveCall) DoAndReturn(f func(context.Context, int64) (func(), error)) *MockQuestionsReserveCall {
+func (c *MockQuestionsReserveCall) DoAndReturn(f func(context.Context) (aggregate.Allowance, func(), error)) *MockQuestionsReserveCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -800,13 +801,12 @@ func (c *MockQuestionsSamplesPageCall) DoAndReturn(f func(context.Context, inbou
 }
 
 // Sweep mocks base method.
-func (m *MockQuestions) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, func(), error) {
+func (m *MockQuestions) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, req)
 	ret0, _ := ret[0].(rangefunc.Answer)
-	ret1, _ := ret[1].(func())
-	ret2, _ := ret[2].(error)
-	return ret0, ret1, ret2
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
 }
 
 // Sweep indicates an expected call of Sweep.
@@ -822,19 +822,19 @@ type MockQuestionsSweepCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQuestionsSweepCall) Return(answer rangefunc.Answer, release func(), err error) *MockQuestionsSweepCall {
-	c.Call = c.Call.Return(answer, release, err)
+func (c *MockQuestionsSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockQuestionsSweepCall {
+	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, func(), error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, func(), error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
-// Content is the data of one series in a block: Hours or a rawdata.Column.
+// Content is the data of one series in a block: Hours, Packs or a rawdata.Column.
 type Content interface {
-	Hours | rawdata.Column
+	Hours | Packs | rawdata.Column
 }
 
 // Version identifies the samples that a block has: those of generations up to Generation, when the file's count of changes
@@ -62,6 +62,8 @@ func contentSize[T Content](item *T) (samples int, bytes int64) {
 	switch v := any(item).(type) {
 	case *Hours:
 		return len(*v), v.Bytes()
+	case *Packs:
+		return len(v.entries), v.Bytes()
 	case *rawdata.Column:
 		return v.Len(), v.Bytes()
 	}
@@ -74,7 +76,7 @@ func (b *Block[T]) Version() Version { return b.version }
 // Bytes returns the memory in use.
 func (b *Block[T]) Bytes() int64 { return b.bytes }
 
-// Samples returns the number of samples, or hours.
+// Samples returns the number of samples, hours or packs.
 func (b *Block[T]) Samples() int64 { return b.samples }
 
 // Len returns the number of series that the block has.

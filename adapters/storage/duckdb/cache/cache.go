@@ -22,12 +22,16 @@ type kind uint8
 const (
 	hours kind = iota + 1
 	columns
+	packs
 )
 
 func kindOf[T Content]() kind {
 	var zero T
-	if _, is := any(zero).(Hours); is {
+	switch any(zero).(type) {
+	case Hours:
 		return hours
+	case Packs:
+		return packs
 	}
 	return columns
 }

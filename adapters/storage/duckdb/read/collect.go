@@ -3,7 +3,6 @@ package read
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 
@@ -12,62 +11,76 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
 )
 
-// useSeries takes the samples of a series that has some.
-type useSeries func(p *selection, id catalogue.SeriesID, columns []rawdata.Column) error
+// sampleBlock has the cached samples of a metric in one window of a file.
+type sampleBlock = cache.Block[rawdata.Column]
 
-// sampleCollector collects the samples of series, from files and memory.
+// sampleCollector passes the series of one selector to a receiver, with their samples from files and memory. It is for
+// one goroutine.
 type sampleCollector struct {
-	reader *Reader
-	use    useSeries
-	keep   bool // columns stay valid after use
+	reader   *Reader
+	selector int
+	windows  rawdata.Windows
+	to       receiver
+	// cachesPacks is set if a scan uses the cache of packs.
+	cachesPacks bool
+	memory      *allowance.Scope
+	longest     int // the most samples of a series that memory accounts for
 
 	unpacker
+	batch        batch
 	packs        []shardfile.Pack
 	columns      []rawdata.Column
 	points       memtable.Points
 	stored, both []memtable.Point
 }
 
+// freeSamples is the length up to which the memory for the current series is not taken from the query: a month at 10 s.
+const freeSamples = 1 << 18
+
 var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }}
 
 // newSampleCollector returns a collector, which the caller must close.
-func (s *Reader) newSampleCollector(keep bool, use useSeries) *sampleCollector {
+func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
-	c.reader, c.keep, c.use = s, keep, use
+	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
+	c.cachesPacks = p.samples >= s.cacheableSamplesMax() && p.samples*sampleBytesAbout <= s.cacheBytesMax/2 && !p.isPiece
+	c.memory, c.longest = allowance.NewScope(p.memory), freeSamples
 	return c
 }
 
-// close keeps the collector's memory for the next one.
+// close keeps the collector's memory for the next one, unless it has grown beyond what is free.
 func (c *sampleCollector) close() {
-	c.reader, c.use = nil, nil
+	c.memory.Release()
+	if c.longest > freeSamples || c.batch.taken > 0 {
+		return
+	}
+	c.reader, c.to, c.memory = nil, nil, nil
 	clear(c.packs[:cap(c.packs)])
 	clear(c.columns[:cap(c.columns)])
 	sampleCollectors.Put(c)
 }
 
-// add adds the series of selections, which may have no spans, shard by shard. found has the blocks of those with spans as far as
-// they are known.
-func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*cache.Block[rawdata.Column]) (err error) {
-	if len(found) == 0 || slices.ContainsFunc(found, func(of []*cache.Block[rawdata.Column]) bool { return len(of) == 0 || slices.Contains(of, nil) }) {
-		found = nil
-		if stored := withSpans(all); !areFewRecent(stored) {
-			if found, err = c.reader.samples(ctx, stored); err != nil {
-				return err
-			}
-		}
-	}
-	for k := range all {
+// hold takes the memory for a series of so many samples. The next series uses it again.
+func (c *sampleCollector) hold(samples int) error {
+	more := max(0, samples-c.longest)
+	c.longest += more
+	return c.memory.Take(int64(more) * rawdata.SampleBytes)
+}
+
+// add adds the series of selections, which may have no spans. blocks has the cached samples of each, or nil.
+func (c *sampleCollector) add(ctx context.Context, all []selection, blocks [][]*sampleBlock) (err error) {
+	for k := 0; k < len(all) && !c.to.isDone(c.selector); k++ {
 		p := &all[k]
 		switch {
-		case found != nil && len(p.spans) > 0:
-			err = c.addBlocks(ctx, p, found[0])
-			found = found[1:]
+		case blocks[k] != nil:
+			err = c.addBlocks(ctx, p, blocks[k])
 		case areRecent(all[k : k+1]):
 			err = c.addRecent(ctx, p)
 		default:
-			err = c.uncached(ctx, p)
+			err = c.to.scan(ctx, c, p)
 		}
 		if err != nil {
 			return fmt.Errorf("read shard %d: %w", p.shard.ID(), err)
@@ -79,21 +92,22 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, found [][]*c
 // addRecent adds the series of a selection whose packs are in memory.
 func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	var f found
-	keep := func(f *found) error { c.packs = append(c.packs, f.Pack); return nil }
-	for _, id := range p.ids {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
+	var stored rawdata.Summary
+	keep := func(f *found) error {
+		if c.windows.Overlap(f.From, f.To) {
+			c.packs = append(c.packs, f.Pack)
+			stored.Add(f.summary())
 		}
-		c.packs = c.packs[:0]
+		return nil
+	}
+	for _, id := range p.ids {
+		c.packs, stored = c.packs[:0], rawdata.Summary{}
 		for _, span := range p.spans {
 			if err := p.eachRecentOf(id, span, &f, keep); err != nil {
 				return err
 			}
 		}
-		if err := c.unpack(c.packs); err != nil {
-			return err
-		}
-		if err := c.finish(p, id, c.columns[:0]); err != nil {
+		if err := c.addPacks(ctx, p, id, stored); err != nil {
 			return err
 		}
 	}
@@ -101,42 +115,28 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	return nil
 }
 
-// uncached adds the series of a selection from its file, without caching them.
-func (c *sampleCollector) uncached(ctx context.Context, all *selection) error {
-	counts, err := c.reader.count(ctx, []selection{*all})
-	if err != nil {
-		return err
+// addPacks adds a series whose stored samples are in c.packs. If the receiver defers it, their summary is enough.
+func (c *sampleCollector) addPacks(ctx context.Context, p *selection, id catalogue.SeriesID, stored rawdata.Summary) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
-	for first := 0; first < len(all.ids); {
-		next, rows := first+1, counts[0][first]
-		for next < len(all.ids) && rows+counts[0][next] <= uncachedSamplesMax {
-			rows += counts[0][next]
-			next++
+	if c.to.defers(stored.Samples) {
+		if recent, _ := p.view.Points(id, &c.points); len(recent) > 0 {
+			stored.Add(rawdata.Summary{Samples: len(recent), First: recent[0].At, Last: recent[len(recent)-1].At})
 		}
-		if err := c.load(ctx, all.withSeries(all.ids[first:next])); err != nil {
-			return err
-		}
-		first = next
+		return c.to.series(ctx, c.selector, p, id, rawdata.Series{Deferred: stored})
 	}
-	return nil
-}
-
-// load reads some series from the file, without caching them.
-func (c *sampleCollector) load(ctx context.Context, p selection) error {
-	release, err := c.reader.awaitUncached(ctx)
-	if err != nil {
+	if err := c.hold(stored.Samples); err != nil {
 		return err
 	}
-	defer release()
-	blocks, err := c.reader.loadSamples(ctx, []selection{p}, math.MaxInt64, (*selection).hull)
-	if err != nil {
+	if err := c.unpack(c.packs, c.windows); err != nil {
 		return err
 	}
-	return c.addBlocks(ctx, &p, blocks[0])
+	return c.finish(ctx, p, id, c.columns[:0])
 }
 
 // addBlocks adds the series of p. blocks has their stored samples by window.
-func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []*cache.Block[rawdata.Column]) error {
+func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []*sampleBlock) error {
 	windows := cursors(blocks)
 	for _, id := range p.ids {
 		if ctx.Err() != nil {
@@ -156,7 +156,7 @@ func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []
 			}
 		}
 		c.samples.Reset()
-		if err := c.finish(p, id, columns); err != nil {
+		if err := c.finish(ctx, p, id, columns); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,7 @@ func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []
 }
 
 // finish passes a series on. Its stored samples are either in columns or in c.samples, and get those of the memtable.
-func (c *sampleCollector) finish(p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
+func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
 	recent, effects := p.view.Points(id, &c.points)
 	if len(recent) > 0 && c.reaches(columns, recent[0].At) {
 		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))
@@ -177,20 +177,24 @@ func (c *sampleCollector) finish(p *selection, id catalogue.SeriesID, columns []
 		c.samples.Reset()
 	}
 	memtable.AppendSamples(&c.samples, recent)
+	if err := c.hold(c.samples.Len()); err != nil {
+		return err
+	}
 	switch {
 	case c.samples.Len() == 0:
-	case c.keep:
+	case c.to.keeps():
 		columns = append(columns, rawdata.NewColumn(c.samples.Times, slices.Clone(c.samples.Values)))
 	default:
 		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))
 	}
-	if c.columns = columns; len(columns) == 0 {
+	c.columns = columns
+	if len(columns) == 0 {
 		return nil
 	}
-	if c.keep {
+	if c.to.keeps() {
 		columns = slices.Clone(columns)
 	}
-	return c.use(p, id, columns)
+	return c.to.series(ctx, c.selector, p, id, rawdata.Series{Columns: columns})
 }
 
 // reaches reports whether a stored sample is at a time or later.

@@ -16,16 +16,26 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalogue.SeriesID, take func(catalogue.SeriesID, []rawdata.Column)) error {
 			// The view is newer than the source, and so may be what is in the file.
 			earlier := newSource(src.watched, src.query.Earlier(), past)
-			c := s.newSampleCollector(true, func(_ *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
-				take(id, columns)
-				return nil
-			})
-			defer c.close()
-			return c.add(ctx, []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}, nil)
+			part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
+			to := &leading{answering: answering{answer: make(rawdata.Answer, 1)}, take: take}
+			return s.passGroup(ctx, []samplesPart{part}, to)
 		})
 		if err != nil {
 			return fmt.Errorf("read shard %d before the range: %w", src.shard.ID(), err)
 		}
 	}
+	return nil
+}
+
+// leading is the receiver that passes the series of one shard to take, instead of keeping them.
+type leading struct {
+	answering
+	take func(catalogue.SeriesID, []rawdata.Column)
+}
+
+func (l *leading) defers(int) bool { return false }
+
+func (l *leading) series(_ context.Context, _ int, _ *selection, id catalogue.SeriesID, found rawdata.Series) error {
+	l.take(id, found.Columns)
 	return nil
 }

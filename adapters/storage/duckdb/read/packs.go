@@ -6,6 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // isRecent reports whether the packs of a span are in memory.
@@ -82,6 +83,11 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 // eachRecentOf is eachRecent for one series.
 func (p *selection) eachRecentOf(id catalogue.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
 	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) })
+}
+
+// summary bounds the samples of the pack.
+func (f *found) summary() rawdata.Summary {
+	return rawdata.Summary{Samples: f.Count, First: f.From, Last: f.To}
 }
 
 // pass narrows the pack to a span, and calls use if something is left.

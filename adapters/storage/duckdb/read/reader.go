@@ -68,7 +68,7 @@ type Reader struct {
 func New(files Files, cacheBytesMax int64, threads int) *Reader {
 	return &Reader{
 		files: files, cache: cache.New(cacheBytesMax), cacheBytesMax: cacheBytesMax, threads: threads,
-		uncached: make(chan struct{}, uncachedStepsMax),
+		uncached: make(chan struct{}, uncachedSteps(cacheBytesMax, threads)),
 	}
 }
 

@@ -4,14 +4,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // Samples answers a query for samples from shards, ascending. It returns ErrRewritten if rows were removed meanwhile.
 func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, hold bool) (rawdata.Answer, error) {
-	to := &answering{answer: make(rawdata.Answer, len(q.Selectors())), budget: q.Budget()}
+	to := &answering{answer: make(rawdata.Answer, len(q.Selectors())), budget: &sharedBudget{budget: q.Budget()}}
 	if err := s.pass(ctx, shards, q, hold, to); err != nil {
 		return nil, err
 	}
@@ -22,23 +24,52 @@ func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, h
 type receiver interface {
 	// keeps reports whether columns must stay valid after the call that they are passed in.
 	keeps() bool
+	// defers reports whether a summary is enough for a series of so many samples. Once true, it stays so.
+	defers(samples int) bool
+	// isDone reports whether the selector's further series are not needed.
+	isDone(selector int) bool
 	// newest takes the series whose newest sample is enough, before the selector's others.
 	newest(selector int, found []rawdata.Series) error
-	series(selector int, p *selection, id catalogue.SeriesID, columns []rawdata.Column) error
+	// series takes the columns of a series, or its summary. found.Series is not set.
+	series(ctx context.Context, selector int, p *selection, id catalogue.SeriesID, found rawdata.Series) error
+	// scan has c read a selection from its file.
+	scan(ctx context.Context, c *sampleCollector, p *selection) error
+	// fork returns an empty receiver for another goroutine, and a function that adds what it got to this one.
+	fork() (_ receiver, join func())
 }
 
-// pass passes what a query selects to a receiver. What selectors of few samples need of the files is read together.
-func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold bool, to receiver) (err error) {
+// groupSeriesMax is about how many series the selectors select that are read together.
+const groupSeriesMax = 1 << 16
+
+// pass passes what a query selects to a receiver.
+func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold bool, to receiver) error {
 	watched, release := watch(shards, hold)
 	defer release()
-	// All views come first, so that they are of almost the same moment.
-	parts := make([]samplesPart, len(q.Selectors()))
-	var stored []selection
+	var group []samplesPart // All their views come first, so that they are of almost the same moment.
+	series := 0
 	for i, selector := range q.Selectors() {
-		if parts[i], err = watched.part(ctx, selector); err != nil {
+		part, err := watched.part(ctx, selector)
+		if err != nil {
 			return err
 		}
-		stored = append(stored, parts[i].inFiles()...)
+		part.selector, part.windows, part.memory = i, selector.Windows, q.Allowance()
+		group, series = append(group, part), series+part.seriesCount()
+		if series < groupSeriesMax && i < len(q.Selectors())-1 {
+			continue
+		}
+		if err := s.passGroup(ctx, group, to); err != nil {
+			return err
+		}
+		group, series = nil, 0
+	}
+	return watched.unchanged()
+}
+
+// passGroup passes the series of some selectors on. What those of few samples need of the files is read together.
+func (s *Reader) passGroup(ctx context.Context, parts []samplesPart, to receiver) error {
+	var stored []selection
+	for i := range parts {
+		stored = append(stored, s.cacheable(&parts[i])...)
 	}
 	w := newLookup[rawdata.Column](s, stored)
 	if w.missing > 0 {
@@ -46,61 +77,136 @@ func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold
 			return err
 		}
 	}
-	selector := 0
-	c := s.newSampleCollector(to.keeps(), func(p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
-		return to.series(selector, p, id, columns)
-	})
-	defer c.close()
-	for ; selector < len(parts); selector++ {
-		if err := to.newest(selector, parts[selector].newest); err != nil {
+	for i := range parts {
+		p := &parts[i]
+		if err := to.newest(p.selector, p.newest); err != nil {
 			return err
 		}
-		n := len(parts[selector].inFiles())
-		if err := c.add(ctx, parts[selector].others, w.blocks[:n]); err != nil {
+		n := len(s.cacheable(p))
+		blocks, err := s.blocksOf(ctx, p, w.blocks[:n])
+		if err == nil {
+			err = s.passShards(ctx, p, blocks, to)
+		}
+		if err != nil {
 			return err
 		}
 		w.blocks = w.blocks[n:]
 	}
-	return watched.unchanged()
+	return nil
+}
+
+// blocksOf returns the cached samples of each selection of a part, or nil for those that are read from packs. found
+// has the blocks of the cacheable selections, as far as they were in the cache.
+func (s *Reader) blocksOf(ctx context.Context, p *samplesPart, found [][]*sampleBlock) (_ [][]*sampleBlock, err error) {
+	incomplete := func(of []*sampleBlock) bool { return len(of) == 0 || slices.Contains(of, nil) }
+	if len(found) == 0 || slices.ContainsFunc(found, incomplete) {
+		found = nil
+		if stored := withSpans(p.others); s.cachesSamples(p) && !areFewRecent(stored) {
+			found, err = s.samples(ctx, stored)
+		}
+	}
+	blocks := make([][]*sampleBlock, len(p.others))
+	for k := range p.others {
+		if len(found) > 0 && len(p.others[k].spans) > 0 {
+			blocks[k], found = found[0], found[1:]
+		}
+	}
+	return blocks, err
+}
+
+// passShards passes the series of a part on, in the order of their shards. Large shards are read in parallel.
+func (s *Reader) passShards(ctx context.Context, p *samplesPart, blocks [][]*sampleBlock, to receiver) error {
+	workers := s.workers(p.samples, len(p.others))
+	receivers, joins := make([]receiver, workers), make([]func(), workers)
+	receivers[0] = to
+	for w := 1; w < workers; w++ {
+		receivers[w], joins[w] = to.fork()
+	}
+	err := inParallel(ctx, workers, func(ctx context.Context, w int) error {
+		c := s.newSampleCollector(p, receivers[w])
+		defer c.close()
+		return c.add(ctx, share(p.others, w, workers), share(blocks, w, workers))
+	})
+	if err != nil {
+		return err
+	}
+	for _, join := range joins[1:] {
+		join()
+	}
+	return nil
 }
 
 // answering is the receiver that makes an answer.
 type answering struct {
 	answer rawdata.Answer
+	budget *sharedBudget
+}
+
+// sharedBudget is a rawdata.Budget for the goroutines of one read.
+type sharedBudget struct {
+	mu     sync.Mutex
 	budget *rawdata.Budget
 }
 
-func (a *answering) keeps() bool { return true }
+func (b *sharedBudget) defers(samples int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.budget.Defers(samples)
+}
+
+func (b *sharedBudget) admit(s *rawdata.Series) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.budget.Admit(s)
+}
+
+func (a *answering) keeps() bool             { return true }
+func (a *answering) defers(samples int) bool { return a.budget.defers(samples) }
+func (a *answering) isDone(int) bool         { return false }
 
 func (a *answering) newest(selector int, found []rawdata.Series) error {
 	a.answer[selector] = found
 	for i := range found {
-		if err := a.take(&found[i]); err != nil {
+		if err := a.budget.admit(&found[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *answering) series(selector int, p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
-	series, _ := p.view.Series().At(id)
-	found := rawdata.Series{Series: series, Columns: columns}
+func (a *answering) series(_ context.Context, selector int, p *selection, id catalogue.SeriesID, found rawdata.Series) error {
+	found.Series, _ = p.view.Series().At(id)
+	err := a.budget.admit(&found)
 	a.answer[selector] = append(a.answer[selector], found)
-	return a.take(&found)
+	return err
 }
 
-// take counts what a series takes of the answer's memory.
-func (a *answering) take(found *rawdata.Series) error {
-	if err := a.budget.TakeSeries(found.Series); err != nil {
-		return err
-	}
-	return a.budget.Take(found.Len())
+func (a *answering) scan(ctx context.Context, c *sampleCollector, p *selection) error {
+	return c.scan(ctx, *p, nil)
+}
+
+func (a *answering) fork() (_ receiver, join func()) {
+	other := &answering{answer: make(rawdata.Answer, len(a.answer)), budget: a.budget}
+	return other, func() { a.answer.Merge(other.answer) }
 }
 
 // samplesPart is what a selector selects.
 type samplesPart struct {
-	newest []rawdata.Series // where the newest sample is enough
-	others []selection      // by shard; they may have no spans
+	selector int
+	windows  rawdata.Windows
+	memory   aggregate.Allowance // of the query
+	newest   []rawdata.Series    // where the newest sample is enough
+	others   []selection         // by shard; they may have no spans
+	samples  int64               // an estimate of those that others have in files
+	isPiece  bool                // of a long read, which is not worth caching
+}
+
+func (p *samplesPart) seriesCount() int {
+	n := len(p.newest)
+	for i := range p.others {
+		n += len(p.others[i].ids)
+	}
+	return n
 }
 
 // part returns what a selector selects in the shards.
@@ -123,11 +229,12 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 				continue
 			}
 		}
-		sources, err := all[i:i+1].sources(ctx, q)
+		view, err := all[i].shard.Memtable().ViewOf(ctx, q, selector.Keys)
 		if err != nil {
-			return p, err
+			return p, fmt.Errorf("read shard %d: %w", all[i].shard.ID(), err)
 		}
-		other := selection{source: sources[0], ids: sources[0].view.Selected(), spans: sources[0].storedSpans()}
+		src := newSource(all[i], q, view)
+		other := selection{source: src, ids: view.Selected(), spans: src.storedSpans()}
 		if selector.Newest {
 			other.ids = slices.DeleteFunc(slices.Clone(other.ids), func(id catalogue.SeriesID) bool {
 				_, left := slices.BinarySearch(rest, id)
@@ -138,12 +245,22 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 			p.others = append(p.others, other)
 		}
 	}
+	p.samples, p.isPiece = samplesAbout(withSpans(p.others)), len(selector.Keys) > 0
 	return p, nil
 }
 
-// inFiles returns the selections that need something of their files, unless all of that is in memory.
-func (p *samplesPart) inFiles() []selection {
-	if areRecent(p.others) {
+// cacheableSamplesMax bounds the samples of a selector that are cached decoded. More would evict the samples of many
+// small queries, and are decoded from their packs in about the time that it takes to copy them.
+func (s *Reader) cacheableSamplesMax() int64 { return min(1<<20, s.cacheBytesMax/rawdata.SampleBytes) }
+
+// cachesSamples reports whether a part is read through the cache of decoded samples.
+func (s *Reader) cachesSamples(p *samplesPart) bool {
+	return p.samples < s.cacheableSamplesMax() && !p.isPiece
+}
+
+// cacheable returns the selections that need something of their files, unless all of that is in memory or too much.
+func (s *Reader) cacheable(p *samplesPart) []selection {
+	if !s.cachesSamples(p) || areRecent(p.others) {
 		return nil
 	}
 	return withSpans(p.others)

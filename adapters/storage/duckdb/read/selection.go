@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ type selection struct {
 	ids     []catalogue.SeriesID // of the selected series, ascending; at least one
 	spans   []shardfile.Span     // ascending and disjoint; at least one
 	metrics metrics              // of the series, if they are of several
+	isBatch bool                 // of a scan, see batch.go
 }
 
 // metrics are those whose series a selection has. The zero value means that of its view.
@@ -37,10 +39,12 @@ type statement interface {
 type filtering uint8
 
 const (
-	filterNone filtering = iota // every series of the metric
-	filterOne                   // one series per file
-	filterFew                   // up to fewMax series per file, each a parameter, so that DuckDB can skip blocks
-	filterList                  // a list of series as one parameter
+	filterNone  filtering = iota // every series of the metric
+	filterOne                    // one series per file
+	filterFew                    // up to fewMax series per file, each a parameter, so that DuckDB can skip blocks
+	filterList                   // a list of series as one parameter
+	filterRange                  // all series from the first to the last
+	filterBatch                  // the same, and a list that DuckDB checks before it reads the other columns
 )
 
 // fewMax bounds the series of filterFew, and the metrics of a selection.
@@ -52,6 +56,17 @@ func (p *selection) all() bool {
 		return p.metrics.all
 	}
 	return p.query.Matchers().IsZero() && len(p.ids) == len(p.view.Selected())
+}
+
+// batchListMax bounds the series of filterBatch, since each row is compared with all of them.
+const batchListMax = 256
+
+// areNeighbours reports whether the selection has most series of its metric from its first to its last.
+func (p *selection) areNeighbours() bool {
+	all := p.view.OfMetric()
+	first, _ := slices.BinarySearch(all, p.ids[0])
+	last, _ := slices.BinarySearch(all, p.ids[len(p.ids)-1])
+	return 4*len(p.ids) >= 3*(last-first+1)
 }
 
 func chooseSeriesFilter(selections []selection) filtering {
@@ -67,6 +82,10 @@ func chooseSeriesFilter(selections []selection) filtering {
 		return filterOne
 	case all:
 		return filterNone
+	case selections[0].isBatch && selections[0].areNeighbours():
+		return filterRange
+	case selections[0].isBatch && len(selections[0].ids) <= batchListMax:
+		return filterBatch
 	case few:
 		return filterFew
 	}
@@ -132,6 +151,11 @@ func (a *parameters) where(p *selection, f filtering) string {
 		text += " AND series_id IN (" + few(a, p.ids) + ")"
 	case filterList:
 		text += " AND series_id IN (" + a.listed(p.ids) + ")"
+	case filterRange, filterBatch:
+		text += " AND series_id BETWEEN " + a.bind(int64(p.ids[0])) + " AND " + a.bind(int64(p.ids[len(p.ids)-1]))
+		if f == filterBatch {
+			text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
+		}
 	case filterNone:
 	}
 	return text

@@ -2,48 +2,74 @@ package read
 
 import (
 	"context"
+	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
-// Sweep answers a query for functions of ranges from shards, ascending. It keeps the samples of one series at a time. It returns
-// ErrRewritten if rows were removed meanwhile.
+// Sweep answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
+// returns ErrRewritten if rows were removed meanwhile.
 func (s *Reader) Sweep(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Answer, error) {
-	b := rangefunc.NewBuilder(q)
-	if err := s.pass(ctx, shards, q.Samples(), hold, &sweeping{builder: b, budget: q.Samples().Budget()}); err != nil {
+	to := newSweeping(q)
+	if err := s.pass(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
 	}
-	return b.Answer(), nil
+	return to.builder.Answer(), nil
 }
 
 // sweeping is the receiver that adds series to a builder.
 type sweeping struct {
+	query   rangefunc.Query
 	builder *rangefunc.Builder
-	budget  *rawdata.Budget
 	tags    catalogue.Parts
+	rollups seriesRollups // of the series that are being scanned and have not been added yet
 }
 
-func (w *sweeping) keeps() bool { return false }
+func newSweeping(q rangefunc.Query) *sweeping {
+	return &sweeping{query: q, builder: rangefunc.NewBuilder(q)}
+}
 
-func (w *sweeping) newest(selector int, found []rawdata.Series) error {
+func (w *sweeping) keeps() bool          { return false }
+func (w *sweeping) defers(int) bool      { return false }
+func (w *sweeping) isDone(part int) bool { return w.builder.IsRefused(part) }
+
+func (w *sweeping) newest(part int, found []rawdata.Series) error {
 	for i := range found {
-		if err := w.add(selector, found[i].Series.Tags(), found[i].Columns); err != nil {
+		series := rangefunc.Series{Tags: found[i].Series.Tags(), Columns: found[i].Columns}
+		if err := w.add(part, series, func() error { return nil }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *sweeping) series(selector int, p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
-	return w.add(selector, p.view.Series().Tags(id, &w.tags), columns)
+func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalogue.SeriesID, found rawdata.Series) error {
+	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
+	delete(w.rollups, id)
+	return w.add(part, series, func() error { return context.Cause(ctx) })
 }
 
-func (w *sweeping) add(part int, tags metric.Tags, columns []rawdata.Column) error {
-	if err := w.budget.Pass(rawdata.LenOf(columns)); err != nil {
-		return err
+var sweepScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}
+
+func (w *sweeping) add(part int, s rangefunc.Series, ended func() error) error {
+	scratch, _ := sweepScratch.Get().(*rangefunc.Scratch)
+	err := w.builder.Add(part, s, scratch, ended)
+	if rawdata.LenOf(s.Columns) <= freeSamples {
+		sweepScratch.Put(scratch)
 	}
-	return w.builder.Add(part, tags, columns)
+	return err
+}
+
+func (w *sweeping) scan(ctx context.Context, c *sampleCollector, p *selection) error {
+	if w.query.UsesRollups(c.selector) {
+		return w.scanRollups(ctx, c, p)
+	}
+	return c.scan(ctx, *p, nil)
+}
+
+func (w *sweeping) fork() (_ receiver, join func()) {
+	other := newSweeping(w.query)
+	return other, func() { w.builder.Merge(other.builder.Answer()) }
 }

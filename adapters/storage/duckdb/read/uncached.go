@@ -14,8 +14,13 @@ import (
 // One series in one window may exceed it.
 const uncachedSamplesMax = 1 << 19
 
-// uncachedStepsMax bounds the concurrent steps of such queries.
-const uncachedStepsMax = 2
+// uncachedSteps returns how many such steps, and batches of a scan (batch.go), may run at once. Their memory belongs to
+// no query, so it follows the size of the cache, and thereby that of the machine. Where there is room, one query
+// cannot take all.
+func uncachedSteps(cacheBytesMax int64, threads int) int {
+	const stepBytes = 16 << 20
+	return max(2, min(2*threads, int(cacheBytesMax/stepBytes)))
+}
 
 // scanUncached reads the samples of selections in steps and adds them, without caching them.
 func (r *collector) scanUncached(ctx context.Context, selections []selection, overlay bool) error {

@@ -66,10 +66,10 @@ type unpacker struct {
 
 var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
 
-// unpack replaces the samples by those of a series' packs, in order.
-func (u *unpacker) unpack(packs []shardfile.Pack) error {
+// unpack replaces the samples by those of a series' packs, in order. It may leave out samples between windows.
+func (u *unpacker) unpack(packs []shardfile.Pack, windows rawdata.Windows) error {
 	u.samples.Reset()
-	return u.sorter.Each(packs, func(some pack.Samples) error { u.samples.Append(some); return nil })
+	return u.sorter.Append(&u.samples, packs, windows)
 }
 
 // unpack returns a block for each of windows. packs returns those of the k-th series.
@@ -78,7 +78,7 @@ func (p *selection) unpack(windows []shardfile.Window, packs func(k int) []shard
 	defer unpackers.Put(u)
 	items := byWindow[rawdata.Column](p, windows)
 	for k := range p.ids {
-		if err := u.unpack(packs(k)); err != nil {
+		if err := u.unpack(packs(k), rawdata.Windows{}); err != nil {
 			return nil, err
 		}
 		for w, window := range windows {

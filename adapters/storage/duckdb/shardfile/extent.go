@@ -49,6 +49,24 @@ func joined(spans []Span, gap int64) (apart []Span) {
 	return apart
 }
 
+// Within returns few pieces of spans, ascending and disjoint, that have all their times which are needed. A statement
+// finds packs by day, and plans each span by itself: so it joins pieces that are less than a day apart, or many.
+func Within(spans, needed []Span) (pieces []Span) {
+	slices.SortFunc(needed, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	needed = joined(needed, DayMicros)
+	if n := len(needed); n > unrolledMax {
+		needed = []Span{{From: needed[0].From, To: needed[n-1].To}}
+	}
+	for _, s := range spans {
+		for _, need := range needed {
+			if piece, ok := s.Intersect(need); ok {
+				pieces = append(pieces, piece)
+			}
+		}
+	}
+	return pieces
+}
+
 // Extent says which times a file has samples for, as far as its runs show that. It is immutable.
 type Extent struct {
 	runs     []Run

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // Form is how a run has its samples. Readers get Packs of both forms.
@@ -66,6 +67,20 @@ func (p *Pack) Samples(scratch *pack.Samples) (pack.Samples, error) {
 		return pack.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
 	}
 	return scratch.Between(p.From, p.To), nil
+}
+
+// appendTo appends the samples in the pack's span, without some that lie between windows.
+func (p *Pack) appendTo(samples *pack.Samples, windows rawdata.Windows) error {
+	n := samples.Len()
+	if err := samples.AppendPack(p.Data, windows); err != nil {
+		return fmt.Errorf("row %d: %w", p.Row, err)
+	}
+	added := samples.Slice(n, samples.Len())
+	if inside := added.Between(p.From, p.To); inside.Len() < added.Len() {
+		*samples = samples.Slice(0, n)
+		samples.Append(inside)
+	}
+	return nil
 }
 
 func (p *Pack) run() runKey { return runKey{p.Gen, p.Since} }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // Sorter puts the samples of a series' packs in order. It keeps memory from call to call.
@@ -17,7 +18,7 @@ type Sorter struct {
 // Each calls use with the samples of packs, piece by piece: by time, ties in log order. A piece is not empty, and valid until
 // use returns. It sorts packs.
 func (s *Sorter) Each(packs []Pack, use func(pack.Samples) error) error {
-	slices.SortFunc(packs, func(a, b Pack) int { return cmp.Or(cmp.Compare(a.From, b.From), compareLog(&a, &b)) })
+	SortPacks(packs)
 	s.waiting.Reset()
 	s.origins = s.origins[:0]
 	for i := range packs {
@@ -42,6 +43,43 @@ func (s *Sorter) Each(packs []Pack, use func(pack.Samples) error) error {
 		}
 	}
 	return nil
+}
+
+// Append appends to samples those of packs, as Each orders them. It may leave out samples that lie between windows.
+func (s *Sorter) Append(samples *pack.Samples, packs []Pack, windows rawdata.Windows) error {
+	SortPacks(packs)
+	for len(packs) > 0 {
+		n, end := 1, packs[0].To
+		for ; n < len(packs) && packs[n].From <= end; n++ {
+			end = max(end, packs[n].To)
+		}
+		var err error
+		if n == 1 {
+			err = packs[0].appendTo(samples, windows)
+		} else {
+			err = s.Each(packs[:n], func(some pack.Samples) error { samples.Append(some); return nil })
+		}
+		if err != nil {
+			return err
+		}
+		packs = packs[n:]
+	}
+	return nil
+}
+
+// SortPacks sorts by first time, ties in log order.
+func SortPacks(packs []Pack) {
+	for i := 1; i < len(packs); i++ {
+		if packs[i].From <= packs[i-1].From { // mostly they are in order, and comparing copies of them takes long
+			slices.SortFunc(packs, func(a, b Pack) int {
+				if a.From != b.From {
+					return cmp.Compare(a.From, b.From)
+				}
+				return compareLog(&a, &b)
+			})
+			return
+		}
+	}
 }
 
 // insert merges the samples of a pack into those that wait, from the end.

@@ -1,0 +1,221 @@
+package promql
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+)
+
+// splitFactor is by how much the steps of an evaluation are reduced when it needs too much memory.
+const splitFactor = 4
+
+// execution is one run of a query. It consists of one evaluation, or of several if the query is split by time or has
+// subqueries.
+type execution struct {
+	engine      *Engine
+	query       Question
+	samplesRead int64
+}
+
+// target is what an evaluation computes: an expression of the query at each step from start to end.
+type target struct {
+	path       []int // to the expression: on each level, which of the subqueries (subqueriesOf) it is in
+	start, end time.Time
+	step       time.Duration // 0 for an instant query
+}
+
+func (t target) steps() int64 {
+	if t.step < time.Millisecond {
+		return 1
+	}
+	return (t.end.UnixMilli()-t.start.UnixMilli())/t.step.Milliseconds() + 1
+}
+
+// slice returns at most count steps of t, from step first on.
+func (t target) slice(first, count int64) target {
+	start, step := t.start.UnixMilli(), t.step.Milliseconds()
+	if first+count < t.steps() {
+		t.end = time.UnixMilli(start + (first+count-1)*step)
+	}
+	t.start = time.UnixMilli(start + first*step)
+	return t
+}
+
+// outcome is the result of a target. Its points are valid until close.
+type outcome struct {
+	value    parser.Value
+	warnings annotations.Annotations
+	close    func()
+}
+
+// run evaluates the whole query: at once if that fits into memory, and else in slices of time.
+func (x *execution) run(ctx context.Context, memory aggregate.Allowance) (outcome, error) {
+	all := target{start: x.query.Start, end: x.query.End, step: x.query.Step}
+	size := all.steps()
+	if size <= rangefunc.StepsMax {
+		o, err := x.evaluate(ctx, all, memory)
+		if size == 1 || !isTooLarge(err) {
+			return o, err
+		}
+		size = max(1, size/splitFactor)
+	}
+	matrix, warnings, err := x.evaluateSlices(ctx, all, size, memory)
+	return outcome{value: matrix, warnings: warnings, close: func() {}}, err
+}
+
+// evaluateSlices evaluates a range target with at most size steps at a time, and with fewer whenever these need too much
+// memory. Steps do not depend on each other, so the result is the same. Only the result stays in memory, and a series
+// costs something only in the slices in which it has samples.
+func (x *execution) evaluateSlices(
+	ctx context.Context, t target, size int64, memory aggregate.Allowance,
+) (_ promql.Matrix, warnings annotations.Annotations, _ error) {
+	result := joinedMatrix{memory: memory, index: map[string]int{}}
+	for first := int64(0); first < t.steps(); {
+		size = min(size, t.steps()-first, rangefunc.StepsMax)
+		o, err := x.evaluate(ctx, t.slice(first, size), memory)
+		if err == nil {
+			matrix, _ := o.value.(promql.Matrix)
+			if err = result.add(matrix); err == nil {
+				warnings.Merge(o.warnings)
+			}
+			o.close()
+		}
+		switch {
+		case err == nil:
+			first += size
+		case size > 1 && isTooLarge(err):
+			size = max(1, size/splitFactor)
+		default:
+			return nil, nil, err
+		}
+	}
+	slices.SortFunc(result.matrix, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return result.matrix, warnings, nil
+}
+
+// isTooLarge reports whether an evaluation exceeded the memory limit by itself, on this node or on another one.
+func isTooLarge(err error) bool {
+	var known *fault.Error
+	return errors.As(err, &known) && (known.Code() == "question_too_large" || known.Code() == "too_many_samples")
+}
+
+// evaluate evaluates a target at once.
+func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Allowance) (outcome, error) {
+	from := x.engine.newQueryable(x.query, memory)
+	query, statement, err := x.parse(ctx, t, from)
+	if err != nil {
+		return outcome{}, err
+	}
+	o := outcome{close: func() { query.Close(); from.close() }}
+	if err = x.prepare(ctx, t, from, statement); err == nil {
+		result, computed := from.computed(query)
+		if !computed {
+			result = query.Exec(ctx)
+		}
+		o.value, o.warnings, err = result.Value, from.warnings.Merge(result.Warnings), result.Err
+	}
+	x.samplesRead += from.samplesRead
+	if from.failure != nil {
+		err = from.failure // also where the engine takes a failed iterator for an empty one
+	}
+	if err != nil {
+		o.close()
+		return outcome{}, classify(err)
+	}
+	return o, nil
+}
+
+// parse returns a query of Prometheus' engine for a target. An evaluation changes the syntax tree, so each parses the
+// text again. It parses it as the whole query, which gives start(), end() and positions in warnings their meaning.
+func (x *execution) parse(ctx context.Context, t target, from *queryable) (query promql.Query, s *parser.EvalStmt, err error) {
+	q, options := x.query, promql.NewPrometheusQueryOpts(false, x.query.Lookback, nil)
+	if q.Step == 0 {
+		query, err = x.engine.engine.NewInstantQuery(ctx, from, options, q.Text, q.Start)
+	} else {
+		query, err = x.engine.engine.NewRangeQuery(ctx, from, options, q.Text, q.Start, q.End, q.Step)
+	}
+	if err != nil {
+		return nil, nil, invalidQuery(err)
+	}
+	s, ok := query.Statement().(*parser.EvalStmt)
+	if !ok {
+		return nil, nil, errors.New("the query evaluates nothing")
+	}
+	for _, i := range t.path {
+		s.Expr = subqueriesOf(s.Expr)[i].Expr
+	}
+	s.Start, s.End, s.Interval = t.start, t.end, t.step
+	return query, s, nil
+}
+
+// prepare computes the parts of a statement that are not left to the engine, and takes the memory that the rest needs
+// whatever it selects.
+func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *parser.EvalStmt) (err error) {
+	pushdown := !x.engine.options.DisablePushdown
+	var subqueries promql.Matrix
+	if pushdown {
+		if subqueries, err = x.replaceSubqueries(ctx, t, from, s); err != nil {
+			return err
+		}
+	}
+	if from.cost, err = costOf(s); err != nil {
+		return err
+	}
+	bytes := from.cost.fixed
+	for _, series := range subqueries {
+		bytes += from.cost.ofSeries(series.Metric, t.steps(), nil)
+	}
+	if err := from.take(bytes); err != nil {
+		return err
+	}
+	from.onGrid = selectorsOnGrid(s.Expr)
+	if pushdown {
+		return Sweep(ctx, from, s)
+	}
+	return nil
+}
+
+// joinedMatrix joins the results of consecutive slices.
+type joinedMatrix struct {
+	memory aggregate.Allowance
+	matrix promql.Matrix
+	index  map[string]int // by labels
+	key    []byte
+}
+
+// add copies the points of the next slice, or none of them if they do not fit.
+func (j *joinedMatrix) add(slice promql.Matrix) error {
+	const seriesBytes = 160 // in the matrix and the index, without labels
+	bytes := slice.TotalSamples() * pointBytes
+	for _, s := range slice {
+		j.key = s.Metric.Bytes(j.key)
+		if _, known := j.index[string(j.key)]; !known {
+			bytes += seriesBytes + 2*len(j.key)
+		}
+	}
+	if err := j.memory.Take(int64(bytes)); err != nil {
+		return err
+	}
+	for _, s := range slice {
+		j.key = s.Metric.Bytes(j.key)
+		i, known := j.index[string(j.key)]
+		if !known {
+			i = len(j.matrix)
+			j.index[string(j.key)] = i
+			j.matrix = append(j.matrix, promql.Series{Metric: s.Metric, DropName: s.DropName})
+		}
+		to := &j.matrix[i]
+		to.Floats, to.Histograms = append(to.Floats, s.Floats...), append(to.Histograms, s.Histograms...)
+	}
+	return nil
+}

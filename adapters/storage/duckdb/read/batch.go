@@ -1,0 +1,186 @@
+package read
+
+import (
+	"context"
+	"errors"
+	"unsafe"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+)
+
+// A file has its packs by day, and PromQL needs them by series. So a scan loads the packs of as many series as fit into
+// a batch, still compressed, and then decodes one series at a time.
+
+const (
+	// batchBytesMin and batchBytesMax bound the size of a batch. DuckDB reads the neighbours of every pack, so each
+	// further batch costs about as much as the first. A single series may need more, which it takes from the query.
+	batchBytesMin, batchBytesMax = 6 << 20, 32 << 20
+	// batchPackBytes is the memory of a pack in a batch, without its data.
+	batchPackBytes = int(unsafe.Sizeof(linkedPack{}))
+	// sampleBytesAbout is the memory of a usual sample in a batch.
+	sampleBytesAbout = 2
+)
+
+// batchBytes returns the size of a batch: all that may be in use together take a quarter as much as the cache.
+func (s *Reader) batchBytes() int {
+	return min(max(int(s.cacheBytesMax)/4/cap(s.uncached), batchBytesMin), batchBytesMax)
+}
+
+// errBatchFull ends the loading of too many series.
+var errBatchFull = errors.New("the batch is full")
+
+// batch has the packs of some series of one file.
+type batch struct {
+	series []batchSeries
+	packs  []linkedPack
+	data   []byte
+	taken  int // bytes beyond the size of a batch
+}
+
+// batchSeries is a list of packs in the order in which they were read.
+type batchSeries struct {
+	rawdata.Summary
+	first, last int32 // indexes of packs, if there are samples
+}
+
+// linkedPack is a pack without pointers, which the garbage collector would have to follow.
+type linkedPack struct {
+	shardfile.Span
+	gen, row   int64
+	start, end int // of the data
+	count      int32
+	next       int32 // of the same series
+}
+
+// reset empties the batch for so many series.
+func (b *batch) reset(series int) {
+	b.series, b.packs, b.data = append(b.series[:0], make([]batchSeries, series)...), b.packs[:0], b.data[:0]
+}
+
+func (b *batch) bytes() int { return len(b.data) + len(b.packs)*batchPackBytes }
+
+// keep appends a pack to the list of its series, whose summary does not have it yet.
+func (b *batch) keep(s *batchSeries, f *found) {
+	index := int32(len(b.packs))
+	if s.Samples == 0 {
+		s.first = index
+	} else {
+		b.packs[s.last].next = index
+	}
+	s.last = index
+	b.packs = append(b.packs, linkedPack{
+		Span: f.Span, gen: f.Gen, row: f.Row, count: int32(f.Count), start: len(b.data), end: len(b.data) + len(f.Data),
+	})
+	b.data = append(b.data, f.Data...)
+}
+
+// appendPacks appends the packs of a series, all of which were kept.
+func (b *batch) appendPacks(packs []shardfile.Pack, s *batchSeries) []shardfile.Pack {
+	for i, more := s.first, s.Samples > 0; more; i, more = b.packs[i].next, i != s.last {
+		p := &b.packs[i]
+		packs = append(packs, shardfile.Pack{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
+	}
+	return packs
+}
+
+// skipFunc reports whether the samples of a series in a span are not needed.
+type skipFunc func(id catalogue.SeriesID, s shardfile.Span) bool
+
+// scan adds the series of a selection from its file, or from cached packs. skip may be nil.
+func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc) error {
+	if len(all.spans) == 0 {
+		return c.addRecent(ctx, &all)
+	}
+	all.isBatch = true
+	c.batch.reset(0)
+	caching := false
+	if c.cachesPacks {
+		w := newLookup[cache.Packs](c.reader, []selection{all})
+		if w.missing == 0 {
+			return c.addCachedPacks(ctx, &all, w.blocks[0], skip)
+		}
+		missing, _ := w.missingSelections([]selection{all})
+		caching = w.missing < len(w.windows[0]) || c.reader.askedBefore(missing)
+	}
+	ids := all.ids
+	size := c.fitting(len(ids), int(samplesAbout([]selection{all}))*sampleBytesAbout)
+	for len(ids) > 0 && !c.to.isDone(c.selector) {
+		size = min(size, len(ids))
+		err := c.scanBatch(ctx, all.withSeries(ids[:size]), skip, caching)
+		switch {
+		case errors.Is(err, errBatchFull):
+			size, caching = max(1, size/4), caching && size > 1
+		case err != nil:
+			return err
+		default:
+			ids, size = ids[size:], min(4*size, c.fitting(size, c.batch.bytes()))
+		}
+	}
+	return nil
+}
+
+// fitting returns how many series fill most of a batch, if count of them take so many bytes.
+func (c *sampleCollector) fitting(count, bytes int) int {
+	return max(1, count*(c.reader.batchBytes()/8*7)/max(1, bytes))
+}
+
+// scanBatch adds the series of a selection, or none of them if it returns errBatchFull.
+func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipFunc, caching bool) error {
+	release, err := c.reader.awaitUncached(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if caching {
+		blocks, err := c.cachePacks(ctx, p)
+		if err != nil {
+			return err
+		}
+		return c.addCachedPacks(ctx, &p, blocks, skip)
+	}
+	if err := c.load(ctx, p, skip); err != nil {
+		return err
+	}
+	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
+		s := &c.batch.series[k]
+		c.packs = c.batch.appendPacks(c.packs[:0], s)
+		if err := c.addPacks(ctx, &p, p.ids[k], s.Summary); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// needs reports whether the query needs samples of a series in a span.
+func (c *sampleCollector) needs(id catalogue.SeriesID, s shardfile.Span, skip skipFunc) bool {
+	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
+}
+
+// load replaces the batch by the needed packs of a selection. Of a series that the receiver defers it keeps only some.
+func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) error {
+	const growth = 1 << 20
+	b, most := &c.batch, c.reader.batchBytes()
+	b.reset(len(p.ids))
+	return c.reader.eachPack(ctx, []selection{p}, func(f *found) error {
+		if !c.needs(p.ids[f.index], f.Span, skip) {
+			return nil
+		}
+		s := &b.series[f.index]
+		if s.Samples == 0 || !c.to.defers(s.Samples) {
+			b.keep(s, f)
+		}
+		s.Add(f.summary())
+		switch excess := b.bytes() - most; {
+		case excess <= 0:
+		case len(p.ids) > 1:
+			return errBatchFull
+		case excess > b.taken:
+			b.taken += growth
+			return c.memory.Take(growth)
+		}
+		return nil
+	})
+}

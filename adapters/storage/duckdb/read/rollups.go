@@ -1,0 +1,122 @@
+package read
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+)
+
+// PromQL must get exactly what its engine computes from samples. So a row of hours stands in for them only if it is
+// plain (shardfile.PlainSQL) and the only data of its series in that hour: another row, or the memtable, may have a
+// sample in the same millisecond or one that is not finite. All other hours are read as samples.
+
+// rollupRowsMax bounds the rollups that a scan holds at once, unless one series has more.
+const rollupRowsMax = 1 << 16
+
+// seriesRollups has the usable rollups of series, ascending.
+type seriesRollups map[catalogue.SeriesID][]rangefunc.Rollup
+
+// cover reports whether the rollups of a series stand in for all of a span.
+func (all seriesRollups) cover(id catalogue.SeriesID, s shardfile.Span) bool {
+	first, last := shardfile.FloorTo(s.From, shardfile.HourMicros), shardfile.FloorTo(s.To, shardfile.HourMicros)
+	rollups := all[id]
+	i, found := slices.BinarySearchFunc(rollups, first, compareStart)
+	k := i + int((last-first)/shardfile.HourMicros)
+	return found && k < len(rollups) && rollups[k].Start == last
+}
+
+func compareStart(r rangefunc.Rollup, start int64) int { return cmp.Compare(r.Start, start) }
+
+// scanRollups adds the series of a selection from their rollups, and from samples where these do not serve.
+func (w *sweeping) scanRollups(ctx context.Context, c *sampleCollector, all *selection) error {
+	whole, edges := all.extent.Cut(all.spans, shardfile.HourMicros)
+	if len(whole) == 0 {
+		return c.scan(ctx, *all, nil)
+	}
+	hours := (whole[len(whole)-1].To - whole[0].From + 1) / shardfile.HourMicros
+	for ids := range slices.Chunk(all.ids, int(max(1, rollupRowsMax/hours))) {
+		p := all.withSeries(ids)
+		unusable, err := w.loadRollups(ctx, c, p, whole)
+		if err != nil {
+			return err
+		}
+		p.spans = shardfile.Within(all.spans, append(unusable, edges...))
+		if err := c.scan(ctx, p, w.rollups.cover); err != nil || w.isDone(c.selector) {
+			w.rollups = nil
+			return err
+		}
+		for _, id := range slices.Sorted(maps.Keys(w.rollups)) { // series without any other samples
+			if err := w.series(ctx, c.selector, &p, id, rawdata.Series{}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// loadRollups sets w.rollups to the usable ones of p's series in spans of whole hours. It returns the hours in which
+// some series has others.
+func (w *sweeping) loadRollups(ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span) ([]shardfile.Span, error) {
+	p.spans, p.isBatch = whole, true
+	st := &rollupsStatement{finder: newFinder([]selection{p}), rows: make([][]rangefunc.Rollup, len(p.ids))}
+	if err := c.reader.runStatement(ctx, st.selections, st); err != nil {
+		return nil, err
+	}
+	w.rollups = make(seriesRollups, len(p.ids))
+	unusable := map[int64]shardfile.Span{}
+	for k, rows := range st.rows {
+		slices.SortFunc(rows, func(a, b rangefunc.Rollup) int { return compareStart(a, b.Start) })
+		recent, _ := p.view.Points(p.ids[k], &c.points)
+		usable := make([]rangefunc.Rollup, 0, len(rows))
+		for i, r := range rows {
+			hour := shardfile.Span{From: r.Start, To: r.Start + shardfile.HourMicros - 1}
+			alone := (i == 0 || rows[i-1].Start != r.Start) && (i == len(rows)-1 || rows[i+1].Start != r.Start)
+			if r.Count > 0 && alone && !hasPointIn(recent, hour) && !w.query.SplitsHour(c.selector, r.Start) {
+				usable = append(usable, r)
+			} else {
+				unusable[r.Start] = hour
+			}
+		}
+		if len(usable) > 0 {
+			w.rollups[p.ids[k]] = usable
+		}
+	}
+	return slices.Collect(maps.Values(unusable)), nil
+}
+
+// hasPointIn reports whether one of points, which are ascending, is in a span.
+func hasPointIn(points []memtable.Point, s shardfile.Span) bool {
+	i, _ := slices.BinarySearchFunc(points, s.From, func(p memtable.Point, at int64) int { return cmp.Compare(p.At, at) })
+	return i < len(points) && points[i].At <= s.To
+}
+
+// rollupsStatement reads the hours of one selection. Rows that are not plain get the count 0.
+type rollupsStatement struct {
+	finder
+	rows [][]rangefunc.Rollup // by series
+}
+
+func (st *rollupsStatement) sql() (text string, args []any) {
+	var a parameters
+	columns := "bucket, CASE WHEN " + shardfile.PlainSQL + " THEN count ELSE 0 END, min, max"
+	return members(&a, hoursTable, st.selections, columns), a
+}
+
+func (st *rollupsStatement) add(chunk engine.Chunk) error {
+	starts, counts, least, greatest := chunk.Int64s(1), chunk.Int64s(2), chunk.Float64s(3), chunk.Float64s(4)
+	for row, number := range chunk.Int64s(0) {
+		if st.find(number) {
+			r := rangefunc.Rollup{Start: starts[row], Count: counts[row], Min: least[row], Max: greatest[row]}
+			st.rows[st.index] = append(st.rows[st.index], r)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package duckdb_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// newUncachedPair returns a pair whose files have packs, and are read for every query.
+func newUncachedPair(t *testing.T) *pair {
+	t.Helper()
+	return newPairOf(t, duckdb.Options{Packs: func() bool { return true }, CacheBytesMax: -1})
+}
+
+// sweepOf returns the bits of a function of each series of m0 at each step, by series.
+func sweepOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step int64, steps int) map[string][]uint64 {
+	t.Helper()
+	part.Metric, _ = metric.New("m0")
+	part.Aggregation, part.Without = rangefunc.Max, true
+	q, err := rangefunc.NewQuery(step, steps, part)
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer, err := s.Sweep(t.Context(), []shard.ID{0}, q)
+	if err != nil || answer[0].Refused {
+		t.Fatalf("Sweep: %+v, %v", answer, err)
+	}
+	found := map[string][]uint64{}
+	for _, g := range answer[0].Groups {
+		values, _ := g.Values(rangefunc.Max)
+		for _, v := range values {
+			found[fmt.Sprint(g.Tags)] = append(found[fmt.Sprint(g.Tags)], math.Float64bits(v))
+		}
+	}
+	return found
+}
+
+// minutely returns a sample for each minute of some hours, for three series of m0.
+func minutely(fromHour, toHour int64, value func() float64) outbound.Columns {
+	c := outbound.Columns{Keys: []string{`m0{a="0"}`, `m0{a="1"}`, `m0{a="2"}`}}
+	for series := range uint32(len(c.Keys)) {
+		for at := fromHour * hour; at < toHour*hour; at += hour / 60 {
+			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, at), append(c.Values, value())
+		}
+	}
+	return c
+}
+
+// TestRollupsGiveExactlyWhatSamplesDo has hours whose rollups differ from what PromQL sees: with two samples in one
+// millisecond, also in different runs or in the memtable, with stale markers, zeros of both signs and deletions.
+func TestRollupsGiveExactlyWhatSamplesDo(t *testing.T) {
+	t.Logf("-digest-seed=%d", *digestSeed)
+	r := rand.New(rand.NewPCG(*digestSeed, 3))
+	p := newUncachedPair(t)
+	p.append(minutely(-30, 30, func() float64 { return float64(r.IntN(1000)) }))
+	functions := []rangefunc.Function{rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.PresentOverTime}
+	for round := range 24 {
+		first := r.Int64N(60) - 30
+		late := minutely(first, first+1, func() float64 { return float64(r.IntN(3000) - 1000) })
+		late.Replace = r.IntN(3) == 0
+		for i := range late.Series {
+			late.Timestamps[i] += []int64{0, 1, 999, 1000}[round%4]
+			if r.IntN(30) == 0 {
+				late.Values[i] = []float64{metric.StaleMarker, math.Copysign(0, -1), 0}[r.IntN(3)]
+			}
+		}
+		p.append(late)
+		if r.IntN(4) == 0 {
+			p.delete(t, r)
+		}
+		if r.IntN(3) > 0 {
+			p.flush()
+		}
+		if r.IntN(4) == 0 {
+			mergeFully(t, p.duck, true)
+		}
+		for _, f := range functions {
+			part := rangefunc.Part{
+				Function: f, Range: time.Duration(6+r.IntN(30))*time.Hour + time.Duration(r.IntN(2))*time.Minute,
+				First: (r.Int64N(40)-20)*hour/1000 + []int64{0, -1, 1234567}[r.IntN(3)],
+			}
+			step, steps := (6+r.Int64N(10))*hour/1000, 1+r.IntN(5)
+			got, want := sweepOf(t, p.duck, part, step, steps), sweepOf(t, p.memory, part, step, steps)
+			if !reflect.DeepEqual(got, want) {
+				t.Fatalf("round %d, %+v, %d steps of %d ms: %x, want %x", round, part, steps, step, got, want)
+			}
+		}
+	}
+}
+
+// TestRollupsStandInForSamples removes the packs of a file: the rollups alone must have whole hours.
+func TestRollupsStandInForSamples(t *testing.T) {
+	p := newUncachedPair(t)
+	p.append(minutely(0, 48, func() float64 { return 1 }))
+	p.flush()
+	if err := p.duck.Ask(t.Context(), 0, "DELETE FROM file.packs", func(engine.Chunk) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	part := rangefunc.Part{Function: rangefunc.CountOverTime, Range: 24 * time.Hour, First: day/1000 - 1}
+	got, want := sweepOf(t, p.duck, part, day/1000, 2), sweepOf(t, p.memory, part, day/1000, 2)
+	if len(got) != 3 || !reflect.DeepEqual(got, want) {
+		t.Errorf("counts %x, want %x", got, want)
+	}
+}
+
+// TestScanOfSeveralBatches has series that take more than a batch together, and one that does so alone. Their values
+// are random bits, so there are more bytes than their number of samples lets expect.
+func TestScanOfSeveralBatches(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 4))
+	p := newUncachedPair(t)
+	var c outbound.Columns
+	for series, samples := range []int64{200_000, 700_000, 10, 200_000} {
+		c.Keys = append(c.Keys, fmt.Sprintf(`m0{a="%d"}`, series))
+		for i := range samples {
+			c.Series, c.Timestamps = append(c.Series, uint32(series)), append(c.Timestamps, i*100_000)
+			c.Values = append(c.Values, r.Float64())
+		}
+	}
+	p.append(c)
+	p.flush()
+	part := rangefunc.Part{Function: rangefunc.Increase, Range: time.Hour, First: hour / 1000}
+	if got, want := sweepOf(t, p.duck, part, hour/1000, 20), sweepOf(t, p.memory, part, hour/1000, 20); !reflect.DeepEqual(got, want) {
+		t.Errorf("increases %x, want %x", got, want)
+	}
+
+	name, _ := metric.New("m0")
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Keys: []string{c.Keys[1], c.Keys[2], `m0{a="none"}`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range []outbound.ShardReader{p.duck, p.memory} {
+		answer, err := s.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(1000))
+		want := rawdata.Summary{Samples: 700_000, First: 0, Last: 699_999 * 100_000}
+		if err != nil || len(answer[0]) != 2 || answer[0][0].Deferred != want || answer.Len() != 10 {
+			t.Errorf("%T: %d series with %d samples, %v, want one of 10 and one deferred as %+v", s, answer.SeriesCount(), answer.Len(), err, want)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package promql
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/teststorage"
+
+	adapter "github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/allowance"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+var queriesFlag = flag.Int("queries", 100, "the number of random queries for each comparison with Prometheus")
+
+// prometheusEngine is configured as a Prometheus server is by default.
+var prometheusEngine = promql.NewEngine(promql.EngineOpts{
+	MaxSamples: 50_000_000, Timeout: 2 * time.Minute, EnableAtModifier: true, EnableNegativeOffset: true,
+	NoStepSubqueryIntervalFn: func(int64) int64 { return time.Minute.Milliseconds() },
+	Parser:                   parser.NewParser(parser.Options{}),
+})
+
+// askPrometheus evaluates a query with Prometheus' engine over its own storage.
+func askPrometheus(ctx context.Context, in storage.Queryable, q adapter.Question) response {
+	var query promql.Query
+	var err error
+	options := promql.NewPrometheusQueryOpts(false, q.Lookback, nil)
+	if q.Step == 0 {
+		query, err = prometheusEngine.NewInstantQuery(ctx, in, options, q.Text, q.Start)
+	} else {
+		query, err = prometheusEngine.NewRangeQuery(ctx, in, options, q.Text, q.Start, q.End, q.Step)
+	}
+	if err != nil {
+		return response{err: err}
+	}
+	defer query.Close()
+	result := query.Exec(ctx)
+	warnings, infos := result.Warnings.AsStrings(q.Text, 0, 0)
+	return response{points: pointsOf(&adapter.Result{Value: result.Value}), remarks: slices.Concat(warnings, infos), err: result.Err}
+}
+
+// randomFill writes the random samples of a seed.
+func randomFill(t *testing.T, seed uint64, to storage.AppenderV2) {
+	t.Helper()
+	random{Rand: rand.New(rand.NewPCG(seed, 3))}.fill(t, to)
+}
+
+// limited is a store whose queries have little memory. It counts what shows that they were streamed and split.
+type limited struct {
+	*store
+	bytesMax int64
+
+	mu                         sync.Mutex
+	held                       int64
+	exceeded, batches, further int
+}
+
+func (l *limited) Reserve(context.Context) (aggregate.Allowance, func(), error) {
+	scope := allowance.NewScope(l)
+	return scope, scope.Release, nil
+}
+
+func (l *limited) Take(bytes int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.held+bytes > l.bytesMax {
+		l.exceeded++
+		return fault.New(fault.Unprocessable, "question_too_large", "the query is too large")
+	}
+	l.held += bytes
+	return nil
+}
+
+func (l *limited) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+	switch streamed := len(req.Query.Selectors()[0].Keys) > 0; {
+	case streamed && req.Query.InlineMax() == 0:
+		l.batches++
+	case streamed:
+		l.further++
+	}
+	return l.store.Samples(ctx, req)
+}
+
+// TestRandomQueriesAgreeWithPrometheus compares every way of evaluating a query with Prometheus' engine over its TSDB.
+func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
+	t.Parallel()
+	seed := *firstSeed
+	t.Logf("seed %d", seed)
+	prometheus := teststorage.New(t)
+	randomFill(t, seed, prometheus.AppenderV2(t.Context()))
+	engines := map[string]*adapter.Engine{}
+	var small []*limited
+	for name, s := range map[string]*store{
+		"memory": open(t, memory.New(memory.Options{}), func() error { return nil }),
+		"cache":  openStore(t),
+		"packs":  openCaching(t, 128<<10), // too small for the decoded samples of a metric
+		"files":  openCaching(t, -1),
+	} {
+		t.Cleanup(func() { _ = s.Close() })
+		randomFill(t, seed, s.AppenderV2(t.Context()))
+		engines[name] = adapter.New(s, adapter.Options{})
+		for _, disable := range []bool{false, true} {
+			l := &limited{store: s, bytesMax: 150 << 10}
+			options := adapter.Options{DisablePushdown: disable, MemoryBytesMax: l.bytesMax}
+			engines[fmt.Sprintf("%s, little memory, pushdown %t", name, !disable)], small = adapter.New(l, options), append(small, l)
+		}
+	}
+	r := random{Rand: rand.New(rand.NewPCG(seed, 4)), anyOrder: true}
+	points, rejected := 0, 0
+	for range *queriesFlag {
+		q := r.question()
+		want := askPrometheus(t.Context(), prometheus, q)
+		for name, e := range engines {
+			got := ask(t.Context(), e, q)
+			if got.err != nil && fault.From(got.err).Code() == "question_too_large" {
+				rejected++
+				continue
+			}
+			failed := t.Failed()
+			if points += compare(t, q, got, want); t.Failed() != failed {
+				t.Logf("the first difference is of: %s", name)
+			}
+		}
+	}
+	t.Logf("%d queries in %d ways: %d points compared, %d too large", *queriesFlag, len(engines), points, rejected)
+	if points < 100**queriesFlag || rejected > *queriesFlag {
+		t.Error("too little was compared")
+	}
+	for _, l := range small {
+		if l.held != 0 || l.exceeded == 0 || l.batches == 0 || l.further == 0 {
+			t.Errorf("%d bytes still held, %d times out of memory, %d batches and %d pages, want 0 and some of the others",
+				l.held, l.exceeded, l.batches, l.further)
+		}
+	}
+}
