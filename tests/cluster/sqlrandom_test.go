@@ -25,7 +25,7 @@ var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomS
 // TestRandomSQL runs random statements twice: as they are, and with the metric in a subquery. That hides it from the
 // pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a
 // run.
-func TestRandomSQL(t *testing.T) {
+func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
 	t.Parallel()
 	seed := cmp.Or(*seedFlag, rand.Uint64())
 	t.Logf("-seed %d", seed)

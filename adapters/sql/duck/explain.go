@@ -73,11 +73,11 @@ func (r *run) explain(keywords string) error {
 }
 
 func partialsStep(a *wire.Aggregate, rows int64) step {
-	text := "The nodes computed min"
+	measures := []string{"min"}
 	for _, m := range a.Measures {
-		text += ", " + string(m)
+		measures = append(measures, string(m))
 	}
-	text += " of " + describeSelect(a.Select)
+	text := "The nodes computed " + strings.Join(measures, ", ") + " of " + describeSelect(a.Select)
 	if a.Comparison != 0 {
 		text += fmt.Sprintf(" where value %v %v", a.Comparison, a.Constant)
 	}
@@ -99,18 +99,18 @@ func promQLStep(q statement.PromQL, rows int64) step {
 }
 
 func describeSelect(s wire.Select) string {
-	text := s.Metric
 	if s.From > s.To {
-		return text + " in an empty range"
+		return s.Metric + " in an empty range"
 	}
+	parts := []string{s.Metric}
 	for _, tag := range s.Tags {
-		text += fmt.Sprintf(" with %s in %q", tag.Key, tag.Values)
+		parts = append(parts, fmt.Sprintf("with %s in %q", tag.Key, tag.Values))
 	}
 	if from := metric.Timestamp(s.From); from > metric.TimestampMin {
-		text += " from " + from.String()
+		parts = append(parts, "from "+from.String())
 	}
 	if to := metric.Timestamp(s.To); to < metric.TimestampMax {
-		text += " to " + to.String()
+		parts = append(parts, "to "+to.String())
 	}
-	return text
+	return strings.Join(parts, " ")
 }

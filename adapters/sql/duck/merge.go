@@ -112,13 +112,13 @@ func (p *pushdown) signature(call node, name string) string {
 	for _, argument := range nodes(call.list("children")) {
 		arguments = append(arguments, describe(argument))
 	}
-	signature := cmp.Or(synonyms[name], name) + "(" + strings.Join(arguments, ", ")
+	words := []string{strings.Join(arguments, ", ")}
 	for _, order := range nodes(call.child("order_bys").list("orders")) {
-		signature += " ORDER BY " + describe(order.child("expression"))
+		words = append(words, "ORDER BY", describe(order.child("expression")))
 		if order.text("type") == "DESCENDING" {
-			signature += " DESC"
+			words = append(words, "DESC")
 		}
 	}
-	signature += ")"
+	signature := cmp.Or(synonyms[name], name) + "(" + strings.Join(words, " ") + ")"
 	return cmp.Or(synonyms[signature], signature)
 }

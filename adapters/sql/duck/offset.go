@@ -63,7 +63,6 @@ func (i *instance) registerTimeCasts() error {
 
 // raftmetrics_cast_time is the cast of a vector of strings, each of which has 16 bytes.
 //
-//nolint:gosec // DuckDB's memory for count rows, and a message that it copies
 //export raftmetrics_cast_time
 func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output unsafe.Pointer) C.bool {
 	from, to := mapping.Vector{Ptr: input}, mapping.Vector{Ptr: output}

@@ -30,20 +30,42 @@ func TestMetricsAreTables(t *testing.T) {
 		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND '1970-01-01 01:00+01'":                                           "n\n2\n",
 		"SELECT count(*) AS n FROM cpu WHERE time < TIMESTAMP '1970-01-01T05:30:02+05:30' AND host <> 'é'":                                                    "n\n3\n",
 		"SELECT count(*) AS n FROM cpu WHERE time IN ('1970-01-01 01:00:00+01:00') AND host <> '1970-01-01 01:00:00+01:00'":                                   "n\n2\n",
-		"/* a */ SELECT 1 AS /* b */ explain": "explain\n1\n",
-		"SELECT count(*) AS n FROM cpu WHERE time BETWEEN '1970-01-01 01:00:01 Europe/Berlin' AND now()": "n\n3\n",
-		"SHOW TABLES;": "name\ncpu\nhttp.time\nmem\n",
-		"SELECT t.name FROM (SHOW TABLES FROM main) t WHERE name LIKE 'm%'":                   "name\nmem\n",
-		"SELECT column_names[3:] AS c, column_types[2:3] AS t FROM (SHOW ALL TABLES) LIMIT 1": "c,t\n\"[host, zone]\",\"[DOUBLE, VARCHAR]\"\n",
-		"DESCRIBE mem": "column_name,column_type,null,key,default,extra\ntime,TIMESTAMP,YES,,,\nvalue,DOUBLE,YES,,,\nhost,VARCHAR,YES,,,\n",
-		"SELECT max, count FROM (SUMMARIZE cpu) WHERE column_name = 'value'":                         "max,count\n6.0,5\n",
-		"SELECT count(*) AS n FROM cpu WHERE host = 'a\x01'":                                         "n\n0\n",
-		"SELECT value FROM mem WHERE host IN ('', 'a', '" + strings.Repeat("x", 9000) + "') LIMIT 1": "value\n10.0\n",
 		"SELECT 1 AS one /* ; */;;": "one\n1\n",
 		"WITH cpu AS (SELECT max(value) AS most FROM cpu) SELECT most FROM cpu": "most\n6.0\n",
 	} {
 		if got, err := run(t, newSource(), text, statement.CSV); got != want || err != nil {
 			t.Errorf("%s\n%s%v, want\n%s", text, got, err, want)
+		}
+	}
+}
+
+func TestStatementsAboutTables(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		got, err := run(t, newSource(), text, statement.CSV)
+		if got != want || err != nil {
+			t.Errorf("%.200s\n%s%v, want\n%s", text, got, err, want)
+		}
+	}
+	f("SHOW TABLES;", "name\ncpu\nhttp.time\nmem\n")
+	f("SELECT t.name FROM (SHOW TABLES FROM main) t WHERE name LIKE 'm%'", "name\nmem\n")
+	f("SELECT column_names[3:] AS c, column_types[2:3] AS t FROM (SHOW ALL TABLES) LIMIT 1",
+		"c,t\n\"[host, zone]\",\"[DOUBLE, VARCHAR]\"\n")
+	f("DESCRIBE mem",
+		"column_name,column_type,null,key,default,extra\n"+
+			"time,TIMESTAMP,YES,,,\nvalue,DOUBLE,YES,,,\nhost,VARCHAR,YES,,,\n")
+	f("SELECT max, count FROM (SUMMARIZE cpu) WHERE column_name = 'value'", "max,count\n6.0,5\n")
+	f("/* a */ SELECT 1 AS /* b */ explain", "explain\n1\n")
+	f("SELECT count(*) AS n FROM cpu WHERE time BETWEEN '1970-01-01 01:00:01 Europe/Berlin' AND now()", "n\n3\n")
+}
+
+// TestUnusualValuesStayInDuckDB compares tags with values that nodes of earlier releases reject in a matcher.
+func TestUnusualValuesStayInDuckDB(t *testing.T) {
+	for _, value := range []string{"a\x01", strings.Repeat("x", 9000), ""} {
+		s := newSource()
+		got, err := run(t, s, "SELECT value FROM cpu WHERE host = '"+value+"'", statement.CSV)
+		if got != "value\n" || err != nil || len(s.read) != 1 || s.read[0].Tags != nil {
+			t.Errorf("%.10q: %s%v after reading %v, want no rows and no matcher", value, got, err, s.read)
 		}
 	}
 }
