@@ -13,6 +13,9 @@ const (
 	// shareBytesMin is what a question holds from the beginning: enough for most, so that they wait before they
 	// compute and do not fail later.
 	shareBytesMin = 64 << 10
+	// othersShare: a node in use always has small queries, which hold up to 1/othersShare of the memory. A query that
+	// fails because it needs that, too, would fail again.
+	othersShare = 16
 	// roomWaitMax bounds the wait for it.
 	roomWaitMax = 2 * time.Second
 )
@@ -116,7 +119,7 @@ func (s *reservation) Take(bytes int64) error {
 	defer mu.Unlock()
 	missing := s.used + bytes - s.held
 	switch {
-	case s.used+bytes > s.pool.most:
+	case s.used+bytes > s.pool.most, missing > mu.free && s.used+bytes > s.pool.most-s.pool.most/othersShare:
 		return ErrTableTooLarge.WithDetail("limit", s.pool.most)
 	case missing > mu.free:
 		return ErrNoRoom

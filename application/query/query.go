@@ -248,13 +248,26 @@ func (s *Service) readOf(name metric.Metric, need consistency.Requirement) consi
 func (s *Service) readOfAll(q rawdata.Query, need consistency.Requirement) consistency.Read {
 	var shards []shard.ID
 	for _, selector := range q.Selectors() {
-		for _, id := range s.placement.OfMetric(selector.Metric) {
+		for _, id := range s.shardsOf(selector) {
 			if !slices.Contains(shards, id) {
 				shards = append(shards, id)
 			}
 		}
 	}
 	return consistency.Read{Shards: shards, Requirement: need}
+}
+
+// shardsOf returns the shards that may have series of a selector, possibly more than once.
+func (s *Service) shardsOf(selector rawdata.Selector) (shards []shard.ID) {
+	for _, key := range selector.Keys {
+		if series, err := metric.ParseSeriesKey(key); err == nil {
+			shards = append(shards, s.placement.Of(series))
+		}
+	}
+	if len(shards) == 0 {
+		return s.placement.OfMetric(selector.Metric)
+	}
+	return shards
 }
 
 // run calls read within the limits on time and on queries in progress.

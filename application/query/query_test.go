@@ -298,6 +298,25 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 	}
 }
 
+// TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
+func TestTooLargeNextToOtherQueries(t *testing.T) {
+	service := query.New(shard.Map{}, nil, query.NewAnswerMemory(16<<20))
+	var memory aggregate.Allowance
+	for range 2 {
+		account, release, err := service.Reserve(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer release()
+		memory = account
+	}
+	var err error
+	for err == nil {
+		err = memory.Take(1000)
+	}
+	wantFault(t, err, fault.Unprocessable, "question_too_large")
+}
+
 // TestSweepWaitsForWrites also checks that a query without an account keeps no memory.
 func TestSweepWaitsForWrites(t *testing.T) {
 	r := newRig(t)

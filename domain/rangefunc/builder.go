@@ -157,13 +157,14 @@ func (t *table) requireMetadata(metadata string) {
 }
 
 // metadataOf returns a text that is equal for series of the same type and unit, and empty for those without.
-func metadataOf(tags metric.Tags) (metadata string) {
+func metadataOf(tags metric.Tags) string {
+	var text []byte
 	for i := range tags.Len() {
 		if tag := tags.At(i); tag.Key == "__type__" || tag.Key == "__unit__" {
-			metadata += tag.Key + strconv.Quote(tag.Value)
+			text = strconv.AppendQuote(append(text, tag.Key...), tag.Value)
 		}
 	}
-	return metadata
+	return string(text)
 }
 
 // groupBytes is the memory of a group without steps.

@@ -170,9 +170,9 @@ func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	return q, nil
 }
 
-// OnlyPart returns q with only one of its parts, for a Builder that merges the tables of several metrics into one.
+// OnlyPart returns q with only one of its parts.
 func (q Query) OnlyPart(i int) Query {
-	q.parts = q.parts[i : i+1]
+	q.parts, q.samples = q.parts[i:i+1], q.samples.OnlySelector(i)
 	return q
 }
 

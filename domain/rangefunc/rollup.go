@@ -12,9 +12,9 @@ type Rollup struct {
 
 const (
 	hourMicros = int64(time.Hour / time.Microsecond)
-	// rollupRangeMin is the shortest range and step for which rollups are read. The hours at both ends of each range
+	// shortestRollupRange is the shortest range and step for which rollups are read. The hours at both ends of each range
 	// are read as samples, so with less there is nothing to gain.
-	rollupRangeMin = 6 * time.Hour
+	shortestRollupRange = 6 * time.Hour
 )
 
 // UsesRollups reports whether rollups give exactly the result of a part, and faster than samples.
@@ -22,7 +22,7 @@ func (q Query) UsesRollups(part int) bool {
 	p := &q.parts[part]
 	exact := p.Function == CountOverTime || p.Function == MinOverTime || p.Function == MaxOverTime ||
 		p.Function == PresentOverTime
-	return exact && p.Range >= rollupRangeMin && (q.steps == 1 || q.step >= rollupRangeMin.Milliseconds())
+	return exact && p.Range >= shortestRollupRange && (q.steps == 1 || q.step >= shortestRollupRange.Milliseconds())
 }
 
 // SplitsHour reports whether a range of a part has only a piece of the hour that begins at start. A rollup cannot stand

@@ -105,14 +105,6 @@ func LenOf(columns []Column) (n int) {
 // range is left out.
 type Answer [][]Series
 
-// SeriesCount returns the number of series in a.
-func (a Answer) SeriesCount() (count int) {
-	for _, found := range a {
-		count += len(found)
-	}
-	return count
-}
-
 // Len returns the number of samples in a.
 func (a Answer) Len() (n int) {
 	for _, found := range a {
@@ -165,6 +157,12 @@ func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 		}
 	}
 	return q, nil
+}
+
+// OnlySelector returns q with only one of its selectors.
+func (q Query) OnlySelector(i int) Query {
+	q.selectors = q.selectors[i : i+1]
+	return q
 }
 
 // Selectors returns the selectors; callers must not change them.

@@ -40,6 +40,7 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 	randomFill(t, seed, prometheus.AppenderV2(t.Context()))
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			t.Parallel()
 			nodes := startNodes(t, size)
 			randomFill(t, seed, &remoteWriter{t: t, to: nodes[0].Client})
 			r := random{Rand: rand.New(rand.NewPCG(seed, uint64(size))), anyOrder: true}

@@ -58,14 +58,14 @@ func randomFill(t *testing.T, seed uint64, to storage.AppenderV2) {
 	random{Rand: rand.New(rand.NewPCG(seed, 3))}.fill(t, to)
 }
 
-// limited is a store whose queries have little memory. It counts what shows that they were streamed and split.
+// limited is a store whose queries have little memory. It counts the reads that stream their samples.
 type limited struct {
 	*store
 	bytesMax int64
 
-	mu                         sync.Mutex
-	held                       int64
-	exceeded, batches, further int
+	mu             sync.Mutex
+	held           int64
+	batches, pages int
 }
 
 func (l *limited) Reserve(context.Context) (aggregate.Allowance, func(), error) {
@@ -77,7 +77,6 @@ func (l *limited) Take(bytes int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.held+bytes > l.bytesMax {
-		l.exceeded++
 		return fault.New(fault.Unprocessable, "question_too_large", "the query is too large")
 	}
 	l.held += bytes
@@ -89,7 +88,7 @@ func (l *limited) Samples(ctx context.Context, req inbound.SamplesRequest) (rawd
 	case streamed && req.Query.InlineMax() == 0:
 		l.batches++
 	case streamed:
-		l.further++
+		l.pages++
 	}
 	return l.store.Samples(ctx, req)
 }
@@ -140,9 +139,49 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 		t.Error("too little was compared")
 	}
 	for _, l := range small {
-		if l.held != 0 || l.exceeded == 0 || l.batches == 0 || l.further == 0 {
-			t.Errorf("%d bytes still held, %d times out of memory, %d batches and %d pages, want 0 and some of the others",
-				l.held, l.exceeded, l.batches, l.further)
+		if l.held != 0 || l.batches == 0 || l.pages == 0 {
+			t.Errorf("%d bytes still held, %d batches and %d pages, want 0 and some of the others", l.held, l.batches, l.pages)
 		}
+	}
+}
+
+// busy is a store of whose memory other queries hold all but some bytes.
+type busy struct{ *limited }
+
+func (b busy) Reserve(context.Context) (aggregate.Allowance, func(), error) {
+	scope := allowance.NewScope(b)
+	return scope, scope.Release, nil
+}
+
+func (b busy) Take(bytes int64) error {
+	if b.limited.Take(bytes) != nil {
+		return fault.New(fault.Exhausted, "question_memory", "try again")
+	}
+	return nil
+}
+
+// TestLargeRangesAreSliced has small results of which the engine's intermediate results exceed the memory many times.
+func TestLargeRangesAreSliced(t *testing.T) {
+	t.Parallel()
+	s, prometheus := openStore(t), teststorage.New(t)
+	t.Cleanup(func() { _ = s.Close() })
+	randomFill(t, *firstSeed, s.AppenderV2(t.Context()))
+	randomFill(t, *firstSeed, prometheus.AppenderV2(t.Context()))
+	const memory = 400 << 10
+	small := &limited{store: s, bytesMax: memory}
+	for _, e := range []*adapter.Engine{
+		adapter.New(small, adapter.Options{MemoryBytesMax: memory}), adapter.New(busy{small}, adapter.Options{MemoryBytesMax: 4 * memory}),
+	} {
+		for _, text := range []string{"count(level > 0)", "count(level @ 7200 > 0)", "max_over_time(count(odd < 1)[10m:5s])"} {
+			q := adapter.Question{Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second}
+			if compare(t, q, ask(t.Context(), e, q), askPrometheus(t.Context(), prometheus, q)) == 0 {
+				t.Errorf("%s is empty", text)
+			}
+		}
+	}
+	all := adapter.Question{Text: "level", Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 2 * time.Second}
+	got := ask(t.Context(), adapter.New(small, adapter.Options{MemoryBytesMax: memory}), all)
+	if got.err == nil || fault.From(got.err).Code() != "question_too_large" || small.held != 0 {
+		t.Errorf("a result that exceeds the memory: %v, and %d bytes held, want the limit of the query and none", got.err, small.held)
 	}
 }

@@ -12,12 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
-
-// splitFactor is by how much the steps of an evaluation are reduced when it needs too much memory.
-const splitFactor = 4
 
 // execution is one run of a query. It consists of one evaluation, or of several if the query is split by time or has
 // subqueries.
@@ -61,28 +56,27 @@ type outcome struct {
 // run evaluates the whole query: at once if that fits into memory, and else in slices of time.
 func (x *execution) run(ctx context.Context, memory aggregate.Allowance) (outcome, error) {
 	all := target{start: x.query.Start, end: x.query.End, step: x.query.Step}
-	size := all.steps()
-	if size <= rangefunc.StepsMax {
-		o, err := x.evaluate(ctx, all, memory)
-		if size == 1 || !isTooLarge(err) {
+	if all.steps() == 1 {
+		return x.evaluate(ctx, all, memory)
+	}
+	s := x.newSlicer(all, memory)
+	if s.size == all.steps() {
+		o, err := x.evaluate(ctx, all, s.memory())
+		if err == nil || !s.retry(err) {
 			return o, err
 		}
-		size = max(1, size/splitFactor)
 	}
-	matrix, warnings, err := x.evaluateSlices(ctx, all, size, memory)
+	matrix, warnings, err := x.evaluateSlices(ctx, all, s)
 	return outcome{value: matrix, warnings: warnings, close: func() {}}, err
 }
 
-// evaluateSlices evaluates a range target with at most size steps at a time, and with fewer whenever these need too much
-// memory. Steps do not depend on each other, so the result is the same. Only the result stays in memory, and a series
-// costs something only in the slices in which it has samples.
-func (x *execution) evaluateSlices(
-	ctx context.Context, t target, size int64, memory aggregate.Allowance,
-) (_ promql.Matrix, warnings annotations.Annotations, _ error) {
-	result := joinedMatrix{memory: memory, index: map[string]int{}}
-	for first := int64(0); first < t.steps(); {
-		size = min(size, t.steps()-first, rangefunc.StepsMax)
-		o, err := x.evaluate(ctx, t.slice(first, size), memory)
+// evaluateSlices evaluates a range target in slices of time. Steps do not depend on each other, so the result is the
+// same. Only the result stays in memory, and a series costs something only in the slices in which it has samples.
+func (x *execution) evaluateSlices(ctx context.Context, t target, s *slicer) (promql.Matrix, annotations.Annotations, error) {
+	var warnings annotations.Annotations
+	result := joinedMatrix{memory: s.query, index: map[string]int{}}
+	for s.left > 0 {
+		o, err := x.evaluate(ctx, t.slice(t.steps()-s.left, s.size), s.memory())
 		if err == nil {
 			matrix, _ := o.value.(promql.Matrix)
 			if err = result.add(matrix); err == nil {
@@ -90,23 +84,14 @@ func (x *execution) evaluateSlices(
 			}
 			o.close()
 		}
-		switch {
-		case err == nil:
-			first += size
-		case size > 1 && isTooLarge(err):
-			size = max(1, size/splitFactor)
-		default:
+		if err == nil {
+			s.advance()
+		} else if !s.retry(err) {
 			return nil, nil, err
 		}
 	}
 	slices.SortFunc(result.matrix, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
 	return result.matrix, warnings, nil
-}
-
-// isTooLarge reports whether an evaluation exceeded the memory limit by itself, on this node or on another one.
-func isTooLarge(err error) bool {
-	var known *fault.Error
-	return errors.As(err, &known) && (known.Code() == "question_too_large" || known.Code() == "too_many_samples")
 }
 
 // evaluate evaluates a target at once.
@@ -178,7 +163,7 @@ func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *p
 	if err := from.take(bytes); err != nil {
 		return err
 	}
-	from.onGrid = selectorsOnGrid(s.Expr)
+	from.steps, from.onGrid = t.steps(), selectorsOnGrid(s.Expr)
 	if pushdown {
 		return Sweep(ctx, from, s)
 	}

@@ -24,6 +24,7 @@ type queryable struct {
 	need         consistency.Requirement
 	lookback     millis
 	batchSamples int // see stream.go
+	steps        int64
 	cost         cost
 	memory       *allowance.Scope
 	closers      []func()
@@ -99,6 +100,7 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	if hints != nil && (hints.Start != 0 || hints.End != 0) {
 		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
 		s.reads = readsOf(hints, q.lookback)
+		s.reads.steps = max(s.reads.steps, q.steps) // with @ the engine reads one window, and copies its point
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
 		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
 		if start := micros(hints.Start, 0); q.onGrid[matchers[0]] && start.UnixMilli() == hints.Start {

@@ -59,9 +59,9 @@ func (q *querier) read(ctx context.Context, requests []request, inlineMax int, m
 	}
 	var again []request
 	var of []int
-	for i, found := range answer {
-		if slices.ContainsFunc(found, endsInPayload) && requests[i].source.widen() {
-			again, of = append(again, requests[i]), append(of, i)
+	for i, r := range requests {
+		if slices.ContainsFunc(answer[i], endsInPayload) && r.source.widen() {
+			again, of = append(again, r), append(of, i)
 		}
 	}
 	widened, err := q.readOnce(ctx, again, inlineMax, memory)

@@ -3,7 +3,6 @@ package promql
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -109,7 +108,7 @@ func (x *execution) evaluateSubquery(ctx context.Context, t target, from *querya
 	if err := from.take(float64(t.steps()) * pointBytes); err != nil {
 		return nil, err
 	}
-	matrix, warnings, err := x.evaluateSlices(ctx, t, math.MaxInt64, from.memory)
+	matrix, warnings, err := x.evaluateSlices(ctx, t, x.newSlicer(t, from.memory))
 	from.warnings.Merge(warnings)
 	return matrix, err
 }

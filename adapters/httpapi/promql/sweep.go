@@ -74,7 +74,7 @@ func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Ex
 	for some := range slices.Chunk(parts, rangefunc.PartsMax) {
 		query, err := rangefunc.NewQuery(step, f.steps(), some...)
 		if err != nil {
-			return nil, nil //nolint:nilerr,nilnil // the engine has the words for what is wrong
+			return nil, nil //nolint:nilnil // the engine has the words for what is wrong
 		}
 		answer, err := q.questions.Sweep(ctx, inbound.SweepRequest{Query: query.Within(memory), Requirement: q.need})
 		if err != nil {

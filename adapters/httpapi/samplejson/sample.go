@@ -1,11 +1,12 @@
 package samplejson
 
 import (
+	"strconv"
+
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/excerpt"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"strconv"
 )
 
 // member identifies a member of a sample's JSON object, as a bit.

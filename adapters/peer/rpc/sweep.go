@@ -31,6 +31,21 @@ const (
 func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
 	response, _, err := call(ctx, c, c.rpc.Sweep, encodeSweep(read, q))
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
+		return c.sweepUnknown(ctx, read, q)
+	}
+	var answer rangefunc.Answer
+	if err == nil {
+		answer, err = decodeSweepTables(response.GetTables(), q)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
+	}
+	return answer, nil
+}
+
+// sweepUnknown is Sweep for a query with a function that the node does not know. The node still computes the other parts.
+func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (answer rangefunc.Answer, _ error) {
+	if len(q.Parts()) == 1 {
 		memory := allowance.NewScope(q.Allowance())
 		defer memory.Release()
 		samples, err := c.Samples(ctx, read, q.Samples().Within(memory))
@@ -39,12 +54,12 @@ func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Q
 		}
 		return rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
 	}
-	var answer rangefunc.Answer
-	if err == nil {
-		answer, err = decodeSweepTables(response.GetTables(), q)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
+	for i := range q.Parts() {
+		table, err := c.Sweep(ctx, read, q.OnlyPart(i))
+		if err != nil {
+			return nil, err
+		}
+		answer = append(answer, table...)
 	}
 	return answer, nil
 }

@@ -143,7 +143,7 @@ func TestScanOfSeveralBatches(t *testing.T) {
 		answer, err := s.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(1000))
 		want := rawdata.Summary{Samples: 700_000, First: 0, Last: 699_999 * 100_000}
 		if err != nil || len(answer[0]) != 2 || answer[0][0].Deferred != want || answer.Len() != 10 {
-			t.Errorf("%T: %d series with %d samples, %v, want one of 10 and one deferred as %+v", s, answer.SeriesCount(), answer.Len(), err, want)
+			t.Errorf("%T: %d samples, %v, want a series of 10 and one deferred as %+v", s, answer.Len(), err, want)
 		}
 	}
 }

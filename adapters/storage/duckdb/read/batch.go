@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"errors"
+	"sync"
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
@@ -95,12 +96,11 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 		return c.addRecent(ctx, &all)
 	}
 	all.isBatch = true
-	c.batch.reset(0)
 	caching := false
 	if c.cachesPacks {
 		w := newLookup[cache.Packs](c.reader, []selection{all})
 		if w.missing == 0 {
-			return c.addCachedPacks(ctx, &all, w.blocks[0], skip)
+			return c.inWorkspace(ctx, func() error { return c.addCachedPacks(ctx, &all, w.blocks[0], skip) })
 		}
 		missing, _ := w.missingSelections([]selection{all})
 		caching = w.missing < len(w.windows[0]) || c.reader.askedBefore(missing)
@@ -109,17 +109,47 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 	size := c.fitting(len(ids), int(samplesAbout([]selection{all}))*sampleBytesAbout)
 	for len(ids) > 0 && !c.to.isDone(c.selector) {
 		size = min(size, len(ids))
-		err := c.scanBatch(ctx, all.withSeries(ids[:size]), skip, caching)
+		bytes := 0
+		err := c.inWorkspace(ctx, func() error {
+			defer func() { bytes = c.batch.bytes() }()
+			return c.scanBatch(ctx, all.withSeries(ids[:size]), skip, caching)
+		})
 		switch {
 		case errors.Is(err, errBatchFull):
 			size, caching = max(1, size/4), caching && size > 1
 		case err != nil:
 			return err
 		default:
-			ids, size = ids[size:], min(4*size, c.fitting(size, c.batch.bytes()))
+			ids, size = ids[size:], min(4*size, c.fitting(size, bytes))
 		}
 	}
 	return nil
+}
+
+// workspace is the large memory of a scan.
+type workspace struct {
+	batch    batch
+	unpacker unpacker
+}
+
+var workspaces = sync.Pool{New: func() any { return new(workspace) }}
+
+// inWorkspace calls scan once the store has a workspace free. So scans that wait hold no large memory.
+func (c *sampleCollector) inWorkspace(ctx context.Context, scan func() error) error {
+	release, err := c.reader.awaitUncached(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	w, _ := workspaces.Get().(*workspace)
+	c.batch, c.unpacker, w.unpacker = &w.batch, w.unpacker, c.unpacker
+	err = scan()
+	c.batch, c.unpacker, w.unpacker = nil, w.unpacker, c.unpacker
+	if w.batch.taken == 0 && c.longest == freeSamples {
+		workspaces.Put(w)
+	}
+	_ = c.memory.Take(-int64(w.batch.taken)) // returning memory never fails
+	return err
 }
 
 // fitting returns how many series fill most of a batch, if count of them take so many bytes.
@@ -129,11 +159,6 @@ func (c *sampleCollector) fitting(count, bytes int) int {
 
 // scanBatch adds the series of a selection, or none of them if it returns errBatchFull.
 func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipFunc, caching bool) error {
-	release, err := c.reader.awaitUncached(ctx)
-	if err != nil {
-		return err
-	}
-	defer release()
 	if caching {
 		blocks, err := c.cachePacks(ctx, p)
 		if err != nil {
@@ -162,7 +187,7 @@ func (c *sampleCollector) needs(id catalogue.SeriesID, s shardfile.Span, skip sk
 // load replaces the batch by the needed packs of a selection. Of a series that the receiver defers it keeps only some.
 func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) error {
 	const growth = 1 << 20
-	b, most := &c.batch, c.reader.batchBytes()
+	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
 	return c.reader.eachPack(ctx, []selection{p}, func(f *found) error {
 		if !c.needs(p.ids[f.index], f.Span, skip) {
@@ -178,8 +203,10 @@ func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) 
 		case len(p.ids) > 1:
 			return errBatchFull
 		case excess > b.taken:
+			if err := c.memory.Take(growth); err != nil {
+				return err
+			}
 			b.taken += growth
-			return c.memory.Take(growth)
 		}
 		return nil
 	})

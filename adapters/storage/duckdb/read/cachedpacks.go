@@ -16,7 +16,7 @@ type packBlock = cache.Block[cache.Packs]
 func (c *sampleCollector) cachePacks(ctx context.Context, p selection) ([]*packBlock, error) {
 	w := newLookup[cache.Packs](c.reader, []selection{p})
 	missing, _ := w.missingSelections([]selection{p})
-	b, most := &c.batch, c.reader.batchBytes()
+	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
 	if len(missing) == 0 {
 		return w.blocks[0], nil

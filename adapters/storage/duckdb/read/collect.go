@@ -30,7 +30,7 @@ type sampleCollector struct {
 	longest     int // the most samples of a series that memory accounts for
 
 	unpacker
-	batch        batch
+	batch        *batch // while the collector has a workspace
 	packs        []shardfile.Pack
 	columns      []rawdata.Column
 	points       memtable.Points
@@ -54,7 +54,7 @@ func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollecto
 // close keeps the collector's memory for the next one, unless it has grown beyond what is free.
 func (c *sampleCollector) close() {
 	c.memory.Release()
-	if c.longest > freeSamples || c.batch.taken > 0 {
+	if c.longest > freeSamples {
 		return
 	}
 	c.reader, c.to, c.memory = nil, nil, nil

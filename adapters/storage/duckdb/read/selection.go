@@ -55,7 +55,7 @@ func (p *selection) all() bool {
 	if len(p.metrics.ids) > 0 {
 		return p.metrics.all
 	}
-	return p.query.Matchers().IsZero() && len(p.ids) == len(p.view.Selected())
+	return p.query.Matchers().IsZero() && len(p.ids) == len(p.view.OfMetric())
 }
 
 // batchListMax bounds the series of filterBatch, since each row is compared with all of them.
