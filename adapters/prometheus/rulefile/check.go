@@ -1,6 +1,7 @@
 package rulefile
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -15,14 +16,17 @@ import (
 // Check returns an error if a rule file has something that could never be evaluated. expressions decides that for the
 // expressions. It is for new files only: those that are stored must keep loading, so that their other rules run.
 func Check(name string, text []byte, expressions parser.Parser) error {
+	if err := checkTemplateSizes(text); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
 	groups, err := parse(name, text, Defaults{}, expressions)
 	if err != nil {
 		return err
 	}
 	for _, g := range groups {
-		if _, err := metric.New(g.Name); err != nil {
-			return fmt.Errorf("%s: group %.100q: the name must be at most %d bytes, without control characters",
-				name, g.Name, metric.NameBytesMax)
+		if !isStorable(g.Name) {
+			return fmt.Errorf("%s: group %.100q: the name is too long, or has control characters other than tabs "+
+				"and line breaks", name, g.Name)
 		}
 		for i, r := range g.Rules {
 			if err := checkRecord(&r); err != nil {
@@ -31,6 +35,14 @@ func Check(name string, text []byte, expressions parser.Parser) error {
 		}
 	}
 	return nil
+}
+
+// isStorable reports whether a group's name can be a label value of its state at every format level.
+func isStorable(group string) bool {
+	name, errName := metric.New(rule.JournalName)
+	tags, errTags := metric.NewTags([]metric.Tag{{Key: "group", Value: group}})
+	series, err := metric.NewSeries(name, tags)
+	return errors.Join(errName, errTags, err) == nil && !series.IsExtended()
 }
 
 // checkRecord returns an error if r is a recording rule whose results could not be stored.

@@ -36,9 +36,6 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 	if d.Interval == 0 {
 		d.Interval = time.Minute
 	}
-	if err := checkTemplateSizes(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
 	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {
 		// The parser decodes a file twice, and then has the same mistake twice, but for the case of a type's name.

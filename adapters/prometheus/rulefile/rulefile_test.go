@@ -78,3 +78,25 @@ func TestExperimentalFunctions(t *testing.T) {
 		t.Errorf("with the feature: %v", err)
 	}
 }
+
+func TestOnlyNewFilesHaveATemplateLimit(t *testing.T) {
+	template := strings.Repeat("{{1}}", rule.TemplateActionsMax+1)
+	text := []byte("groups: [{name: g, rules: [{alert: A, expr: up, annotations: {a: '" + template + "'}}]}]")
+	if _, err := rulefile.ParseWhole("a.yml", text, features.Set{}); err != nil {
+		t.Errorf("a stored file does not load: %v", err)
+	}
+	if err := rulefile.Check("a.yml", text, features.Set{}.Parser()); err == nil {
+		t.Error("a new file is accepted")
+	}
+}
+
+func TestGroupNames(t *testing.T) {
+	for name, want := range map[string]bool{
+		`a\tb`: true, `a\r\nb`: true, strings.Repeat("a", 300): true, `a\eb`: false, strings.Repeat("a", 1<<17): false,
+	} {
+		err := rulefile.Check("a.yml", []byte(`groups: [{name: "`+name+`"}]`), features.Set{}.Parser())
+		if (err == nil) != want {
+			t.Errorf("%.20s: %v, want accepted=%v", name, err, want)
+		}
+	}
+}
