@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Series is a recorder that stores alert state and the nodes' own metrics beyond the series limits.
+// Series is a recorder that stores alert state, the scrape log and the nodes' own metrics beyond the series limits.
 type Series struct {
 	inbound.Recorder
 	OwnJob string // the job that scrapes the nodes
@@ -45,7 +45,8 @@ func (s Series) Record(ctx context.Context, req inbound.RecordRequest) (inbound.
 func isSeriesLimit(err error) bool { return err != nil && fault.From(err).Code() == "series_limit" }
 
 func (s Series) isEssential(series metric.Series) bool {
-	return rules.IsBookkeeping(series.Name()) || target.IdentityOf(series.Tags()).Job == s.OwnJob
+	name := series.Name()
+	return name.IsClusterState() || rules.IsBookkeeping(name) || target.IdentityOf(series.Tags()).Job == s.OwnJob
 }
 
 // recordPart records some observations of a request with UseReserve, and adds those that are rejected to its Refusals.

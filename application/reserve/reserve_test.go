@@ -83,7 +83,7 @@ func TestReserves(t *testing.T) {
 	f(nil, both, map[string]float64{appReport: 1, ownReport: 1, appLog: 15, ownLog: 15})
 	f(errDisk, both, map[string]float64{ownReport: 1, appLog: -15, ownLog: 15}, 0)
 	f(errDisk, []string{"m"}, nil, 0)
-	f(errLimit, both, map[string]float64{ownReport: 1, ownLog: 15}, 0)
+	f(errLimit, both, map[string]float64{ownReport: 1, appLog: 15, ownLog: 15}, 0)
 	f(errLimit, []string{"__alerts__", "recorded", "ALERTS"}, map[string]float64{"__alerts__": 1, "ALERTS": 1}, 1)
 	f(nil, []string{"scrape_duration_seconds"}, map[string]float64{"scrape_duration_seconds": 1})
 }
