@@ -143,7 +143,7 @@ func (r *reader) checkFiles(patterns []string, named []File) {
 	for _, p := range patterns {
 		switch {
 		case slices.ContainsFunc(named, func(f File) bool { return matches([]string{p}, f.Path) }):
-		case strings.ContainsAny(p, `*?[\`):
+		case strings.ContainsAny(p, wildcards):
 			r.leaveOut("no file matches %s", r.nameOf(p))
 		default:
 			r.fail(subject{part: target.PartFile}, "there is no file %s", r.nameOf(p))

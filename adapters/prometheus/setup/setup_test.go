@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -209,4 +210,35 @@ func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
 	f("  - {api_version: v1, static_configs: [{targets: ['a:1']}]}", 1, true, false)
 	f("  - {timeout: soon}\n  - {static_configs: [{targets: ['a:1']}]}", 1, true, true)
 	f("  - {kubernetes_sd_configs: [{role: pod}]}", 0, true, true)
+}
+
+func TestUnreadableDirectoryKeepsItsFiles(t *testing.T) {
+	s, folder := open(t)
+	const content = "rule_files: [d/*.rules]\nscrape_config_files: [d/jobs.yml]\n"
+	write(t, folder, "d/a.rules", "groups: []")
+	write(t, folder, "d/jobs.yml", "scrape_configs: [{job_name: j}]")
+	directory := filepath.Join(folder, "d")
+	// A link to itself cannot be read even by root.
+	if err := errors.Join(use(t, s, folder, content), os.RemoveAll(directory), os.Symlink("d", directory)); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{directory, filepath.Join(directory, "a.rules"), filepath.Join(directory, "jobs.yml")}
+	for range 2 {
+		paths := s.Named([]byte(content))
+		if !slices.Equal(paths, want) {
+			t.Fatalf("Named=%q, want %q", paths, want)
+		}
+		if err := s.Use([]byte(content), paths, make([][]byte, len(paths))); err != nil {
+			t.Fatal(err)
+		}
+		if c := s.Current(); len(c.RuleFiles) != 1 || len(c.Config.ScrapeConfigs) != 1 {
+			t.Errorf("rule files %v and jobs %v, want one of each", c.RuleFiles, c.Config.ScrapeConfigs)
+		}
+	}
+	if err := os.Remove(directory); err != nil {
+		t.Fatal(err)
+	}
+	if paths := s.Named([]byte(content)); len(paths) > 0 {
+		t.Errorf("Named=%q after the directory was removed", paths)
+	}
 }

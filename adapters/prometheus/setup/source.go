@@ -2,10 +2,15 @@ package setup
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v3"
@@ -24,6 +29,7 @@ type Source struct {
 		changed chan struct{}
 		content []byte // at the last call of Named
 		names   []string
+		paths   []string // that Named returned last
 	}
 }
 
@@ -54,7 +60,8 @@ func (s *Source) Changed() <-chan struct{} {
 }
 
 // Named returns the paths of the files that a configuration file with this content names, also by patterns, in their order. It
-// does not read them.
+// does not read them. If a directory cannot be read, the paths include it and the files that it had, so that the
+// caller finds them unreadable and not removed.
 func (s *Source) Named(content []byte) (paths []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,10 +78,38 @@ func (s *Source) Named(content []byte) (paths []string) {
 			pattern = filepath.Join(filepath.Dir(s.path), pattern)
 		}
 		found, _ := filepath.Glob(pattern) // likewise
-		paths = append(paths, found...)
+		paths = slices.Concat(paths, found, hiddenByErrors(pattern, s.mu.paths))
 	}
 	slices.Sort(paths)
-	return slices.Compact(paths)
+	s.mu.paths = slices.Compact(paths)
+	return slices.Clone(s.mu.paths)
+}
+
+// hiddenByErrors returns what filepath.Glob may miss because it ignores I/O errors: the previous matches of a pattern
+// that are not known to be gone, and the directory in which its search begins if that cannot be read.
+func hiddenByErrors(pattern string, previous []string) (paths []string) {
+	for _, path := range previous {
+		if !matches([]string{pattern}, path) {
+			continue
+		}
+		if _, err := os.Lstat(path); !isAbsent(err) {
+			paths = append(paths, path)
+		}
+	}
+	if i := strings.IndexAny(pattern, wildcards); i >= 0 {
+		directory := filepath.Dir(pattern[:i])
+		if _, err := os.ReadDir(directory); err != nil && !isAbsent(err) {
+			paths = append(paths, directory)
+		}
+	}
+	return paths
+}
+
+// wildcards are the characters that make a path a pattern.
+const wildcards = `*?[\`
+
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
 // Use uses a configuration file with this content, and the files that Named returned for it. A nil content stands for
