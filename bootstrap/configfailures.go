@@ -11,11 +11,15 @@ import (
 // failuresMax bounds the failures that a node reports to the others, which it does every second.
 const failuresMax = 32
 
-// ownFailures returns what PROMETHEUS_CONFIG asks for and this node does not do.
+// ownFailures returns what PROMETHEUS_CONFIG and the stored rule files ask for and this node does not do.
 func (m *member) ownFailures() (failures []target.Failure) {
 	n := m.node
+	if err := m.monitoring.unloaded.Load(); err != nil {
+		failure := target.NewFailure(target.PartStoredRules, "", "a stored rule file does not load: %v", *err)
+		failures = append(failures, failure)
+	}
 	if n.setup == nil {
-		return nil
+		return failures
 	}
 	if err := n.setupFiles.refused.Load(); err != nil {
 		failures = append(failures, target.NewFailure(target.PartFile, "", "%v", *err))
@@ -25,9 +29,12 @@ func (m *member) ownFailures() (failures []target.Failure) {
 	return failures[:min(len(failures), failuresMax)]
 }
 
-// failures returns those of all live nodes.
+// failures returns those of all live nodes that report them.
 func (m *member) failures() (reports []target.NodeFailures) {
 	for _, r := range m.owners.View().Live {
+		if r.Legacy {
+			continue
+		}
 		if r.Node == m.node.self().ID() {
 			r.Failures = m.ownFailures() // The report may be a second old.
 		}
@@ -55,7 +62,9 @@ func (m *member) showFailures() {
 	t := m.node.metrics
 	t.WatchTotal(telemetry.ScrapeDropped, func() float64 { return float64(m.scraper.DroppedSamples()) })
 	t.WatchEach(telemetry.ConfigFailures, func(show telemetry.Show) {
-		counts := map[target.Part]int{target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0}
+		counts := map[target.Part]int{
+			target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0, target.PartStoredRules: 0,
+		}
 		for _, f := range m.ownFailures() {
 			counts[f.Part]++
 		}

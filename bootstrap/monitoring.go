@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
 	"github.com/raftmetrics/raftmetrics/application/intake"
 	"github.com/raftmetrics/raftmetrics/application/reserve"
+	"github.com/raftmetrics/raftmetrics/application/rulefiles"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/running"
@@ -31,6 +32,8 @@ type monitoring struct {
 	book      *rules.Book
 	evaluator *rules.Evaluator
 	notifying *notifying
+	// unloaded is why rule files that were set over the API are missing from book, or nil.
+	unloaded atomic.Pointer[error]
 }
 
 // buildMonitoring builds what evaluates rules. It begins when there are any.
@@ -97,13 +100,7 @@ func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (
 	evaluating, scraping := false, false
 	for {
 		changed := m.documents.Changed()
-		groups, others, err := files.Read()
-		if err != nil {
-			m.node.logger.Error().Err(err).Msg("a rule file of the cluster cannot be read")
-		}
-		if others {
-			m.monitoring.book.Set("api", groups)
-		}
+		m.loadStoredRules(files)
 		all, more := m.monitoring.book.Groups()
 		if m.chooseTargets(all) && !scraping {
 			scraping = true
@@ -125,6 +122,24 @@ func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (
 		case <-changed:
 		case <-more:
 		}
+	}
+}
+
+// loadStoredRules puts the rule files that were set over the API into the book. unloaded is set before groups leave the
+// book and cleared after they are back, so that they do not count as removed in between.
+func (m *member) loadStoredRules(files *rulefiles.Reader) {
+	groups, changed, err := files.Read()
+	if err != nil {
+		previous := m.monitoring.unloaded.Swap(&err)
+		if changed || previous == nil {
+			m.node.logger.Error().Err(err).Msg("a rule file of the cluster cannot be read")
+		}
+	}
+	if changed {
+		m.monitoring.book.Set("api", groups)
+	}
+	if err == nil {
+		m.monitoring.unloaded.Store(nil)
 	}
 }
 

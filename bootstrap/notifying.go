@@ -129,7 +129,7 @@ func (m *member) delivering(ctx context.Context) error {
 		return errors.New(unassigned)
 	}
 	if failure, found := target.Uncovered(m.failures()); found {
-		return errors.New("a part of PROMETHEUS_CONFIG fails: " + failure.String())
+		return errors.New("a part of the monitoring configuration fails: " + failure.String())
 	}
 	return m.monitoring.notifying.notifier.Delivering(ctx)
 }
@@ -150,7 +150,7 @@ func graphPath(expression string) string {
 // removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
 // node may not know all of its own groups.
 func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
-	if len(m.node.refusedFiles()) > 0 {
+	if len(m.node.refusedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
 		return nil
 	}
 	groups, _ := book.Groups()

@@ -2,12 +2,15 @@ package bootstrap
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
@@ -48,4 +51,30 @@ func (p ruleFileParser) Parse(name string, text []byte) ([]rule.Group, error) {
 // Check implements rulefiles.Parser.
 func (p ruleFileParser) Check(name string, text []byte) error {
 	return rulefile.Check(name, text, promql.RuleParser(p.features.Parser()))
+}
+
+// checkAtLevel is Check for a cluster at a format level, all of whose nodes must be able to load the file.
+func (p ruleFileParser) checkAtLevel(level cluster.FormatLevel, name string, text []byte) error {
+	if err := p.Check(name, text); err != nil {
+		return err
+	}
+	if level >= meta.LevelExperimentalRules || !p.features.ExperimentalFunctions {
+		return nil
+	}
+	if err := (ruleFileParser{}).Check(name, text); err != nil {
+		return fmt.Errorf("%s: nodes of an earlier release cannot load rules with experimental functions; "+
+			"once all nodes run this version, send POST /cluster/upgrade", name)
+	}
+	return nil
+}
+
+// clusterRuleParser is a ruleFileParser that checks new files against the cluster's format level.
+type clusterRuleParser struct {
+	ruleFileParser
+	view *meta.View
+}
+
+// Check implements rulefiles.Parser.
+func (p clusterRuleParser) Check(name string, text []byte) error {
+	return p.checkAtLevel(p.view.State().FormatLevel(), name, text)
 }

@@ -217,7 +217,7 @@ func (m *member) buildAdministration() {
 		},
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat.Refresh)
-	m.ruleFiles.Keeper = rulefiles.New(m.documents, ruleFileParser{n.config.features})
+	m.ruleFiles.Keeper = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.features}, m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
 	m.monitors = monitor.New(m.nodes, m.members)

@@ -22,7 +22,8 @@ func ConfigurationFails(failures []target.SharedFailure) string {
 	if more := len(failures) - len(shown); more > 0 {
 		shown = append(shown, fmt.Sprintf("and %d more", more))
 	}
-	return "parts of PROMETHEUS_CONFIG fail, so samples or alerts may be missing: " + strings.Join(shown, "; ")
+	return "parts of the monitoring configuration fail, so samples or alerts may be missing: " +
+		strings.Join(shown, "; ")
 }
 
 // JobsWithoutTargets judges the jobs whose discovery works and leaves no target.

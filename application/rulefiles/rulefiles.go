@@ -4,6 +4,7 @@ package rulefiles
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -98,30 +99,31 @@ func (k *Keeper) RemoveFile(ctx context.Context, name string) error {
 
 // Reader reads the groups of all files again when these change. It is not safe for concurrent use.
 type Reader struct {
-	keeper *Keeper
-	known  []outbound.Document
+	keeper  *Keeper
+	known   []outbound.Document
+	invalid error // why some of known do not parse
 }
 
 // Reader returns a reader that has read nothing yet.
 func (k *Keeper) Reader() *Reader { return &Reader{keeper: k} }
 
 // Read returns the groups of all files as this node knows them, and whether there are others than at the last call. Files that
-// cannot be read are left out, with the error: another version may have written them.
+// cannot be read are left out: another version may have written them. Every call returns their errors.
 func (r *Reader) Read() (groups []rule.Group, changed bool, err error) {
 	documents, err := r.keeper.documents.List(kind)
 	if err != nil || slices.EqualFunc(documents, r.known, func(a, b outbound.Document) bool {
 		return a.Name == b.Name && a.Revision == b.Revision && bytes.Equal(a.Content, b.Content)
 	}) {
-		return nil, false, err
+		return nil, false, errors.Join(err, r.invalid)
 	}
-	r.known = documents
+	r.known, r.invalid = documents, nil
 	for _, d := range documents {
 		f, wrong := r.keeper.fileOf(d)
 		if wrong != nil {
-			err = wrong
+			r.invalid = errors.Join(r.invalid, wrong)
 			continue
 		}
 		groups = append(groups, f.Groups...)
 	}
-	return groups, true, err
+	return groups, true, r.invalid
 }

@@ -85,6 +85,9 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	if groups, changed, err := reader.Read(); err == nil || !changed || len(groups) != 1 {
 		t.Fatalf("read %v, %v, %v", groups, changed, err)
 	}
+	if _, changed, err := reader.Read(); err == nil || changed {
+		t.Fatalf("the second read: %v, %v, want the error again", changed, err)
+	}
 	s.kept = nil
 	if groups, changed, err := reader.Read(); err != nil || !changed || len(groups) != 0 {
 		t.Fatalf("read %v, %v, %v", groups, changed, err)

@@ -15,6 +15,8 @@ const (
 	PartJob      Part = "job"
 	PartAlerting Part = "alerting"
 	PartFile     Part = "file"
+	// PartStoredRules are the rule files that were set over the API. Every node has them.
+	PartStoredRules Part = "stored_rules"
 )
 
 // Failure is something that a node's Prometheus configuration asks for and that the node does not do.
@@ -35,6 +37,9 @@ type NodeFailures struct {
 	Configured bool // the node has a Prometheus configuration
 	Failures   []Failure
 }
+
+// has reports whether the node has the part of the configuration that a failure is about.
+func (r NodeFailures) has(f Failure) bool { return r.Configured || f.Part == PartStoredRules }
 
 // SharedFailure is a failure with the nodes that report it.
 type SharedFailure struct {
@@ -64,12 +69,12 @@ func MergeFailures(reports []NodeFailures) []SharedFailure {
 	return merged
 }
 
-// Uncovered returns a failure for which no other node stands in, if there is one: every configured node has a failure
-// of the same job, or of the same other part.
+// Uncovered returns a failure for which no other node stands in, if there is one: every node that has the job or other
+// part has a failure of it too.
 func Uncovered(reports []NodeFailures) (SharedFailure, bool) {
 	for _, f := range MergeFailures(reports) {
 		same := func(other Failure) bool { return other.Part == f.Part && other.Name == f.Name }
-		covers := func(r NodeFailures) bool { return r.Configured && !slices.ContainsFunc(r.Failures, same) }
+		covers := func(r NodeFailures) bool { return r.has(f.Failure) && !slices.ContainsFunc(r.Failures, same) }
 		if !slices.ContainsFunc(reports, covers) {
 			return f, true
 		}

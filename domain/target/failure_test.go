@@ -24,6 +24,7 @@ func TestUncovered(t *testing.T) {
 	}
 	f("", node("a"), node("b"))
 	f("", node("a", target.PartFile, target.PartAlerting), node("b"))
+	f("", node("a", target.PartStoredRules), target.NodeFailures{Node: "b"})
 	otherJob := target.NodeFailures{Node: "a", Configured: true, Failures: []target.Failure{{Part: target.PartJob}}}
 	f("", otherJob, node("b", target.PartJob))
 	f("job at http://me:xxxxx@host (on a, b)", node("a", target.PartJob), node("b", target.PartFile, target.PartJob))

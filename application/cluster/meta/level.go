@@ -48,6 +48,9 @@ const LevelDocuments cluster.FormatLevel = 3
 // LevelExtendedSeries is the level from which on logs of shards may have series for which IsExtended holds.
 const LevelExtendedSeries cluster.FormatLevel = 4
 
+// LevelExperimentalRules is the level from which on stored rule files may use experimental functions of PromQL.
+const LevelExperimentalRules cluster.FormatLevel = 4
+
 // ErrNoDocumentsYet refuses documents while nodes of an earlier release may run, which would lose them.
 var ErrNoDocumentsYet = fault.New(fault.Conflict, "upgrade_needed",
 	"the cluster still writes the formats of an earlier release, which cannot keep this; once all nodes run this version, send POST /cluster/upgrade")
