@@ -231,6 +231,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"locator", m.locator.Run},
 		{"ownership", m.owners.Run},
 		{"retention", m.keeper.Run},
+		{"retention patterns", m.retention.WatchPatterns},
 		{"series", m.cleaner.Run},
 		{"recruiter", m.recruiter.Run},
 		{"SQL sandboxes", m.sandboxes.Run},

@@ -51,6 +51,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "clock_offset", After: clusterAfter, Find: n.ofMember((*member).findClockOffset)},
 		{Code: "samples_ahead", Notice: true, Find: n.findAhead()},
 		{Code: "clock_jumped", After: clusterAfter, Find: n.ofMember((*member).findClockJump)},
+		{Code: "retention_pattern", Find: n.ofMember((*member).findRetentionPattern)},
 		{Code: "memtable_full", After: memtableFullAfter, Find: n.ofMember((*member).findMemtableFull)},
 		{Code: "series_limit", Find: n.ofMember((*member).findSeriesLimit)},
 		{Code: "idempotency_window_full", Find: n.ofMember((*member).findKeysFull)},
@@ -203,6 +204,14 @@ func (m *member) findClockOffset() string { return health.ClockOffset(m.heartbea
 func (m *member) findClockJump() string {
 	now, _ := m.heartbeat.ClusterTime()
 	return health.ClockJumped(now, m.retentionBehind())
+}
+
+func (m *member) findRetentionPattern() string {
+	if mistake := m.retention.MistakenPattern(); mistake != "" {
+		return "a retention rule does not apply to the metrics that it was meant for: " + mistake +
+			"; correct it with raftmetrics retention set"
+	}
+	return ""
 }
 
 // retentionBehind returns by how much the retention time is behind the cluster's clocks. It is 0 if either is unknown, and if

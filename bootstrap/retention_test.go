@@ -177,3 +177,33 @@ func TestWarnsOfAnotherRetention(t *testing.T) {
 		t.Errorf("no warning: %s", log)
 	}
 }
+
+func TestMistakenPatternInTheOption(t *testing.T) {
+	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "RETENTION": "30d,db.*=1y,http_.*=5y"})
+	if err := during(t, n, func() {
+		log.await(t, "member of the cluster")
+		problemAfter := func(method, path, body string) string {
+			t.Helper()
+			if status, text := ask(t, n, method, path, body); status >= http.StatusMultipleChoices {
+				t.Fatalf("%d %s", status, text)
+			}
+			m := n.member.Load()
+			m.retention.ReviewPatterns(t.Context())
+			return m.findRetentionPattern()
+		}
+		if got := problemAfter(http.MethodPost, "/metrics", `{"metric_name":"db.queries","value":1}`); got != "" {
+			t.Errorf("a good pattern and one without metrics: %s", got)
+		}
+		got := problemAfter(http.MethodPost, "/metrics", `{"metric_name":"http_requests","value":1}`)
+		if !strings.Contains(got, `"http_*"`) {
+			t.Errorf("the problem is %q, want the form that works", got)
+		}
+		log.await(t, `"problem":"retention_pattern"`)
+		const corrected = `{"default":"30d","rules":[{"metric":"http_*","keep":"5y"}]}`
+		if got := problemAfter(http.MethodPut, "/cluster/retention", corrected); got != "" {
+			t.Errorf("after the correction: %s", got)
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -3,6 +3,7 @@ package retain
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -47,7 +48,10 @@ type AdminConfig struct {
 
 // Admin is the part of inbound.Cluster that concerns retention. It changes it so that all shards go by it once the change is answered. A Keeper would get there too,
 // but a moment later, and until then shards refuse what is to be kept from now on.
-type Admin struct{ config AdminConfig }
+type Admin struct {
+	config   AdminConfig
+	mistaken atomic.Pointer[string] // see MistakenPattern
+}
 
 // NewAdmin returns an administration of retention that changes the policy with c.Replace.
 func NewAdmin(c AdminConfig) *Admin { return &Admin{config: c} }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -18,6 +19,8 @@ const (
 	foreignSyntax = `.+|()[]{}^$\`
 	// examplesMax bounds the metrics that an error names.
 	examplesMax = 10
+	// patternsInterval is the time between two checks of the policy in force, and bounds each.
+	patternsInterval = 15 * time.Second
 )
 
 // SelectorParser reads PromQL selectors.
@@ -29,11 +32,49 @@ type SelectorParser interface {
 // checkPatterns rejects a new rule that matches no metric, but would as a regular expression or a selector: the metrics
 // that it was meant to keep would get the default retention. Patterns that are in force already pass.
 func (a *Admin) checkPatterns(ctx context.Context, policy metric.RetentionPolicy) error {
-	current := a.config.Policy.Retention().Rules
+	return a.checkRules(ctx, policy.Rules, a.config.Policy.Retention().Rules)
+}
+
+// WatchPatterns checks the policy in force against the metrics that exist until ctx ends. Its rules may come from the
+// option RETENTION, or be older than the metrics that they were meant for.
+func (a *Admin) WatchPatterns(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-a.config.Timer.After(patternsInterval):
+			a.ReviewPatterns(ctx)
+		}
+	}
+}
+
+// ReviewPatterns updates MistakenPattern. While the metrics cannot be listed, the last result stays.
+func (a *Admin) ReviewPatterns(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, patternsInterval)
+	defer cancel()
+	switch err := a.checkRules(ctx, a.config.Policy.Retention().Rules, nil); {
+	case err == nil:
+		a.mistaken.Store(nil)
+	case fault.KindOf(err) == fault.Invalid:
+		a.mistaken.Store(new(fault.From(err).Message()))
+	}
+}
+
+// MistakenPattern describes a rule in force that was meant as a regular expression or a selector, with the form that
+// works. It returns "" if there is none, and does not block.
+func (a *Admin) MistakenPattern() string {
+	if message := a.mistaken.Load(); message != nil {
+		return *message
+	}
+	return ""
+}
+
+// checkRules returns a fault.Invalid for the first rule with a mistaken pattern that none of the exempt rules has.
+func (a *Admin) checkRules(ctx context.Context, rules, exempt []metric.RetentionRule) error {
 	var all *inbound.Listed
-	for i, r := range policy.Rules {
-		inForce := slices.ContainsFunc(current, func(c metric.RetentionRule) bool { return c.Pattern == r.Pattern })
-		if inForce || !strings.ContainsAny(r.Pattern, foreignSyntax) {
+	for i, r := range rules {
+		isExempt := slices.ContainsFunc(exempt, func(c metric.RetentionRule) bool { return c.Pattern == r.Pattern })
+		if isExempt || !strings.ContainsAny(r.Pattern, foreignSyntax) {
 			continue
 		}
 		if all == nil {
