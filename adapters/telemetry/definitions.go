@@ -180,7 +180,7 @@ var definitions = map[Metric]definition{
 	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
 	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},
 
-	ConfigFailures: {gauge, "Parts of PROMETHEUS_CONFIG that fail: job, alerting or file.", []string{"part"}, nil},
+	ConfigFailures: {gauge, "Configured parts that fail: job, alerting, file or stored_rules.", []string{"part"}, nil},
 	ScrapeDropped:  {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},
 
 	DiskFreeBytes:     {gauge, "Free bytes on the disk of the data directory.", nil, nil},
