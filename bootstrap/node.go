@@ -33,16 +33,17 @@ const drainWaitOfMembers = time.Second
 
 // Node is one server. Call Run once; it also closes the node.
 type Node struct {
-	config    Config
-	logger    zerolog.Logger
-	close     closers
-	identity  identityStore
-	directory string                 // the data directory, "" in memory
-	disk      duckdb.DiskGauge       // of the data directory, nil in memory
-	retained  outbound.RetentionTime // when the node last ran, or started for the first time
-	clock     *system.Clock
-	metrics   *telemetry.Telemetry
-	keyring   *link.Keyring
+	config     Config
+	logger     zerolog.Logger
+	close      closers
+	identity   identityStore
+	directory  string                 // the data directory, "" in memory
+	disk       duckdb.DiskGauge       // of the data directory, nil in memory
+	diskIsFull atomic.Bool            // at the last health check, for callers that must not wait for the disk
+	retained   outbound.RetentionTime // when the node last ran, or started for the first time
+	clock      *system.Clock
+	metrics    *telemetry.Telemetry
+	keyring    *link.Keyring
 	// adoptionKey is what this node shares with others before they are in one cluster.
 	adoptionKey    []byte
 	links          *link.Server

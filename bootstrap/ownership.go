@@ -29,6 +29,7 @@ func (l localMonitoring) Status() ownership.Status {
 	s := ownership.Status{
 		Delivery: l.member.monitoring.notifying.notifier.Delivery(),
 		Failures: l.member.ownFailures(),
+		DiskFull: n.diskIsFull.Load(),
 		Settings: map[string]string{
 			optionPrometheus: n.setupDigest(),
 			optionWebhook:    digestOf(string(n.config.AlertWebhook)),

@@ -108,11 +108,13 @@ func (n *Node) watchProblems(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) findDiskFull() string {
+// findDiskFull also updates diskIsFull.
+func (n *Node) findDiskFull() (problem string) {
 	if free := n.diskFree(); free != nil {
-		return health.DiskFull(*free, duckdb.DiskFreeBytesMinDefault)
+		problem = health.DiskFull(*free, duckdb.DiskFreeBytesMinDefault)
 	}
-	return ""
+	n.diskIsFull.Store(problem != "")
+	return problem
 }
 
 // findDiskFilling returns a function that remembers the course of the free space.

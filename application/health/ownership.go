@@ -17,6 +17,7 @@ func Unassigned(gaps []ownership.Gap) string {
 	reasons := [ownership.Causes]string{
 		ownership.NodeDown:   "no node that is up has %s, configured only on %s",
 		ownership.NodeCutOff: "the results of %s cannot be stored, because a shard's leader is unreachable from %s",
+		ownership.DiskFull:   "the results of %s cannot be stored, because the disk is full on %s",
 		ownership.NoReceiver: "the alerts of %s do not reach every receiver, because one is not configured on %s",
 	}
 	parts := make([]string, len(gaps))

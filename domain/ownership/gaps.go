@@ -14,6 +14,7 @@ const (
 	NodeDown   Cause = iota // only nodes that are down have the task
 	NodeCutOff              // the nodes that have it cannot reach the leaders of all shards
 	NoReceiver              // the nodes that have it lack a receiver that another node has
+	DiskFull                // the nodes that have it have full disks
 	Causes                  // the number of causes
 )
 
@@ -51,7 +52,7 @@ func (v *View) Gaps() []Gap {
 		add(&v.Down[i])
 	}
 	for i := range v.nodes {
-		if n := &v.nodes[i]; n.blocked || v.lacksReceiver(n) { // any other node can do all of its tasks
+		if n := &v.nodes[i]; n.blocked || n.DiskFull || v.lacksReceiver(n) { // any other node can do all of its tasks
 			add(n.Report)
 		}
 	}
@@ -66,8 +67,11 @@ func (v *View) whyUndone(t Task) (_ Cause, undone bool) {
 		return NodeDown, true
 	case t.Kind == AlertingGroup && v.lacksReceiver(best):
 		return NoReceiver, true
+	case best.blocked:
+		return NodeCutOff, true
 	}
-	return NodeCutOff, best.blocked
+	// Alerting rules are still evaluated and sent on a full disk, so that the alert about it goes out.
+	return DiskFull, best.losesResults(t) && t.Kind != AlertingGroup
 }
 
 // lacksReceiver reports whether another member has a kind of receiver that the node does not have.

@@ -38,6 +38,8 @@ type Status struct {
 	Files int
 	// Rejected says that a configuration file is invalid, so the node works with an older version or without it.
 	Rejected bool
+	// DiskFull says that the node rejects writes, so its scrapes and the results of its rules are lost.
+	DiskFull bool
 	// Failures are the parts of the Prometheus configuration that do not work on the node.
 	Failures []target.Failure
 }

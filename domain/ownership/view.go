@@ -132,6 +132,7 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 	return cmp.Or(
 		cmp.Compare(a.receivers(t, Unconfigured), b.receivers(t, Unconfigured)),
 		falseFirst(a.blocked, b.blocked),
+		falseFirst(a.losesResults(t), b.losesResults(t)),
 		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
 		falseFirst(a.Rejected, b.Rejected),
 		cmp.Compare(b.files(t), a.files(t)),
@@ -140,6 +141,9 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 		cmp.Compare(mix(t.ID^a.seed), mix(t.ID^b.seed)),
 	)
 }
+
+// losesResults reports whether the node's full disk keeps it from storing the samples of a task.
+func (n *node) losesResults(t Task) bool { return n.DiskFull && t.Kind != Heartbeat }
 
 // receivers counts the kinds of receivers that a task needs and that are in this state on the node.
 func (n *node) receivers(t Task, state Delivery) (count int) {

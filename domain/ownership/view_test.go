@@ -44,6 +44,8 @@ func report(description string) ownership.Report {
 			r.Delivery[ownership.Alertmanagers] = ownership.Working
 		case "template":
 			r.Files = 1
+		case "full":
+			r.DiskFull = true
 		case "rejected":
 			r.Rejected = true
 		case "leads":
@@ -86,6 +88,9 @@ func TestOwner(t *testing.T) {
 	f("a", "a", "a", "a failing", "b failing", "c mute")
 	f("a", "a", "b", "a", "b template")
 	f("a", "b", "b", "a rejected", "b")
+	f("a", "b", "b", "a full", "b")
+	f("a", "b", "a", "a full", "b mute")
+	f("a", "a", "a", "a full", "b empty")
 	f("a", "a", "a", "a rejected", "b empty")
 	f("a", "c", "c", "a leads cut:b", "b leads", "c")
 	f("a", "c", "c", "a leads", "b leads cut:a", "c")
@@ -160,6 +165,8 @@ func TestGaps(t *testing.T) {
 	}
 	f(view("a", "b empty mute", "c down"))
 	f(view("a mute", "b mute"))
+	f(view("a full", "b"))
+	f(view("a full", "b empty"), gap(ownership.DiskFull, 1, 0, "a"))
 	f(view("a leads cut:b", "b leads", "c"))
 	f(view("a empty", "b down", "c down"), gap(ownership.NodeDown, 1, 1, "b", "c"))
 	f(view("a mute", "b empty"), gap(ownership.NoReceiver, 0, 1, "a"))

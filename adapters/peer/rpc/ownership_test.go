@@ -21,7 +21,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
-			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true,
+			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
 			Failures: []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 		},
 	}}}

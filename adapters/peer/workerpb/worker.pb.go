@@ -4371,6 +4371,7 @@ type OwnershipReport struct {
 	Cut             []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
 	Files           uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
 	Failures        []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
+	DiskFull        bool                   `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4487,6 +4488,13 @@ func (x *OwnershipReport) GetFailures() []*ConfigFailure {
 		return x.Failures
 	}
 	return nil
+}
+
+func (x *OwnershipReport) GetDiskFull() bool {
+	if x != nil {
+		return x.DiskFull
+	}
+	return false
 }
 
 // ConfigFailure is target.Failure.
@@ -5199,7 +5207,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xf4\x04\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x91\x05\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5213,7 +5221,8 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x03cut\x18\n" +
 	" \x03(\tR\x03cut\x12\x14\n" +
 	"\x05files\x18\v \x01(\rR\x05files\x12@\n" +
-	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x1a;\n" +
+	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x12\x1b\n" +
+	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
