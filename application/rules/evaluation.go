@@ -60,7 +60,7 @@ func (e *Evaluator) evaluate(p *plan, before *State, at time.Time) *evaluation {
 		after: &State{
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{},
 			blind:  map[string]time.Time{},
-			streak: map[string]time.Time{}, down: before.down.observe(&p.group, before.last, at, e.config.Clock.Now()),
+			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
 		},
 	}
 }

@@ -41,7 +41,7 @@ type Config struct {
 	Book      *Book
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
-	Ownership outbound.Ownership
+	Ownership outbound.Ownership // may be nil unless Run is called
 	Recorder  inbound.Recorder
 	Questions inbound.Questions
 	Notifier  outbound.Notifier

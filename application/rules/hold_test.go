@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -37,7 +38,18 @@ type scenario struct {
 	outage   span                        // nothing is scraped or evaluated
 	missed   func(at time.Duration) bool // further scrapes of a
 	lost     span                        // scrapes of a are not stored
+	orphaned span                        // no node that is up has target a
 	listing  error
+}
+
+// assignments says when the targets of a scenario have no node.
+type assignments struct {
+	*node
+	of *scenario
+}
+
+func (a assignments) Unassigned(kind ownership.Kind) bool {
+	return kind == ownership.Target && a.of.orphaned.has(time.Since(a.of.start))
 }
 
 func (s *scenario) Alert(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (rule.Alerts, error) {
@@ -84,7 +96,7 @@ func (s *scenario) scrape(t *testing.T, at time.Duration) {
 	t.Helper()
 	for _, instance := range []string{"a", "b"} {
 		value := scrapeInterval.Seconds()
-		if instance == "a" && s.missed != nil && s.missed(at) {
+		if instance == "a" && (s.orphaned.has(at) || s.missed != nil && s.missed(at)) {
 			continue
 		}
 		if instance == "a" && s.lost.has(at) {
@@ -115,7 +127,7 @@ func (s *scenario) run(t *testing.T) string {
 	var changes []string
 	e := rules.New(rules.Config{
 		Book: book, Engine: s, Recorder: s.node, Questions: catalogue{s.node, s}, Clock: s.node, Timer: s.node,
-		Report: func(string, error) {},
+		Ownership: assignments{s.node, s}, Report: func(string, error) {},
 	})
 	var state *rules.State
 	firing := false
@@ -180,6 +192,9 @@ func TestGapsInScrapesFalsifyNoAlert(t *testing.T) {
 
 	removed := func(at time.Duration) bool { return at > 5*m }
 	f("removed in the outage", &scenario{outage: outage, missed: removed, finds: []span{{10 * m, end}}}, "22m45s")
+	f("no node has the target", &scenario{orphaned: span{5 * m, 35 * m}, finds: []span{{m, 10 * m}}}, "1m0s 35m15s")
+	f("removed while no node has it", &scenario{orphaned: outage, missed: removed, finds: []span{{m, 10 * m}}},
+		"1m0s 22m30s")
 	erratic := func(at time.Duration) bool { return at%(3*scrapeInterval) != 0 }
 	f("gaps without end", &scenario{missed: erratic, input: rule.Input{Range: 2 * m}, finds: []span{{5 * m, end}}},
 		"12m30s")

@@ -132,6 +132,9 @@ func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.Del
 // Offer implements outbound.Ownership.
 func (n *node) Offer(ownership.Kind, []uint64) {}
 
+// Unassigned implements outbound.Ownership.
+func (n *node) Unassigned(ownership.Kind) bool { return false }
+
 // Owns implements outbound.Ownership.
 func (n *node) Owns(ownership.Task) bool {
 	n.Lock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -21,7 +22,8 @@ const (
 	logLookback = 15 * time.Minute
 )
 
-// downtime is the last period in which a group's evaluations were due and did not run. The zero value is none.
+// downtime is the last period in which a group's evaluations were due and did not run, or in which some targets
+// had no node to scrape them. The zero value is none.
 type downtime struct{ from, until time.Time }
 
 // observe returns the downtime after an evaluation at a time has begun now. last is the evaluation before.
@@ -31,6 +33,27 @@ func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
 		return d
 	}
 	return downtime{from: last, until: now}
+}
+
+// extend returns the downtime after an evaluation that finds it to last until now. last is the evaluation before.
+func (d downtime) extend(last, now time.Time) downtime {
+	if last.IsZero() {
+		last = now
+	}
+	if last.Sub(d.until) > openGapGrace {
+		d.from = last
+	}
+	d.until = now
+	return d
+}
+
+// downtimeAt returns the downtime of a group as of an evaluation that begins now.
+func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time) downtime {
+	now := e.config.Clock.Now()
+	if e.config.Ownership != nil && e.config.Ownership.Unassigned(ownership.Target) {
+		return before.down.extend(before.last, now)
+	}
+	return before.down.observe(g, before.last, at, now)
 }
 
 // end returns when an open gap ends, unless its target is scraped again before.

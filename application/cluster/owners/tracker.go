@@ -7,6 +7,7 @@ package owners
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -88,6 +89,11 @@ func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
 func (t *Tracker) Owns(task ownership.Task) bool {
 	view := t.View()
 	return view.Owner(task, t.leader(view, task.Home(t.shards))) == t.c.Self
+}
+
+// Unassigned implements outbound.Ownership.
+func (t *Tracker) Unassigned(kind ownership.Kind) bool {
+	return slices.ContainsFunc(t.View().Gaps(), func(g ownership.Gap) bool { return g.Tasks[kind] > 0 })
 }
 
 // Senders returns the nodes through which an alert would go out, the preferred one first.

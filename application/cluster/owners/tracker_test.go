@@ -103,6 +103,9 @@ func (w *world) expect(owner string, cuts, gaps int) {
 		if n.legacy {
 			continue
 		}
+		if got := n.Unassigned(group.Kind); got != (gaps > 0) {
+			w.t.Errorf("%s: Unassigned=%v, want %d gaps", name, got, gaps)
+		}
 		owns, v := n.Owns(group), n.View()
 		if owns != (name == owner) || len(v.CutLinks()) != cuts || len(v.Gaps()) != gaps {
 			w.t.Errorf("%s: owns %v, cut links %v, gaps %v; want owner %s, %d cut links, %d gaps",
