@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -40,6 +41,7 @@ func (m *member) failures() (reports []target.NodeFailures) {
 		}
 		reports = append(reports, target.NodeFailures{
 			Node: r.Node.String(), Configured: r.Settings[optionPrometheus] != "", Failures: r.Failures,
+			Jobs: r.Jobs, Alerting: r.Delivery[ownership.Alertmanagers] != ownership.Unconfigured,
 		})
 	}
 	return reports

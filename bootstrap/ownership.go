@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // The options that nodes compare.
@@ -38,6 +39,11 @@ func (l localMonitoring) Status() ownership.Status {
 		Rejected: slices.ContainsFunc(n.files, func(w *watchedFiles) bool {
 			return w.refused.Load() != nil && (w.options[0] == optionPrometheus || w.options[0] == optionTemplate)
 		}),
+	}
+	if n.setup != nil {
+		for _, job := range n.setup.Current().Config.ScrapeConfigs {
+			s.Jobs = append(s.Jobs, target.ErrorText(job.JobName))
+		}
 	}
 	if digest := n.templateDigest.Load(); digest != nil {
 		s.Settings[optionTemplate] = *digest

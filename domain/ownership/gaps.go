@@ -33,6 +33,9 @@ func (v *View) Gaps() []Gap {
 		for kind, ids := range r.Inventory.IDs {
 			for _, id := range ids {
 				t := Task{Kind: Kind(kind), ID: id}
+				if t.Kind == FailingTarget {
+					t.Kind = Target
+				}
 				cause, undone := v.whyUndone(t)
 				if !undone {
 					continue
@@ -40,7 +43,7 @@ func (v *View) Gaps() []Gap {
 				g := &gaps[cause]
 				if !counted[t] {
 					counted[t] = true
-					g.Tasks[kind]++
+					g.Tasks[t.Kind]++
 				}
 				if !slices.Contains(g.Nodes, r.Node) {
 					g.Cause, g.Nodes = cause, append(g.Nodes, r.Node)
@@ -61,7 +64,7 @@ func (v *View) Gaps() []Gap {
 
 // whyUndone returns why even the best candidate cannot do a task.
 func (v *View) whyUndone(t Task) (_ Cause, undone bool) {
-	best := v.best(t, cluster.NodeID{}, func(n *node) bool { return n.Inventory.Has(t) })
+	best := v.bestConfigured(t, cluster.NodeID{})
 	switch {
 	case best == nil:
 		return NodeDown, true

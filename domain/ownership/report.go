@@ -40,6 +40,8 @@ type Status struct {
 	Rejected bool
 	// DiskFull says that the node rejects writes, so its scrapes and the results of its rules are lost.
 	DiskFull bool
+	// Jobs has the names of the scrape jobs in use, as in target.Failure.
+	Jobs []string
 	// Failures are the parts of the Prometheus configuration that do not work on the node.
 	Failures []target.Failure
 }

@@ -22,7 +22,10 @@ const (
 	RecordingGroup             // evaluating a rule group without alerting rules
 	AlertingGroup              // evaluating a rule group with alerting rules, and sending its notifications
 	Heartbeat                  // calling the heartbeat URL
-	Kinds                      // the number of kinds
+	// FailingTarget is a Target that the node knows and cannot scrape, so it can only store up 0. It is offered, and
+	// then owned as a Target.
+	FailingTarget
+	Kinds // the number of kinds
 )
 
 // Task is a piece of monitoring work that one node does at a time.
@@ -82,7 +85,9 @@ func (inv Inventory) Has(t Task) bool {
 // without returns the tasks that are not in other.
 func (inv Inventory) without(other Inventory) Inventory {
 	for kind := range Kinds {
-		shared := func(id uint64) bool { return other.Has(Task{Kind: kind, ID: id}) }
+		shared := func(id uint64) bool {
+			return other.Has(Task{Kind: kind, ID: id}) || kind == FailingTarget && other.Has(Task{Kind: Target, ID: id})
+		}
 		if slices.ContainsFunc(inv.IDs[kind], shared) {
 			inv = inv.With(kind, slices.DeleteFunc(slices.Clone(inv.IDs[kind]), shared))
 		}

@@ -108,11 +108,21 @@ func (v *View) Owner(t Task, leader cluster.NodeID) cluster.NodeID {
 	if n := v.find(leader); n == nil || n.Legacy {
 		return leader
 	}
-	best := v.best(t, leader, func(n *node) bool { return n.Inventory.Has(t) })
+	best := v.bestConfigured(t, leader)
 	if best == nil {
 		best = v.best(t, leader, func(*node) bool { return true })
 	}
 	return best.Node
+}
+
+// bestConfigured returns the preferred one of the nodes that have a task, or nil. A target that none can scrape goes to
+// a node that knows it, which stores up 0.
+func (v *View) bestConfigured(t Task, leader cluster.NodeID) *node {
+	best := v.best(t, leader, func(n *node) bool { return n.Inventory.Has(t) })
+	if best != nil || t.Kind != Target {
+		return best
+	}
+	return v.best(t, leader, func(n *node) bool { return n.Inventory.Has(Task{Kind: FailingTarget, ID: t.ID}) })
 }
 
 // best returns the preferred one of the nodes that are eligible, or nil.

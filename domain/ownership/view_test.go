@@ -44,6 +44,8 @@ func report(description string) ownership.Report {
 			r.Delivery[ownership.Alertmanagers] = ownership.Working
 		case "template":
 			r.Files = 1
+		case "noca":
+			r.Inventory = r.Inventory.With(target.Kind, nil).With(ownership.FailingTarget, []uint64{target.ID})
 		case "full":
 			r.DiskFull = true
 		case "rejected":
@@ -89,6 +91,8 @@ func TestOwner(t *testing.T) {
 	f("a", "a", "b", "a", "b template")
 	f("a", "b", "b", "a rejected", "b")
 	f("a", "b", "b", "a full", "b")
+	f("a", "b", "b", "a empty", "b noca")
+	f("a", "b", "a", "a noca", "b")
 	f("a", "b", "a", "a full", "b mute")
 	f("a", "a", "a", "a full", "b empty")
 	f("a", "a", "a", "a rejected", "b empty")
@@ -166,6 +170,8 @@ func TestGaps(t *testing.T) {
 	f(view("a", "b empty mute", "c down"))
 	f(view("a mute", "b mute"))
 	f(view("a full", "b"))
+	f(view("a", "b noca down"))
+	f(view("a empty", "b noca down"), gap(ownership.NodeDown, 1, 1, "b"))
 	f(view("a full", "b empty"), gap(ownership.DiskFull, 1, 0, "a"))
 	f(view("a leads cut:b", "b leads", "c"))
 	f(view("a empty", "b down", "c down"), gap(ownership.NodeDown, 1, 1, "b", "c"))

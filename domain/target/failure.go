@@ -34,12 +34,22 @@ func NewFailure(part Part, name, format string, args ...any) Failure {
 // NodeFailures are the failures of one node.
 type NodeFailures struct {
 	Node       string
-	Configured bool // the node has a Prometheus configuration
+	Configured bool     // the node has a Prometheus configuration
+	Alerting   bool     // it has Alertmanagers
+	Jobs       []string // the names of its jobs, as in Failure
 	Failures   []Failure
 }
 
 // has reports whether the node has the part of the configuration that a failure is about.
-func (r NodeFailures) has(f Failure) bool { return r.Configured || f.Part == PartStoredRules }
+func (r NodeFailures) has(f Failure) bool {
+	switch {
+	case f.Part == PartJob && f.Name != "":
+		return slices.Contains(r.Jobs, f.Name)
+	case f.Part == PartAlerting:
+		return r.Alerting
+	}
+	return r.Configured || f.Part == PartStoredRules
+}
 
 // SharedFailure is a failure with the nodes that report it.
 type SharedFailure struct {

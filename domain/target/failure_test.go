@@ -9,7 +9,7 @@ import (
 
 func TestUncovered(t *testing.T) {
 	node := func(name string, parts ...target.Part) target.NodeFailures {
-		r := target.NodeFailures{Node: name, Configured: true}
+		r := target.NodeFailures{Node: name, Configured: true, Alerting: true, Jobs: []string{"j"}}
 		for _, part := range parts {
 			r.Failures = append(r.Failures, target.NewFailure(part, "j", "%s at http://me:hunter2@host", part))
 		}
@@ -25,7 +25,11 @@ func TestUncovered(t *testing.T) {
 	f("", node("a"), node("b"))
 	f("", node("a", target.PartFile, target.PartAlerting), node("b"))
 	f("", node("a", target.PartStoredRules), target.NodeFailures{Node: "b"})
-	otherJob := target.NodeFailures{Node: "a", Configured: true, Failures: []target.Failure{{Part: target.PartJob}}}
+	lacking := target.NodeFailures{Node: "b", Configured: true, Jobs: []string{"other"}}
+	f("job at http://me:xxxxx@host (on a)", node("a", target.PartJob), lacking)
+	f("alerting at http://me:xxxxx@host (on a)", node("a", target.PartAlerting), lacking)
+	otherJob := node("a")
+	otherJob.Failures = []target.Failure{{Part: target.PartJob}}
 	f("", otherJob, node("b", target.PartJob))
 	f("job at http://me:xxxxx@host (on a, b)", node("a", target.PartJob), node("b", target.PartFile, target.PartJob))
 	f("file at http://me:xxxxx@host (on a, b)", node("b", target.PartFile), node("a", target.PartFile))

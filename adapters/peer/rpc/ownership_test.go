@@ -22,6 +22,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
+			Jobs:     []string{"job"},
 			Failures: []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 		},
 	}}}

@@ -4372,6 +4372,7 @@ type OwnershipReport struct {
 	Files           uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
 	Failures        []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
 	DiskFull        bool                   `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
+	Jobs            []string               `protobuf:"bytes,14,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4495,6 +4496,13 @@ func (x *OwnershipReport) GetDiskFull() bool {
 		return x.DiskFull
 	}
 	return false
+}
+
+func (x *OwnershipReport) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
 }
 
 // ConfigFailure is target.Failure.
@@ -5207,7 +5215,7 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x91\x05\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xa5\x05\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5222,7 +5230,8 @@ const file_adapters_peer_workerpb_worker_proto_rawDesc = "" +
 	" \x03(\tR\x03cut\x12\x14\n" +
 	"\x05files\x18\v \x01(\rR\x05files\x12@\n" +
 	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x12\x1b\n" +
-	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x1a;\n" +
+	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x12\x12\n" +
+	"\x04jobs\x18\x0e \x03(\tR\x04jobs\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

@@ -9,18 +9,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
 
-// offer publishes which targets this node can scrape.
+// offer publishes which targets this node can scrape, and which it only knows.
 func (s *Scraper) offer() {
 	if s.c.Ownership == nil {
 		return
 	}
 	hashes := make([]uint64, 0, len(s.found))
+	var failing []uint64
 	for _, f := range s.found {
 		if f.job.usable {
 			hashes = append(hashes, f.hash)
+		} else {
+			failing = append(failing, f.hash)
 		}
 	}
 	s.c.Ownership.Offer(ownership.Target, hashes)
+	s.c.Ownership.Offer(ownership.FailingTarget, failing)
 }
 
 func (s *Scraper) owns(f *found) bool {
