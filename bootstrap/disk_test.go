@@ -94,6 +94,7 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 	if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
 		t.Fatalf("POST: %d %s", status, body)
 	}
+	log.await(t, "member of the cluster") // until then /health says "starting"
 	// Each round sends a report. The leader keeps it, with the free space, once it knows that it leads.
 	for deadline := time.Now().Add(30 * time.Second); ; {
 		err := n.member.Load().heartbeat.Refresh(t.Context())

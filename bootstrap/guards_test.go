@@ -37,8 +37,9 @@ func TestRulesThatCouldNeverBeEvaluated(t *testing.T) {
 			expect(http.MethodPut, "/rules/r", fmt.Sprintf("groups: [{name: %q, rules: [{%s}]}]", group, rule), status, part)
 		}
 		const bad = http.StatusBadRequest
-		f("g", "alert: A, expr: '"+strings.Repeat("1+", 100_000)+"1'", bad, "more than 1000 operators")
+		// A short request comes first: a starting node responds without reading the body, which breaks a long upload.
 		f("g", "alert: A, expr: 'up[5m]'", bad, "vector")
+		f("g", "alert: A, expr: '"+strings.Repeat("1+", 100_000)+"1'", bad, "more than 1000 operators")
 		f("g", `alert: A, expr: 'up{a=~"`+strings.Repeat("a.", 6000)+`"}'`, bad, "pattern")
 		f("g", "record: __rules__, expr: up", bad, "the cluster's own state")
 		f("g", `record: r, expr: up, labels: {"a\nb": c}`, bad, "control characters")

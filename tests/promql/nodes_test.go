@@ -37,7 +37,7 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 	seed := *firstSeed
 	t.Logf("seed %d", seed)
 	prometheus := teststorage.New(t)
-	randomFill(t, seed, prometheus.AppenderV2(t.Context()))
+	randomFill(t, seed, asSent{prometheus.AppenderV2(t.Context())})
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
 			t.Parallel()
@@ -83,6 +83,18 @@ func startNodes(t *testing.T, count int) []*fleet.Node {
 		t.Fatal(err)
 	}
 	return f.Nodes
+}
+
+// asSent turns -0 into 0, as the encoder of remote write does.
+type asSent struct{ storage.AppenderV2 }
+
+func (a asSent) Append(
+	ref storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AppendV2Options,
+) (storage.SeriesRef, error) {
+	if v == 0 {
+		v = 0
+	}
+	return a.AppenderV2.Append(ref, ls, start, at, v, h, fh, o)
 }
 
 // remoteWriter collects samples, series by series, and sends them to a node as Prometheus does.

@@ -106,6 +106,10 @@ func TestNewestSamplesSuffice(t *testing.T) {
 // order of its maps.
 var duplicates = regexp.MustCompile(`match group \{.*\} on|: \[\{.*\}\];`)
 
+// fixedSamples matches the count in the remark about histograms whose buckets fall. Prometheus doubles it at each step
+// until it overflows, so it means nothing.
+var fixedSamples = regexp.MustCompile(`over -?\d+ samples`)
+
 // response is a result in a form that can be compared.
 type response struct {
 	points  map[string]float64 // by series and time
@@ -138,7 +142,10 @@ func compare(t *testing.T, q adapter.Question, got, want response) (points int) 
 		}
 		return 0
 	}
-	if !slices.Equal(slices.Sorted(slices.Values(got.remarks)), slices.Sorted(slices.Values(want.remarks))) {
+	remarks := func(r response) string {
+		return fixedSamples.ReplaceAllString(strings.Join(slices.Sorted(slices.Values(r.remarks)), "\n"), "")
+	}
+	if remarks(got) != remarks(want) {
 		t.Errorf("%s: remarks %q, want %q", describe(q), got.remarks, want.remarks)
 	}
 	for key, v := range want.points {

@@ -25,7 +25,7 @@ func sweepQuery(t *testing.T) rangefunc.Query {
 	t.Helper()
 	part := rangefunc.Part{
 		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Function: rangefunc.SumOverTime, Range: time.Minute, First: -7,
-		Parameter: 0.5,
+		Parameter:   0.5,
 		Aggregation: rangefunc.Sum, Tags: []string{"dc", "host"}, Without: true,
 	}
 	extreme, count := part, part
