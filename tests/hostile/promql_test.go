@@ -37,8 +37,13 @@ func TestPromQLMemory(t *testing.T) {
 		form := fmt.Sprintf("start=%d&end=%d&step=1&query=%s", begin.Unix(), begin.Unix()+5000, url.QueryEscape(query))
 		a, err := c.Do(t.Context(), "POST", "/api/v1/query_range", form, "Content-Type", "application/x-www-form-urlencoded")
 		_, peak, memoryErr := node.MemoryOf(p.PID())
-		if err != nil || memoryErr != nil || a.Status/100 != 4 || peak > questionsMemoryMax {
-			t.Errorf("%s: %d %.200s, %v; the node took %d MiB, want at most %d and an error of the client: %v", name, a.Status, a.Body, err, peak>>20, questionsMemoryMax>>20, memoryErr)
+		want := 4
+		if strings.HasPrefix(query, "count_values") {
+			want = 2 // Its result is small, and slices of time bound what the engine allocates for it.
+		}
+		if err != nil || memoryErr != nil || a.Status/100 != want || peak > questionsMemoryMax {
+			t.Errorf("%s: %d %.200s, %v; the node took %d MiB, want at most %d and the status %dxx: %v",
+				name, a.Status, a.Body, err, peak>>20, questionsMemoryMax>>20, want, memoryErr)
 		}
 		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body, time.Since(asked).Round(time.Millisecond), peak>>20)
 	}

@@ -104,10 +104,13 @@ func (x *execution) replaceSubqueries(ctx context.Context, t target, from *query
 
 // evaluateSubquery returns the result of a subquery, whose memory and warnings belong to from.
 func (x *execution) evaluateSubquery(ctx context.Context, t target, from *queryable) (promql.Matrix, error) {
-	// The function over it holds a window of one series. That rejects absurd resolutions before any work is done.
-	if err := from.take(float64(t.steps()) * pointBytes); err != nil {
+	// One series takes its points twice: in the result, and in the window of the function over it. Trying that first
+	// rejects absurd resolutions before any work is done. The result takes its half again as it grows.
+	window := float64(t.steps()) * pointBytes
+	if err := from.take(2 * window); err != nil {
 		return nil, err
 	}
+	_ = from.take(-window) // returning memory never fails
 	matrix, warnings, err := x.evaluateSlices(ctx, t, x.newSlicer(t, from.memory))
 	from.warnings.Merge(warnings)
 	return matrix, err
