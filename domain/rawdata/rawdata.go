@@ -75,7 +75,7 @@ func (s *Series) Summary() Summary {
 	return summary
 }
 
-// Summary bounds samples of one series: there are at most Samples, none before First or after Last (microseconds).
+// Summary describes samples of one series: there are about Samples, none before First or after Last (microseconds).
 type Summary struct {
 	Samples     int
 	First, Last int64

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/rawdata"
@@ -145,5 +146,22 @@ func TestScanOfSeveralBatches(t *testing.T) {
 		if err != nil || len(answer[0]) != 2 || answer[0][0].Deferred != want || answer.Len() != 10 {
 			t.Errorf("%T: %d samples, %v, want a series of 10 and one deferred as %+v", s, answer.Len(), err, want)
 		}
+	}
+}
+
+// TestShortPiecesOfPacksAreNotDeferred reads a few samples of a long pack. If it were deferred, the gateway would divide
+// its page again and again.
+func TestShortPiecesOfPacksAreNotDeferred(t *testing.T) {
+	p := newUncachedPair(t)
+	p.append(minutely(0, 10, func() float64 { return 1 }))
+	p.flush()
+	name, _ := metric.New("m0")
+	span, _ := aggregate.NewTimeRange(new(metric.Timestamp(hour)), new(metric.Timestamp(hour+hour/2-1)))
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: span})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if answer, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(100)); err != nil || answer.Len() != 3*30 {
+		t.Errorf("%d samples, %v, want half an hour of three series", answer.Len(), err)
 	}
 }

@@ -68,7 +68,7 @@ func (c *sampleCollector) addCachedPacks(ctx context.Context, p *selection, bloc
 					if some && c.needs(p.ids[k], piece, skip) {
 						one.Span = piece
 						c.packs = append(c.packs, one)
-						stored.Add(rawdata.Summary{Samples: one.Count, First: piece.From, Last: piece.To})
+						stored.Add(summaryOf(one.Count, whole, piece))
 					}
 				}
 			}

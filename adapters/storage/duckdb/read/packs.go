@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -27,8 +28,9 @@ func areRecent(selections []selection) bool {
 // found is a pack of a selected series, narrowed to one of the selection's spans.
 type found struct {
 	shardfile.Pack
-	selection, index int  // index is that of the series in the selection's ids
-	lasts            bool // the data stays valid
+	whole            shardfile.Span // before it was narrowed
+	selection, index int            // index is that of the series in the selection's ids
+	lasts            bool           // the data stays valid
 }
 
 // eachPack calls use with the packs of selections, in any order: from memory, and the others with one statement for each form.
@@ -85,14 +87,22 @@ func (p *selection) eachRecentOf(id catalogue.SeriesID, span shardfile.Span, f *
 	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) })
 }
 
-// summary bounds the samples of the pack.
-func (f *found) summary() rawdata.Summary {
-	return rawdata.Summary{Samples: f.Count, First: f.From, Last: f.To}
+// summary describes the samples of the pack in its narrowed span.
+func (f *found) summary() rawdata.Summary { return summaryOf(f.Count, f.whole, f.Span) }
+
+// summaryOf describes a piece of a pack as if its samples were evenly spread. Counting the whole pack for every piece
+// would keep a reader from ever finding pieces that are small enough.
+func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
+	if piece != whole {
+		count = int(math.Ceil(float64(count) * float64(piece.To-piece.From+1) / float64(whole.To-whole.From+1)))
+	}
+	return rawdata.Summary{Samples: count, First: piece.From, Last: piece.To}
 }
 
 // pass narrows the pack to a span, and calls use if something is left.
 func (f *found) pass(span shardfile.Span, use func(*found) error) error {
 	var some bool
+	f.whole = f.Span
 	if f.Span, some = f.Intersect(span); !some {
 		return nil
 	}
