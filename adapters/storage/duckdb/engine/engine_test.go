@@ -30,7 +30,7 @@ func connect(t *testing.T, directory string) (*engine.Conn, *engine.Instance) {
 	t.Helper()
 	instance, err := engine.Open(engine.Options{
 		Directory: directory, TempDirectory: filepath.Join(t.TempDir(), "temp"),
-		TempBytesMax: 64 << 20, MemoryBytesMax: 128 << 20, Threads: 2,
+		TempBytesMax: 64 << 20, MemoryBytesMax: 128 << 20, Threads: 1,
 	})
 	if err != nil {
 		t.Fatal(err)
