@@ -3,7 +3,7 @@ package bootstrap
 import (
 	"net"
 
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 

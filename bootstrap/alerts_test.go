@@ -18,8 +18,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/certs"
-	"github.com/raftmetrics/raftmetrics/tests/tool"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 const alertsFile = "../deploy/alerts.yml"
@@ -80,7 +80,7 @@ func TestEachAlertFires(t *testing.T) {
 	if known := slices.Sorted(maps.Keys(causes)); !slices.Equal(known, slices.Sorted(slices.Values(alerts))) {
 		t.Fatalf("alerts %v, causes of %v", alerts, known)
 	}
-	text := scrape(t)
+	text := scrapeMetrics(t)
 	run(t, text, promtool, "check", "metrics")
 	run(t, "", promtool, "check", "rules", alertsFile)
 	run(t, "", promtool, "test", "rules", writeAlertTests(t, seriesOf(text, string(rules)), alerts))
@@ -96,8 +96,8 @@ func run(t *testing.T, input, command string, args ...string) {
 	}
 }
 
-// scrape returns the metrics of a node that has answered requests with 201, 422 and 507.
-func scrape(t *testing.T) string {
+// scrapeMetrics returns the metrics of a node that has answered requests with 201, 422 and 507.
+func scrapeMetrics(t *testing.T) string {
 	t.Helper()
 	environment := certified(t, certs.New(t, "localhost", time.Now().Add(365*24*time.Hour), nil))
 	environment["STORAGE"], environment["DATA_DIR"], environment["SHARDS"] = storageDuckDB, t.TempDir(), "1"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 )
 
 // TestRulesOverTheAPI sets a rule file on a node that has none, waits until the rule has recorded something, and finds the file
@@ -90,7 +90,7 @@ func TestStoredRulesThatDoNotLoad(t *testing.T) {
 }
 
 func TestExperimentalRulesNeedTheUpgrade(t *testing.T) {
-	p := ruleFileParser{features.Set{ExperimentalFunctions: true}}
+	p := ruleFileParser{promconfig.Features{ExperimentalFunctions: true}}
 	err := p.checkAtLevel(3, "a", []byte(experimentalRules))
 	if err == nil || !strings.Contains(err.Error(), "/cluster/upgrade") {
 		t.Errorf("at level 3: %v, want an error that names the upgrade", err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/tests/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
 // TestAuthorityOfACommand asks a server whose certificate this machine does not trust.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -101,7 +101,7 @@ type Config struct {
 	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with what they ask for; 0: none"`
 
 	retention   metric.RetentionPolicy
-	features    features.Set
+	features    promconfig.Features
 	shardMap    int               // version of the shard map of a cluster that this node founds; 0: the newest
 	disk        duckdb.DiskGauge  // set by tests; nil: the disk of DATA_DIR
 	development bool              // no token was configured
@@ -207,7 +207,7 @@ func complete(c *Config) error {
 	if c.retention, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
 		return wrong("Retention", strconv.Quote(c.Retention))
 	}
-	c.features, err = features.Parse(c.EnableFeature)
+	c.features, err = promconfig.ParseFeatures(c.EnableFeature)
 	if err != nil {
 		return err
 	}

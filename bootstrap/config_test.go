@@ -13,7 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/system"
-	"github.com/raftmetrics/raftmetrics/application/maintain"
+	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -42,8 +42,8 @@ func TestDefaults(t *testing.T) {
 	if c.MemtableMemory < 16<<20 || c.MemtableMemory > 256<<20 {
 		t.Errorf("MEMTABLE_MEMORY_LIMIT is %v, want 16MiB to 256MiB", c.MemtableMemory)
 	}
-	if c.FlushEvery != maintain.AgeMaxDefault {
-		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, maintain.AgeMaxDefault)
+	if c.FlushEvery != compaction.AgeMaxDefault {
+		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, compaction.AgeMaxDefault)
 	}
 	if c.FutureMax != 0 || c.SeriesPerMetric != c.SeriesPerShard {
 		t.Errorf("FUTURE_MAX=%v, SERIES_PER_METRIC_MAX=%d: the defaults refuse samples", c.FutureMax, c.SeriesPerMetric)

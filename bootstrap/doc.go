@@ -9,5 +9,5 @@
 //   - run.go: Run starts the tasks, waits, and stops them in order.
 //
 // program.go is the entry for package main. The node's behaviour is elsewhere: what it does for clients and for the
-// cluster is in package application, and how it starts and stops replicas in adapters/replication/replicas.
+// cluster is in package application, and how it starts and stops replicas in adapters/raft/replicas.
 package bootstrap

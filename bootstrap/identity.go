@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"

@@ -4,11 +4,11 @@ import (
 	"bytes"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/samplefile"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/lineprotocol"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/samplejson"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/seriescache"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
+	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -17,7 +17,7 @@ func importDecoders() commands.Decoders {
 	return commands.Decoders{
 		Rules: func(file string, text []byte) (groups, rules int, err error) {
 			// Only the server knows which features it has enabled.
-			parser := ruleFileParser{features.Set{ExperimentalFunctions: true}}
+			parser := ruleFileParser{promconfig.Features{ExperimentalFunctions: true}}
 			if err := parser.Check(file, text); err != nil {
 				return 0, 0, err
 			}

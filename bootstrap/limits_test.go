@@ -44,7 +44,7 @@ func TestEveryLimitIsListed(t *testing.T) {
 		listed[code] = true
 	}
 	found := 0
-	for _, folder := range []string{"domain", "application", "adapters/httpapi", "adapters/storage"} {
+	for _, folder := range []string{"domain", "application", "adapters/httpapi", "adapters/format", "adapters/promql", "adapters/storage"} {
 		err := filepath.WalkDir(filepath.Join("..", folder), func(name string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/stream"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
-	"github.com/raftmetrics/raftmetrics/application/analysis"
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
@@ -24,18 +24,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/cluster/reach"
-	"github.com/raftmetrics/raftmetrics/application/confine"
+	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/application/intake"
-	"github.com/raftmetrics/raftmetrics/application/maintain"
-	"github.com/raftmetrics/raftmetrics/application/monitor"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/notify"
-	"github.com/raftmetrics/raftmetrics/application/prune"
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/application/retain"
+	"github.com/raftmetrics/raftmetrics/application/query/analysis"
+	"github.com/raftmetrics/raftmetrics/application/query/running"
+	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
-	"github.com/raftmetrics/raftmetrics/application/running"
+	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -59,16 +58,16 @@ type member struct {
 	snapshots   *stream.SnapshotSender
 	fetcher     *stream.SnapshotFetcher
 	machine     *apply.StateMachine
-	maintainer  *maintain.Maintainer
+	maintainer  *compaction.Maintainer
 	proposer    *route.Proposer
 	writer      *ingest.Recorder
 	intake      *intake.Filter
-	witness     *retain.Witness
-	timekeeper  *retain.Timekeeper
-	keeper      *retain.Keeper
-	cleaner     *prune.Cleaner
+	witness     *retention.Witness
+	timekeeper  *retention.Timekeeper
+	keeper      *retention.Keeper
+	cleaner     *retention.Pruner
 	queries     *query.Service
-	questions   *confine.Questions
+	questions   *authz.Questions
 	analysis    *analysis.Service
 	sandboxes   *process.Engine
 
@@ -83,16 +82,16 @@ type member struct {
 	admin       *admin.Service
 	documents   *admin.Documents
 	ruleFiles   ruleFiles
-	retention   *retain.Admin
+	retention   *retention.Admin
 	verifier    *lead.Verifier
 	backup      *backup.Maker
 	schedule    *backup.Schedule // nil without BACKUP_DIR
 	queryAdmin  *running.Admin
 	monitoring  *monitoring
-	monitors    *monitor.Service
+	monitors    *rules.Overview
 	silences    *notify.Silences
-	targets     *setup.Source // of the scraper
-	scraper     *scraping.Scraper
+	targets     *promconfig.Source // of the scraper
+	scraper     *scrape.Scraper
 
 	flushFailures, mergeFailures health.Failures
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"

@@ -13,16 +13,16 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/template"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/ruleengine"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
-	"github.com/raftmetrics/raftmetrics/application/intake"
-	"github.com/raftmetrics/raftmetrics/application/reserve"
-	"github.com/raftmetrics/raftmetrics/application/rulefiles"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/running"
+	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -146,13 +146,13 @@ func (m *member) loadStoredRules(files *rulefiles.Reader) {
 // ownRecorder returns what stores samples that the cluster makes itself. They say nothing about whether its clocks are right, so nobody
 // looks at their times.
 func (m *member) ownRecorder() *intake.Filter {
-	return m.ownFilter(reserve.Series{Recorder: m.writer, OwnJob: setup.OwnJob})
+	return m.ownFilter(reserve.Series{Recorder: m.writer, OwnJob: promconfig.OwnJob})
 }
 
 // scrapeRecorder is ownRecorder for scraped samples.
 func (m *member) scrapeRecorder() *intake.Filter {
-	next := reserve.Series{Recorder: m.writer, OwnJob: setup.OwnJob}
-	return m.ownFilter(reserve.Scrapes{Recorder: next, OwnJob: setup.OwnJob}, intake.ClusterState)
+	next := reserve.Series{Recorder: m.writer, OwnJob: promconfig.OwnJob}
+	return m.ownFilter(reserve.Scrapes{Recorder: next, OwnJob: promconfig.OwnJob}, intake.ClusterState)
 }
 
 func (m *member) ownFilter(next inbound.Recorder, more ...intake.Check) *intake.Filter {

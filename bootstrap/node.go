@@ -12,17 +12,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
-	"github.com/raftmetrics/raftmetrics/adapters/webhook"
+	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
-	"github.com/raftmetrics/raftmetrics/application/confine"
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/rules"
-	"github.com/raftmetrics/raftmetrics/application/running"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -53,8 +53,8 @@ type Node struct {
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	files          []*watchedFiles
-	setup          *setup.Source // nil without PROMETHEUS_CONFIG
-	setupFiles     *watchedFiles // likewise
+	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
+	setupFiles     *watchedFiles      // likewise
 	ruleBook       *rules.Book
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
@@ -174,7 +174,7 @@ func (n *Node) buildServer() (err error) {
 		return err
 	}
 	n.server, err = httpapi.New(httpapi.Config{
-		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: confine.NewHealth(n.health), NodeLink: n.links,
+		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health), NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
 		ConnectionsMax: connections, PromQL: n.config.promQLOptions(), QueryTimeout: n.config.QueryTimeout,
 	})

@@ -8,15 +8,15 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/alertmanagers"
-	"github.com/raftmetrics/raftmetrics/adapters/webhook"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/alertmanagers"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 

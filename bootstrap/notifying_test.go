@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/alertmanagers"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/alertmanagers"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 )
 
 // TestNothingWaitsForAlertmanagersThatNobodyNames runs a node without PROMETHEUS_CONFIG: what was sent before would be delivered now.
@@ -36,7 +36,7 @@ func TestNothingWaitsForAlertmanagersThatNobodyNames(t *testing.T) {
 	managers := &m.monitoring.notifying.managers
 	defer managers.Stop()
 	send := func(name string) {
-		managers.Send([]notice.Notice{{Labels: map[string]string{"alertname": name}, Fired: time.Now(), Until: time.Now().Add(time.Hour)}})
+		managers.Send([]notification.Notice{{Labels: map[string]string{"alertname": name}, Fired: time.Now(), Until: time.Now().Add(time.Hour)}})
 	}
 	send("early")
 	managers.Use([]alertmanagers.Server{{URL: address, Client: server.Client(), Timeout: 5 * time.Second}})

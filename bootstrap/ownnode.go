@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
-	"github.com/raftmetrics/raftmetrics/domain/running"
+	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -112,7 +112,7 @@ func (o ownNode) Ownership(_ context.Context, known []uint64) ([]ownership.Relay
 }
 
 // TestAlert implements outbound.Node.
-func (o ownNode) TestAlert(ctx context.Context) ([]notice.Answer, error) {
+func (o ownNode) TestAlert(ctx context.Context) ([]notification.Answer, error) {
 	return o.member.monitoring.notifying.notifier.TryNotifying(ctx)
 }
 

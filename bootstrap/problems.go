@@ -8,8 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"

@@ -11,8 +11,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/tests/certs"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
 // logged returns a node that does not run yet, and its log.

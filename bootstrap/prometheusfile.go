@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -52,7 +52,7 @@ func (n *Node) watchPrometheus() {
 	if n.config.PrometheusConfig == "" {
 		return
 	}
-	n.setup = setup.NewSource(n.config.PrometheusConfig, n.slogger())
+	n.setup = promconfig.NewSource(n.config.PrometheusConfig, n.slogger())
 	w := &watchedFiles{options: []string{optionPrometheus}, paths: []string{n.config.PrometheusConfig}, more: n.setup.Named}
 	w.use = func(contents [][]byte) error {
 		if err := n.setup.Use(contents[0], w.named, contents[1:]); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/discovery"
 
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -311,8 +311,8 @@ func TestEveryMonitoringOption(t *testing.T) {
 // checkOption parses files in which an option is missing, valid and wrong, one after the other.
 func checkOption(t *testing.T, scope optionScope, name string, file func(value string) string) {
 	t.Helper()
-	source := setup.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
-	use := func(value string) (*setup.Setup, effect) {
+	source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
+	use := func(value string) (*promconfig.Setup, effect) {
 		if err := source.Use([]byte(file(value)), nil, nil); err != nil {
 			return source.Current(), fileFails
 		}
@@ -343,7 +343,7 @@ func checkOption(t *testing.T, scope optionScope, name string, file func(value s
 	}
 }
 
-func effectOf(failures []target.Failure, s *setup.Setup) effect {
+func effectOf(failures []target.Failure, s *promconfig.Setup) effect {
 	switch {
 	case len(failures) > 0:
 		return effect(failures[len(failures)-1].Part)

@@ -5,18 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/features"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
 // useRuleFiles evaluates the groups of the rule files in s from now on. Of a wrong file the groups stay that it had before; the error
 // names the lines.
-func (n *Node) useRuleFiles(s *setup.Setup) error {
+func (n *Node) useRuleFiles(s *promconfig.Setup) error {
 	before, _ := n.ruleBook.Groups()
 	defaults := rulefile.Defaults{
 		Interval: time.Duration(s.Config.GlobalConfig.EvaluationInterval), QueryOffset: time.Duration(s.Config.GlobalConfig.RuleQueryOffset),
@@ -41,7 +40,7 @@ func (n *Node) useRuleFiles(s *setup.Setup) error {
 }
 
 // ruleFileParser implements rulefiles.Parser for the files that are set through the API.
-type ruleFileParser struct{ features features.Set }
+type ruleFileParser struct{ features promconfig.Features }
 
 // Parse implements rulefiles.Parser.
 func (p ruleFileParser) Parse(name string, text []byte) ([]rule.Group, error) {

@@ -1,10 +1,10 @@
 package bootstrap
 
 import (
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/ruleengine"
-	"github.com/raftmetrics/raftmetrics/application/backfill"
-	"github.com/raftmetrics/raftmetrics/application/rulefiles"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
+	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // ruleFiles are the use cases about rule files: to keep them, and to give their rules a past.

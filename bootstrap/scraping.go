@@ -10,16 +10,16 @@ import (
 	prompromql "github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/scraping"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/setup"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/rules"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -27,15 +27,15 @@ import (
 func (m *member) buildScraper() error {
 	n := m.node
 	if m.targets = n.setup; m.targets == nil {
-		m.targets = setup.NewSource("", n.slogger())
+		m.targets = promconfig.NewSource("", n.slogger())
 	}
 	memory := scrapeMemoryOf(memoryBytes(), debug.SetMemoryLimit(-1))
 	bodies := admission.NewBodies(memory.bodies)
-	storage, err := readings.NewAppendable(m.scrapeRecorder(), memory.refs)
+	storage, err := appender.NewAppendable(m.scrapeRecorder(), memory.refs)
 	if err != nil {
 		return err
 	}
-	m.scraper = scraping.New(scraping.Config{
+	m.scraper = scrape.New(scrape.Config{
 		Node: n.self().ID().String(), Setup: m.targets, Appender: storage.Appender, Commit: storage.CommitAll,
 		Nodes: nodeMetrics{m}, SeriesBytesMax: memory.series, Logger: n.slogger(),
 		Ownership: m.owners,
@@ -43,7 +43,7 @@ func (m *member) buildScraper() error {
 		Slots:     func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
 		Now:       func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
 		History:   scrapeHistory{engine: promql.New(m.queries, promql.Options{}), book: n.ruleBook},
-		Room: func(cut func()) (scraping.Share, bool) {
+		Room: func(cut func()) (scrape.Share, bool) {
 			share, free := bodies.Admit(0, cut)
 			return share, free
 		},

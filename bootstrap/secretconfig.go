@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )

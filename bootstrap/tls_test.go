@@ -13,7 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/tests/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
 // certified returns options of a node in memory with this certificate.

@@ -10,17 +10,17 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/stream"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
-	"github.com/raftmetrics/raftmetrics/application/analysis"
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
@@ -29,19 +29,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/cluster/reach"
-	"github.com/raftmetrics/raftmetrics/application/confine"
+	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/application/intake"
-	"github.com/raftmetrics/raftmetrics/application/maintain"
-	"github.com/raftmetrics/raftmetrics/application/monitor"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/notify"
-	"github.com/raftmetrics/raftmetrics/application/prune"
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/application/retain"
+	"github.com/raftmetrics/raftmetrics/application/query/analysis"
+	"github.com/raftmetrics/raftmetrics/application/query/running"
+	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
-	"github.com/raftmetrics/raftmetrics/application/rulefiles"
-	"github.com/raftmetrics/raftmetrics/application/running"
+	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -95,7 +94,7 @@ func (m *member) buildReplication() (err error) {
 		return err
 	}
 	m.replication = m.replicas.Raft()
-	m.maintainer = maintain.New(maintain.Options{
+	m.maintainer = compaction.New(compaction.Options{
 		Machine: m.machine, Flusher: m.flushFailures.Flusher(n.metrics.Flusher(m.storage.shards)),
 		Merger:  m.mergeFailures.Merger(n.metrics.Merger(m.storage.shards)),
 		Durable: m.replication.Durable, Short: m.storage.memoryShort(), Clock: n.clock, Timer: n.clock.Beat(),
@@ -153,7 +152,7 @@ func (m *member) buildRequests(placement shard.Map) {
 		state := m.view.State()
 		return state.FormatLevel() < meta.LevelLead && len(state.Nodes()) > 1
 	}
-	m.questions = confine.NewQuestions(n.metrics.Questions(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
+	m.questions = authz.NewQuestions(n.metrics.Questions(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
 	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: statementMemory(memoryBytes()), Threads: n.config.threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
@@ -167,7 +166,7 @@ func (m *member) buildRequests(placement shard.Map) {
 		Self: n.self().ID(), View: m.view, Prober: m.peers, Peers: m.members, Leader: m.balancer, Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,
 		Relocated: m.relocated,
 	})
-	m.timekeeper = retain.NewTimekeeper(retain.TimekeeperConfig{
+	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{
 		Next: m.locator.Report, Heard: m.balancer.Clocks, Known: func() outbound.RetentionTime { return m.heartbeat.Retained() }, Clock: n.clock,
 	})
 	m.rpc = rpc.NewServer(m.own, n.logger)
@@ -220,14 +219,14 @@ func (m *member) buildAdministration() {
 	m.ruleFiles.Keeper = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.features}, m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
-	m.monitors = monitor.New(m.nodes, m.members)
+	m.monitors = rules.NewOverview(m.nodes, m.members)
 	shards := m.view.State().Blueprint().Shards.Count()
-	m.retention = retain.NewAdmin(retain.AdminConfig{
+	m.retention = retention.NewAdmin(retention.AdminConfig{
 		Known: m.admin.Policy, Replace: m.admin.ReplacePolicy, Shards: shards, Policy: m.view, Time: m.heartbeat, Refresh: m.heartbeat.Refresh,
 		Proposer: m.writer, Timer: n.clock, Confirm: m.heartbeat.Confirm, ClusterTime: m.heartbeat.ClusterTime, Questions: m.queries,
 		Selectors: selectorParser{},
 	})
-	m.witness = retain.NewWitness(retain.WitnessConfig{Clock: n.clock, Times: m.heartbeat.Times})
+	m.witness = retention.NewWitness(retention.WitnessConfig{Clock: n.clock, Times: m.heartbeat.Times})
 	m.intake = intake.New(intake.Config{
 		Next: m.writer, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh, Look: m.witness.Look,
 		Expired: func(samples int) {
@@ -239,12 +238,12 @@ func (m *member) buildAdministration() {
 			intake.Expired(m.view.Retention),
 		},
 	})
-	m.keeper = retain.NewKeeper(retain.KeeperConfig{
+	m.keeper = retention.NewKeeper(retention.KeeperConfig{
 		Shards: shards, Policy: m.view, Time: m.timekeeper, Young: m.timekeeper.Young, Proposer: m.writer, Save: m.saveRetentionTime,
 		Timer: n.clock, Entropy: system.Entropy{}, Report: m.problem,
 	})
-	m.cleaner = prune.New(prune.Config{
-		Shards: m.replication.Shards, Series: m.storage.shards, Proposer: m.writer,
+	m.cleaner = retention.NewPruner(retention.PrunerConfig{
+		Shards: m.replication.Shards, Series: m.storage.shards, PruneProposer: m.writer,
 		Timer: n.clock, Entropy: system.Entropy{}, Report: m.problem,
 	})
 	m.verifier = lead.NewVerifier(lead.VerifierConfig{
@@ -273,7 +272,7 @@ const clockSetMax = 10 * time.Minute
 func (m *member) isClockUnset() bool {
 	now, _ := m.heartbeat.ClusterTime()
 	started := !m.heartbeat.Retained().Young && m.node.clock.Monotonic() < clockSetMax
-	return retain.NeverSet(now) || started && m.witness.Seen().Agree == 0
+	return retention.NeverSet(now) || started && m.witness.Seen().Agree == 0
 }
 
 // saveRetentionTime stores the retention time, if this node knows it.
@@ -286,12 +285,12 @@ func (m *member) saveRetentionTime() error {
 
 // ports returns the use cases of the HTTP API.
 func (m *member) ports() httpapi.Ports {
-	a := confine.NewAdministration(confine.Administered{
+	a := authz.NewAdministration(authz.Administered{
 		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles},
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})
 	return httpapi.Ports{
-		Recorder:  confine.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
+		Recorder:  authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
 		Questions: m.questions, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 	}
@@ -306,12 +305,12 @@ func (selectorParser) ParseSelector(text string) (metric.Part, error) { return p
 // clusterPort implements inbound.Cluster.
 type clusterPort struct {
 	*admin.Service
-	*retain.Admin
+	*retention.Admin
 }
 
 // rulesPort implements inbound.Rules.
 type rulesPort struct {
-	*monitor.Service
+	*rules.Overview
 	ruleFiles
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 

@@ -22,8 +22,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
@@ -96,7 +96,7 @@ func (m *queryMemory) Take(bytes int64) error {
 }
 
 func (m *queryMemory) reserve(context.Context) (aggregate.Allowance, func(), error) {
-	scope := allowance.NewScope(m)
+	scope := outbound.NewMemoryScope(m)
 	return scope, scope.Release, nil
 }
 

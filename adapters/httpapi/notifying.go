@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 )
 
 // What receivers of notifications answered, as clients see it.
@@ -20,7 +20,7 @@ type (
 	}
 )
 
-func answersJSONOf(answers []notice.Answer) answersJSON {
+func answersJSONOf(answers []notification.Answer) answersJSON {
 	j := answersJSON{Receivers: make([]receiverJSON, len(answers))}
 	for i, a := range answers {
 		j.Receivers[i] = receiverJSON{Receiver: a.Receiver, Accepted: a.Err == nil}

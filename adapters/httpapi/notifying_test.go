@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/silence"
 )
 
 // notifications is a use case with one silence, or the one that was set last.
 type notifications struct{ silence silence.Silence }
 
 // TryNotifying implements inbound.Notifications.
-func (n *notifications) TryNotifying(context.Context) ([]notice.Answer, error) {
-	return []notice.Answer{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it answered 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
+func (n *notifications) TryNotifying(context.Context) ([]notification.Answer, error) {
+	return []notification.Answer{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it answered 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
 }
 
 // Silences implements inbound.Notifications.

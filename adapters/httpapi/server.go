@@ -31,6 +31,8 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/alertmanager"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/console"
@@ -39,8 +41,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/prometheus"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/samplejson"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 

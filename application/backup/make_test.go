@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // nodes are the replicas of one shard, by node: what each answers.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -124,7 +123,7 @@ func (s *Schedule) ended(at time.Time, err error) {
 		reason := "its log has the reason"
 		if file, ok := errors.AsType[*fs.PathError](err); ok {
 			reason = file.Error()
-		} else if f := ending.Fault(err); f.Kind() != fault.Internal {
+		} else if f := outbound.FaultOf(err); f.Kind() != fault.Internal {
 			reason = f.Message()
 		}
 		problem = "the last scheduled backup failed: " + reason

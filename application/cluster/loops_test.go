@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // runRounds lets a loop of n take its first round and two more, then ends it and waits for it.

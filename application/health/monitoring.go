@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -77,7 +76,7 @@ func (f *keyForms) now(ctx context.Context) (KeyForm, error) {
 		select {
 		case <-f.timer.After(hearWait):
 		case <-ctx.Done():
-			return SharedKeys, ending.Of(ctx, errUnheard)
+			return SharedKeys, outbound.WaitError(ctx, errUnheard)
 		}
 	}
 	now := int64(f.clock.Monotonic())

@@ -24,7 +24,7 @@ type reduction struct {
 }
 
 // makeRoom removes the shard's series without samples, once for each task. Otherwise a client that has just deleted series
-// could not write others until prune.Cleaner removes them. It returns false if that was done already.
+// could not write others until prune.Pruner removes them. It returns false if that was done already.
 func (s *stepper) makeRoom(t *Task) bool {
 	if t.reduction.room {
 		return false

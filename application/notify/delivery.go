@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 )
 
 const (
@@ -105,7 +105,7 @@ func (n *Notifier) open(ctx context.Context, d *desk) {
 			if !wanted {
 				shown = labels
 			}
-			i = &item{notice: notice.Notice{Group: d.group.String(), Identity: labels, Labels: shown, Fired: e.Fired}}
+			i = &item{notice: notification.Notice{Group: d.group.String(), Identity: labels, Labels: shown, Fired: e.Fired}}
 			d.alerts[id] = i
 		}
 		i.entry, i.stored = e, now
@@ -128,23 +128,23 @@ func (n *Notifier) advance(ctx context.Context, j job) bool {
 	}
 	next := last.Progress
 	switch step {
-	case notice.Rest: // the entry is renewed
-	case notice.Begin:
+	case notification.Rest: // the entry is renewed
+	case notification.Begin:
 		next = last.Begin(one.Fired, ended)
-	case notice.Abandon:
-		next.Phase = notice.Over
-	case notice.Fire:
-		one.Fired, one.Ended, next.Phase = last.Fired, time.Time{}, notice.Said
-	case notice.End:
+	case notification.Abandon:
+		next.Phase = notification.Over
+	case notification.Fire:
+		one.Fired, one.Ended, next.Phase = last.Fired, time.Time{}, notification.Said
+	case notification.End:
 		switch {
 		case one.Fired.After(last.Fired):
 			ended = one.Fired // it fires again
 		case !one.Ended.IsZero():
 			ended = one.Ended
 		}
-		one.Fired, one.Ended, next.Phase = last.Fired, ended, notice.Over
+		one.Fired, one.Ended, next.Phase = last.Fired, ended, notification.Over
 	}
-	if (step == notice.Fire || step == notice.End) && !n.post(ctx, i, one) {
+	if (step == notification.Fire || step == notification.End) && !n.post(ctx, i, one) {
 		return false
 	}
 	return n.note(ctx, j, next)
@@ -172,7 +172,7 @@ func (n *Notifier) current(ctx context.Context, j job, known entry) bool {
 
 // post sends a notice, and returns whether it is done with. A repetition says what the first try said, as it has the same key, unless the
 // webhook has refused that.
-func (n *Notifier) post(ctx context.Context, i *item, one notice.Notice) bool {
+func (n *Notifier) post(ctx context.Context, i *item, one notification.Notice) bool {
 	n.mu.Lock()
 	if i.doubted.Key() == one.Key() {
 		one = i.doubted
@@ -181,7 +181,7 @@ func (n *Notifier) post(ctx context.Context, i *item, one notice.Notice) bool {
 	err := n.c.Webhook.Post(ctx, one)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i.doubted = (notice.Notice{}); err != nil && passes(err) {
+	if i.doubted = (notification.Notice{}); err != nil && passes(err) {
 		i.doubted = one
 	}
 	if i.failure = err; err == nil {
@@ -197,7 +197,7 @@ func (n *Notifier) post(ctx context.Context, i *item, one notice.Notice) bool {
 }
 
 // note stores the progress of an alert. What was sent must be noted, so it tries until ctx ends.
-func (n *Notifier) note(ctx context.Context, j job, p notice.Progress) bool {
+func (n *Notifier) note(ctx context.Context, j job, p notification.Progress) bool {
 	for {
 		written, err := n.c.Ledger.write(ctx, subject{j.desk.group, j.id}, p, j.alert.entry)
 		if err != nil {

@@ -3,8 +3,8 @@ package notify
 import (
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 const (
@@ -31,8 +31,8 @@ type desk struct {
 
 // item is an alert.
 type item struct {
-	notice notice.Notice // the newest one
-	seen   bool          // at the newest evaluation
+	notice notification.Notice // the newest one
+	seen   bool                // at the newest evaluation
 	entry  entry
 	stored time.Duration // monotonic: when the entry was read or written
 	busy   bool
@@ -40,12 +40,12 @@ type item struct {
 	tries  int           // that failed
 	retry  time.Duration // monotonic
 
-	failure error         // why the webhook did not take the last notice; nil: it did
-	doubted notice.Notice // the one that the webhook may have taken, though it did not say so
+	failure error               // why the webhook did not take the last notice; nil: it did
+	doubted notification.Notice // the one that the webhook may have taken, though it did not say so
 }
 
 // see notes what an evaluation saw.
-func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notice.Notice) {
+func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notification.Notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := n.mu.desks[group]
@@ -119,13 +119,13 @@ func (n *Notifier) take() (_ job, wait time.Duration, found bool) {
 }
 
 // next returns what to do about an alert, and whether it is due. Rest is due where the entry must be renewed.
-func (n *Notifier) next(i *item, now time.Duration) (_ notice.Step, due bool) {
-	sight := notice.Sight{Fired: i.notice.Fired, Ended: !i.seen || !i.notice.Fires(), Silenced: n.c.Silenced(i.notice.Labels)}
+func (n *Notifier) next(i *item, now time.Duration) (_ notification.Step, due bool) {
+	sight := notification.Sight{Fired: i.notice.Fired, Ended: !i.seen || !i.notice.Fires(), Silenced: n.c.Silenced(i.notice.Labels)}
 	step := i.entry.Next(sight)
 	switch {
 	case i.retry > now:
 		return step, false
-	case step == notice.Rest:
+	case step == notification.Rest:
 		return step, i.entry.open() && now-i.stored >= renewEvery
 	}
 	return step, true

@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -31,12 +31,12 @@ const (
 
 // entry is what the ledger says about an alert.
 type entry struct {
-	notice.Progress
+	notification.Progress
 	at metric.Timestamp // 0: it says nothing
 }
 
 // open reports whether something is left to be sent.
-func (e entry) open() bool { return e.Phase == notice.Owed || e.Phase == notice.Said }
+func (e entry) open() bool { return e.Phase == notification.Owed || e.Phase == notification.Said }
 
 // Ledger stores how far the notices of each alert have come.
 type Ledger struct {
@@ -112,13 +112,13 @@ func (l *Ledger) read(ctx context.Context, about subject) (map[subject]entry, er
 		s.alert, _ = tags.Get(alertTag)
 		last := series.Columns[len(series.Columns)-1]
 		i := last.Len() - 1
-		entries[s] = entry{notice.ProgressOf(last.Values()[i]), metric.Timestamp(last.At(i))}
+		entries[s] = entry{notification.ProgressOf(last.Values()[i]), metric.Timestamp(last.At(i))}
 	}
 	return entries, nil
 }
 
 // write stores the progress of an alert, of which last is the newest entry. It also returns the new entry if it was not stored.
-func (l *Ledger) write(ctx context.Context, about subject, p notice.Progress, last entry) (entry, error) {
+func (l *Ledger) write(ctx context.Context, about subject, p notification.Progress, last entry) (entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, ledgerMax)
 	defer cancel()
 	unsaved := entry{p, last.at}

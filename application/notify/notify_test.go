@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -87,10 +87,10 @@ type receiver struct {
 	sync.Mutex
 	fail  func(n int) error // by the number of the request; nil: never
 	posts int
-	taken []notice.Notice
+	taken []notification.Notice
 }
 
-func (r *receiver) Post(_ context.Context, n notice.Notice) error {
+func (r *receiver) Post(_ context.Context, n notification.Notice) error {
 	r.Lock()
 	defer r.Unlock()
 	r.posts++
@@ -127,17 +127,17 @@ func (r *receiver) said() (texts []string) {
 // silent is a set of Alertmanagers that notes what it gets.
 type silent struct {
 	sync.Mutex
-	got []notice.Notice
+	got []notification.Notice
 }
 
-func (s *silent) Send(notices []notice.Notice) {
+func (s *silent) Send(notices []notification.Notice) {
 	s.Lock()
 	defer s.Unlock()
 	s.got = append(s.got, notices...)
 }
-func (s *silent) Try(context.Context, notice.Notice) []notice.Answer { return nil }
-func (s *silent) Count() int                                         { return 0 }
-func (s *silent) Failing() []notice.Answer                           { return nil }
+func (s *silent) Try(context.Context, notification.Notice) []notification.Answer { return nil }
+func (s *silent) Count() int                                                     { return 0 }
+func (s *silent) Failing() []notification.Answer                                 { return nil }
 
 // world is a cluster whose nodes share a store and a receiver.
 type world struct {

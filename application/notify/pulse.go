@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -118,7 +118,7 @@ func (n *Notifier) Delivering(ctx context.Context) error {
 	}
 	now := n.c.Clock.Now()
 	for of, e := range entries {
-		if e.Phase == notice.Owed && now.Sub(e.at.Time()) > owedMax && !n.c.Silenced(labelsOf(of.alert)) {
+		if e.Phase == notification.Owed && now.Sub(e.at.Time()) > owedMax && !n.c.Silenced(labelsOf(of.alert)) {
 			return fault.New(fault.Unavailable, "notice_owed", "the webhook has not taken a notice for minutes")
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -67,9 +67,9 @@ type broken struct {
 }
 
 func (b *broken) Count() int { return 2 }
-func (b *broken) Failing() []notice.Answer {
-	down := notice.Answer{Err: fault.New(fault.Unavailable, "test", "down")}
-	return []notice.Answer{down, down}[:b.failing]
+func (b *broken) Failing() []notification.Answer {
+	down := notification.Answer{Err: fault.New(fault.Unavailable, "test", "down")}
+	return []notification.Answer{down, down}[:b.failing]
 }
 
 // TestPulseReportsFailedCalls has an address that rejects the calls of the first minute.

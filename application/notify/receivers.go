@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -54,7 +54,7 @@ type observedWebhook struct {
 }
 
 // Post implements outbound.Webhook. A webhook that asks for a pause is reachable, and must not hear from another node.
-func (w observedWebhook) Post(ctx context.Context, n notice.Notice) error {
+func (w observedWebhook) Post(ctx context.Context, n notification.Notice) error {
 	err := w.next.Post(ctx, n)
 	failed := err != nil && fault.KindOf(err) != fault.Exhausted && fault.From(err).RetryAfter() == 0
 	w.state.record(failed, w.clock.Monotonic())

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/silence"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 

@@ -17,13 +17,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -283,7 +282,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	stage := allowance.NewScope(memory)
+	stage := outbound.NewMemoryScope(memory)
 	own, other := inbound.SamplesRequest{Query: q.Within(stage), Requirement: none}, inbound.SamplesRequest{Query: q, Requirement: none}
 	if _, _, err := r.Samples(t.Context(), own); err != nil {
 		t.Fatal(err)

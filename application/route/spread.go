@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
@@ -233,7 +233,7 @@ func (q *Querier) pause(ctx context.Context, deadline time.Duration, late *fault
 	case <-q.timer.After(retryWait):
 		return nil
 	case <-ctx.Done():
-		return ending.Of(ctx, late)
+		return outbound.WaitError(ctx, late)
 	}
 }
 

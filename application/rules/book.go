@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // Book has the groups of this node's configuration, from several sources. It is safe for concurrent use.

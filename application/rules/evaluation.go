@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // State is what a group's next evaluation needs of its last one. It does not change.
@@ -228,7 +228,7 @@ func passes(err error) bool {
 	if err == nil {
 		return false
 	}
-	switch ending.Fault(err).Kind() {
+	switch outbound.FaultOf(err).Kind() {
 	case fault.Unavailable, fault.Exhausted, fault.Timeout, fault.Canceled, fault.DiskFull:
 		return true
 	default:
@@ -238,6 +238,6 @@ func passes(err error) bool {
 
 // isHeavy reports whether an error may be the rule's fault, or that of much other work.
 func isHeavy(err error) bool {
-	kind := ending.Fault(err).Kind()
+	kind := outbound.FaultOf(err).Kind()
 	return kind == fault.Timeout || kind == fault.Exhausted
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // quietMax is for how long nobody is notified of a group's alerts while evaluations are due. Then they are looked at as of now.

@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // take adds what a rule has said to what is stored.
@@ -141,7 +141,7 @@ func (v *evaluation) store(ctx context.Context) error {
 func isSpecial(o metric.Observation) bool { return !metric.IsFinite(o.At(0).Value()) }
 
 // isLevel reports whether that is why an observation was not stored.
-func isLevel(err error) bool { return err != nil && ending.Fault(err).Code() == "format_level" }
+func isLevel(err error) bool { return err != nil && outbound.FaultOf(err).Code() == "format_level" }
 
 // leaveOut leaves out the series that have special values. Without stale markers, series end by their age.
 func (v *evaluation) leaveOut(why error) {

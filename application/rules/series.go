@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
 // Metrics that people see, as Prometheus writes them.

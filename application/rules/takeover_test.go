@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
 // TestATakeoverKnowsAllOrNothing fails queries of a node that takes a group over whose alert ends meanwhile.

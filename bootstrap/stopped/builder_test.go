@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest form that its cluster has.

@@ -11,9 +11,9 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/stoppedlog"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
-	"github.com/raftmetrics/raftmetrics/application/recovery"
+	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -87,8 +87,8 @@ func namesOf(paths []string) []string {
 type stoppedNode struct {
 	*datadir.Dir
 	files   *offline.Files
-	scratch string           // for a copy of the logs
-	logs    *stoppedlog.Logs // nil until they are opened
+	scratch string                // for a copy of the logs
+	logs    *replicas.StoppedLogs // nil until they are opened
 }
 
 var _ recovery.StoppedNode = (*stoppedNode)(nil)
@@ -101,7 +101,7 @@ func (o *stoppedNode) NodeID() (string, error) {
 
 // Logs implements recovery.StoppedNode.
 func (o *stoppedNode) Logs() (recovery.Logs, error) {
-	logs, err := stoppedlog.Open(filepath.Join(o.Path(), datadir.LogFolder), o.scratch)
+	logs, err := replicas.OpenStoppedLogs(filepath.Join(o.Path(), datadir.LogFolder), o.scratch)
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // BenchmarkDay computes functions over a day of a series with a sample each 10 s.

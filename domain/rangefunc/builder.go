@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Builder computes an Answer. It is for one goroutine.

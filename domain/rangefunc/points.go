@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // points are the samples of a series as PromQL sees them: of several in one millisecond only the last one counts.

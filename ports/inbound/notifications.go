@@ -3,15 +3,15 @@ package inbound
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/domain/notice"
-	"github.com/raftmetrics/raftmetrics/domain/silence"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 )
 
 // Notifications are what people get to know of alerts, and what they do not want to know for a while.
 type Notifications interface {
 	// TryNotifying sends a test alert to every receiver, from a node that would send a real one, and returns their
 	// responses. It returns Conflict (no_receiver) if there is none.
-	TryNotifying(ctx context.Context) ([]notice.Answer, error)
+	TryNotifying(ctx context.Context) ([]notification.Answer, error)
 	// Silences returns all silences, those in force first. Expired ones are kept for some days.
 	Silences(ctx context.Context) ([]silence.Silence, error)
 	// Silence returns one. It returns NotFound (silence_unknown) if there is none with this id.

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // LatestRequest asks for the newest sample of a metric's selected series.

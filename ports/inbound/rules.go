@@ -3,8 +3,8 @@ package inbound
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
 )
 
 // RuleOverview is what the cluster's nodes know of their rules.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/running"
+	"github.com/raftmetrics/raftmetrics/domain/query/running"
 )
 
 // QueryOverview is what the cluster's nodes know of their queries.

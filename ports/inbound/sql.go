@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // StatementRequest asks for the result of a statement in SQL, in which every metric is a table.

@@ -5,15 +5,15 @@ import (
 	"io"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
-	"github.com/raftmetrics/raftmetrics/domain/running"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -75,7 +75,7 @@ type Node interface {
 	Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error)
 	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
 	// Conflict (no_receiver) if the node has none.
-	TestAlert(ctx context.Context) ([]notice.Answer, error)
+	TestAlert(ctx context.Context) ([]notification.Answer, error)
 }
 
 // ShardQuerier reads given shards. One node of the cluster offers it to the others for its own replicas, and the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // Notifier wakes people.

@@ -108,6 +108,10 @@ func adapterFamily(rel string) string {
 	return parts[1]
 }
 
+// sharedAdapters may be imported by every adapter: wire and file formats, the PromQL engine, and Prometheus'
+// configuration file.
+var sharedAdapters = []string{"adapters/format", "adapters/promql", "adapters/promconfig"}
+
 // impureForDomain are packages of the standard library that reach outside: domain has no clock and no I/O.
 var impureForDomain = []string{"os", "io/fs", "net", "syscall", "database", "log", "crypto/rand", "math/rand", "context", "sync"}
 
@@ -142,8 +146,9 @@ func forbidden(from, to string) (reason string, ok bool) {
 			return "adapters reach the application through ports/inbound", true
 		case inside && under(rel, "bootstrap"):
 			return "wiring points inward", true
+		case inside && under(rel, sharedAdapters...):
 		case inside && under(rel, "adapters") && adapterFamily(rel) != adapterFamily(from):
-			return "an adapter never imports another family", true
+			return "an adapter imports only its own family and the shared adapters", true
 		}
 	case from == ".":
 		if inside && rel != "bootstrap" {
@@ -188,9 +193,12 @@ func TestRuleRefuses(t *testing.T) {
 		{"application/apply", m("adapters/storage/memory"), true},
 		{"application/apply", "go.etcd.io/raft/v3", true},
 		{"adapters/storage/duckdb", m("adapters/storage/memtable"), false},
-		{"adapters/storage/duckdb", m("adapters/replication/raftlog"), true},
-		{"adapters/peer/rpc", m("adapters/peer/link"), false},
-		{"adapters/peer/stream", m("adapters/replication/multiraft"), true},
+		{"adapters/storage/duckdb", m("adapters/raft/raftlog"), true},
+		{"adapters/rpc", m("adapters/rpc/link"), false},
+		{"adapters/rpc/stream", m("adapters/raft/multiraft"), true},
+		{"adapters/scrape", m("adapters/format/appender"), false},
+		{"adapters/scrape", m("adapters/promql"), false},
+		{"adapters/promql", m("adapters/httpapi/access"), true},
 		{"adapters/httpapi", m("application/ingest"), true},
 		{"adapters/httpapi", m("bootstrap"), true},
 		{"adapters/httpapi", m("tests/mocks/inboundmock"), true},

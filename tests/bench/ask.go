@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/workload"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // emptyImage is the image of containers that see this machine's libraries, so that no registry is needed.

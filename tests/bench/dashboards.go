@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/workload"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // loadConnections is how many clients send a load; each sends hosts of its own.

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/month"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // monthShape names the shape of package month.

@@ -16,16 +16,16 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/raftmetrics/raftmetrics/application/maintain"
+	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 const (
 	// flushInLife is how often a node writes to its files, peerFlushInLife how often VictoriaMetrics does. When time is
 	// compressed both do so more often, but at most once a second.
-	flushInLife     = maintain.AgeMaxDefault
+	flushInLife     = compaction.AgeMaxDefault
 	peerFlushInLife = 5 * time.Second
 	flushLeast      = time.Second
 	// requestsAhead is how many requests a slower system may lag behind the others.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestFormation starts three nodes in every order, with pauses that let each wait for the next.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestAnyNodeShowsAllRulesAndTargets asks each node of three for what all of them evaluate and scrape, also after one was killed.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestReadYourWrites writes through one node and reads at once through another.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomSQL for each cluster and storage")

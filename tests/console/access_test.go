@@ -7,8 +7,8 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/raftmetrics/raftmetrics/tests/console/browser"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // pale finds texts with a contrast below 4.5 to what is behind them.

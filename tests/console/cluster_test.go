@@ -3,8 +3,8 @@ package console
 import (
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestTheClusterHealsBeforeOnesEyes kills a node and starts it again.

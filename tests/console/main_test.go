@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/console/browser"
-	"github.com/raftmetrics/raftmetrics/tests/node"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 func TestMain(m *testing.M) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/certs"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 const (

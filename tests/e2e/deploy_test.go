@@ -13,10 +13,10 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
-	"github.com/raftmetrics/raftmetrics/tests/tool"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // demoWritten returns what was scraped last of how many jobs, once all of them answer.

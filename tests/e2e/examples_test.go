@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
-	"github.com/raftmetrics/raftmetrics/tests/tool"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // TestExamples types the examples of the documentation into a terminal, in their order, and compares what it shows with

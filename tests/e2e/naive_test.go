@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // point is one sample as the naive computations of these tests see it.

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/resource"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // TestOpenTelemetryWrites has OpenTelemetry's own SDK write an instrument of each kind, which PromQL reads.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // TestAgentsLoseNothingToOverload writes as Telegraf does: it sends a batch again after a status from 500 on, and drops it after one

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // TestRetentionLengthened keeps a day and then everything: from the answer on, samples that a day would not have kept

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/nab"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/nab"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // TestRicherQuestions asks about real metrics everything that section "richer questions" of the API

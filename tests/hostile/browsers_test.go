@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // TestForeignPages does what a web page of another site can make the browser of a developer do.

@@ -17,13 +17,13 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/teststorage"
 
-	adapter "github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 var queriesFlag = flag.Int("queries", 60, "the number of random queries for each comparison with Prometheus")
@@ -71,7 +71,7 @@ type limited struct {
 }
 
 func (l *limited) Reserve(context.Context) (aggregate.Allowance, func(), error) {
-	scope := allowance.NewScope(l)
+	scope := outbound.NewMemoryScope(l)
 	return scope, scope.Release, nil
 }
 
@@ -156,7 +156,7 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 type busy struct{ *limited }
 
 func (b busy) Reserve(context.Context) (aggregate.Allowance, func(), error) {
-	scope := allowance.NewScope(b)
+	scope := outbound.NewMemoryScope(b)
 	return scope, scope.Release, nil
 }
 

@@ -16,11 +16,11 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql"
 
-	adapter "github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "the first seed of random samples and queries")
@@ -35,7 +35,7 @@ const (
 
 // Reserve implements inbound.Questions: there is always enough.
 func (s *store) Reserve(context.Context) (aggregate.Allowance, func(), error) {
-	return allowance.NewScope(nil), func() {}, nil
+	return outbound.NewMemoryScope(nil), func() {}, nil
 }
 
 // TestSweptQueriesAgree asks random queries over random samples twice: once the engine computes everything, once it leaves

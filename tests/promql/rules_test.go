@@ -25,12 +25,12 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/ruleengine"
-	"github.com/raftmetrics/raftmetrics/adapters/prometheus/rulefile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/rules"
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )

@@ -11,7 +11,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 var record = flag.String("record", "", "the name of a release, whose recording and data are written by -binary")

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // monitoringFile is the file in the folder of a release that holds its monitoring. Releases without rules have none.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 const (

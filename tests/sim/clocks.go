@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/application/retain"
+	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -25,7 +25,7 @@ type keeper struct {
 	rng    *rand.Rand // its own, so that runs without it draw what they drew before
 	leader *node
 	life   int // of the leader
-	clock  *retain.Clock
+	clock  *retention.Clock
 	before metric.Timestamp // the cut-off of the kept metric
 }
 
@@ -92,7 +92,7 @@ func (w *world) keep() {
 	}
 	if k.leader == nil || !k.leader.up || k.leader.life != k.life || k.rng.IntN(20) == 0 {
 		k.leader = living[k.rng.IntN(len(living))]
-		k.life, k.clock = k.leader.life, retain.NewClock(k.leader.retained, k.leader.clock())
+		k.life, k.clock = k.leader.life, retention.NewClock(k.leader.retained, k.leader.clock())
 	}
 	heard := outbound.HeardClocks{}
 	heard.Now, heard.Late = metric.MedianTimes(clocks)

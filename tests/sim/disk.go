@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 )
 
 // disk is a node's log store with a switch for its power.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/rs/zerolog"
 
-	"github.com/raftmetrics/raftmetrics/adapters/replication/multiraft"
-	"github.com/raftmetrics/raftmetrics/adapters/replication/raftlog"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 )
 
 // pebbleDisk is a node's real log store on a file system in memory whose power can be cut. What was

@@ -18,9 +18,9 @@ import (
 	"go.uber.org/mock/gomock"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/rpc"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/stream"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"

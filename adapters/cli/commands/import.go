@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/samplefile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )

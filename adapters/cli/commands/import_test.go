@@ -21,10 +21,10 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/samplefile"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/lineprotocol"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/samplejson"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/seriescache"
+	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/history"
+	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -46,12 +46,12 @@ func (s *session) importHistory(ctx context.Context, path string) (err error) {
 			*at = moment.Time().UnixMilli()
 		}
 	}
-	parts, err := history.Open(path)
+	parts, err := promtsdb.Open(path)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, history.Close(parts)) }()
-	wanted := slices.DeleteFunc(slices.Clone(parts), func(p history.Part) bool { return p.End() <= h.from || p.Begin() > h.to })
+	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
+	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool { return p.End() <= h.from || p.Begin() > h.to })
 	total := int64(0)
 	for _, p := range wanted {
 		total += p.Size()
@@ -62,7 +62,7 @@ func (s *session) importHistory(ctx context.Context, path string) (err error) {
 	for i, p := range wanted {
 		progress.Step("import %s, part %d of %d", p.Name(), i+1, len(wanted))
 		err := h.store(ctx, p, progress)
-		if err != nil && fault.From(err).Code() == history.Damaged {
+		if err != nil && fault.From(err).Code() == promtsdb.Damaged {
 			damaged = append(damaged, err)
 			continue
 		}
@@ -124,7 +124,7 @@ type historian struct {
 }
 
 // store stores a part, and returns once the server has all of it.
-func (h *historian) store(ctx context.Context, p history.Part, progress *cli.Progress) error {
+func (h *historian) store(ctx context.Context, p promtsdb.Part, progress *cli.Progress) error {
 	group, sending := errgroup.WithContext(ctx)
 	group.SetLimit(historySenders)
 	flush := func() {
@@ -133,7 +133,7 @@ func (h *historian) store(ctx context.Context, p history.Part, progress *cli.Pro
 		}
 		h.batch, h.weight = nil, 0
 	}
-	err := p.Each(sending, func(one history.Series) error {
+	err := p.Each(sending, func(one promtsdb.Series) error {
 		if h.add(one); h.weight >= historyBatch {
 			flush()
 		}
@@ -147,7 +147,7 @@ func (h *historian) store(ctx context.Context, p history.Part, progress *cli.Pro
 }
 
 // add adds what is to be stored of a series to the batch.
-func (h *historian) add(one history.Series) {
+func (h *historian) add(one promtsdb.Series) {
 	name := one.Labels.Get(model.MetricNameLabel)
 	count := one.Cut(h.from, h.to)
 	if of, err := metric.New(name); err == nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/samplefile"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 

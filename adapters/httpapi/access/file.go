@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )

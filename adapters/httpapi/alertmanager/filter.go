@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/silence"
 )
 
 // condition is a matcher as clients write it: name="value", with =, !=, =~ or !~; quotes are optional.

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/tests/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

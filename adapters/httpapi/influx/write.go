@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/lineprotocol"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"

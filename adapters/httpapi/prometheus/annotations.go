@@ -7,13 +7,13 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // annotations answers with exemplars or metadata: those that ask returns, as write writes them.

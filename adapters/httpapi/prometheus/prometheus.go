@@ -7,14 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
-	"github.com/raftmetrics/raftmetrics/domain/consistency"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -48,7 +48,7 @@ type API struct {
 
 // New returns an API without ports.
 func New(config Config) (*API, error) {
-	known, err := readings.NewKnown()
+	known, err := appender.NewKnown()
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/rule"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // These types are answers as Prometheus has them. Clients depend on the JSON names.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
+	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/otlp"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/readings"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -20,15 +20,15 @@ import (
 
 // write holds the reusable memory of one write by clients of Prometheus or OpenTelemetry.
 type write struct {
-	batch   *readings.Batch
+	batch   *appender.Batch
 	decoder *remotewrite.Decoder
 	otlp    *otlp.Decoder
 	sent    bytes.Buffer
 	plain   []byte
 }
 
-func newWrite(known *readings.Known) *write {
-	batch := readings.NewBatch(known)
+func newWrite(known *appender.Known) *write {
+	batch := appender.NewBatch(known)
 	return &write{batch: batch, decoder: remotewrite.NewDecoder(batch), otlp: otlp.NewDecoder(batch)}
 }
 
@@ -64,9 +64,9 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	err = w.decoder.Decode(version, w.plain)
 	stored := a.countReadings(w.batch)
 	if version == remotewrite.Version2 {
-		x.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(stored[readings.Number]))
-		x.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(stored[readings.Histogram]))
-		x.Header().Set("X-Prometheus-Remote-Write-Exemplars-Written", strconv.Itoa(stored[readings.Exemplar]))
+		x.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(stored[appender.Number]))
+		x.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(stored[appender.Histogram]))
+		x.Header().Set("X-Prometheus-Remote-Write-Exemplars-Written", strconv.Itoa(stored[appender.Exemplar]))
 	}
 	if err != nil {
 		return err
@@ -91,14 +91,14 @@ func (a *API) recordFor(r *http.Request) func(inbound.RecordRequest) (inbound.Re
 }
 
 // countReadings notifies the observer of what a request has stored, and returns it.
-func (a *API) countReadings(b *readings.Batch) readings.Counts {
+func (a *API) countReadings(b *appender.Batch) appender.Counts {
 	stored := b.Stored()
-	a.config.Recorded(stored[readings.Number] + stored[readings.Histogram])
+	a.config.Recorded(stored[appender.Number] + stored[appender.Histogram])
 	return stored
 }
 
 // refusalOf returns the error of a request if some of its readings can never be stored, else nil.
-func refusalOf(b *readings.Batch) *fault.Error {
+func refusalOf(b *appender.Batch) *fault.Error {
 	counts, why := b.Refused()
 	if why == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Codes that have a status of their own.
@@ -77,7 +77,7 @@ func StatusOf(e *fault.Error) int {
 
 // SendFault answers with err, unless an answer has started.
 func (x *Exchange) SendFault(r *http.Request, err error) {
-	e := ending.Fault(err).Renamed(parameters)
+	e := outbound.FaultOf(err).Renamed(parameters)
 	x.Fault = e
 	if x.Status != 0 {
 		x.Cut = true

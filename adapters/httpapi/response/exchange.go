@@ -14,7 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/running"
+	"github.com/raftmetrics/raftmetrics/domain/query/running"
 )
 
 // HeaderRequestID has the id of a request, which logs have, too.

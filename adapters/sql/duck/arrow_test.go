@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // arrowRead runs a statement and calls use for each batch of its result. It returns the columns.

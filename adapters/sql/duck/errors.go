@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // CodeInvalid is the code of the errors of statements that are wrong.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // node is a part of a parsed statement, as json_serialize_sql returns it.

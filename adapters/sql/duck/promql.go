@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // promQLMacro converts the arguments of promql(), which DuckDB does not do for table functions. A step that is a number

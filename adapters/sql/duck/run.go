@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // Source has the tables of a statement.

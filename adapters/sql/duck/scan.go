@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // scan is one pass over a table. Several threads take pieces of it. It holds one page at a time.

@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // source has metrics by name, and records what was requested of them. It declines to aggregate, and ignores what a scan

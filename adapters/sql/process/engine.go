@@ -20,7 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // probeVariable makes the test program reach for what a statement's process must not have, or run statements as on an old

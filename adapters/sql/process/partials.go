@@ -9,8 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // aggregations has what the nodes compute for each measure.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/statement"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // TestWatchdogEndsTheGreedyStatement watches the test's own process, with limits around its size.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"unsafe"
 
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // frame is a part of a Response: either one of its series, whose numbers follow as they are in memory, or its end.

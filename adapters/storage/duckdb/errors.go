@@ -6,8 +6,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -69,7 +69,7 @@ func isLostWrite(err error) bool {
 func isCorruption(err error) bool {
 	var e *engine.Error
 	if !errors.As(err, &e) || e.IsFatal() {
-		return errors.Is(err, pack.ErrMalformed)
+		return errors.Is(err, chunk.ErrMalformed)
 	}
 	for _, sign := range []string{"Corrupt", "checksum", "Serialization Error", "not a valid DuckDB"} {
 		if strings.Contains(e.Error(), sign) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -112,13 +112,13 @@ func (r *replica) unpackAll(ctx context.Context, c *engine.Conn) error {
 	}
 	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsPacks.Columns() + " FROM " + r.catalog + ".packs"
 	err = c.Query(ctx, text, nil, shardfile.AsPacks.Scanner(func(p *shardfile.Pack) error {
-		s, err := p.Samples(&pack.Samples{})
+		s, err := p.Samples(&chunk.Samples{})
 		for column, same := range []int64{p.Of >> 32, int64(shardfile.SeriesAt(p.Of)), p.Gen, p.Since} {
 			copy(a.Batch().Int64s(column), slices.Repeat([]int64{same}, s.Len()))
 		}
 		places := a.Batch().Int64s(4)
 		for i := range s.Len() {
-			places[i] = p.Row*pack.SamplesMax + int64(i)
+			places[i] = p.Row*chunk.SamplesMax + int64(i)
 		}
 		copy(a.Batch().Int64s(5), s.Times)
 		copy(a.Batch().Float64s(6), s.Values)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -13,8 +13,8 @@ import (
 type history struct{ *Store }
 
 // BegunBefore implements memtable.History.
-func (h history) BegunBefore(ctx context.Context, id shard.ID, list catalogue.List, ids []catalogue.SeriesID, before int64,
-) (begun []catalogue.SeriesID, err error) {
+func (h history) BegunBefore(ctx context.Context, id shard.ID, list catalog.List, ids []catalog.SeriesID, before int64,
+) (begun []catalog.SeriesID, err error) {
 	running, end, err := h.begin(ctx)
 	if err != nil {
 		return nil, err

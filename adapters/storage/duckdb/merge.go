@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -142,7 +142,7 @@ func (r *replica) expiredCutoffs() []int64 {
 	for id, cutoff := range cutoffs {
 		switch {
 		case cutoff < int64(metric.TimestampMax):
-		case durable != nil && !durable.HasMetric(catalogue.MetricID(id)):
+		case durable != nil && !durable.HasMetric(catalog.MetricID(id)):
 			cutoffs[id] = latest
 		default:
 			cutoffs[id] = int64(metric.TimestampMin)

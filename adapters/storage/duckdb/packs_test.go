@@ -6,11 +6,11 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -80,16 +80,16 @@ func (p *pair) compare(from int64) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	read := func(s outbound.ShardReader) map[string]pack.Samples {
+	read := func(s outbound.ShardReader) map[string]chunk.Samples {
 		answer, err := s.ReadSamples(p.t.Context(), []shard.ID{0}, q)
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		found := map[string]pack.Samples{}
+		found := map[string]chunk.Samples{}
 		for _, series := range answer[0] {
-			var all pack.Samples
+			var all chunk.Samples
 			for _, c := range series.Columns {
-				all.Append(pack.Samples{Times: c.Times(0, c.Len(), nil), Values: c.Values()})
+				all.Append(chunk.Samples{Times: c.Times(0, c.Len(), nil), Values: c.Values()})
 			}
 			found[series.Series.Key()] = all
 		}

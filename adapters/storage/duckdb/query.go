@@ -10,10 +10,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // attemptsMax bounds the attempts of a query whose files are replaced or lose rows meanwhile.
@@ -59,7 +59,7 @@ func (s *Store) attempts(
 	defer end()
 	replaced := false
 	for n := 1; ; n++ {
-		once := allowance.NewScope(memory)
+		once := outbound.NewMemoryScope(memory)
 		open, err := s.usableShards(shards)
 		if err == nil {
 			err = answer(running, open, once, read.Attempt{Alone: replaced, Hold: n == attemptsMax})

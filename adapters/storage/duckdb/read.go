@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -30,7 +30,7 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 	b := &readBatch{use: use, series: r.table.Series()}
 	d := &digester{
 		store: s, replica: r, pinned: r.table.Pin(), points: memtable.NewPointsDigest(),
-		sums: map[catalogue.SeriesID][sha256.Size]byte{}, visit: b.add,
+		sums: map[catalog.SeriesID][sha256.Size]byte{}, visit: b.add,
 	}
 	if err := d.run(running); err != nil {
 		return fmt.Errorf("read shard %d: %w", id, classify(running, err))
@@ -41,13 +41,13 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 // readBatch collects samples into columns.
 type readBatch struct {
 	use     func(outbound.Columns) error
-	series  catalogue.List
+	series  catalog.List
 	columns outbound.Columns
-	last    catalogue.SeriesID // the last series in columns, if there is one
+	last    catalog.SeriesID // the last series in columns, if there is one
 	key     []byte
 }
 
-func (b *readBatch) add(id catalogue.SeriesID, points []memtable.Point) error {
+func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
 	c := &b.columns
 	if len(c.Keys) == 0 || id != b.last {
 		b.key, b.last = b.series.AppendKey(b.key[:0], id), id

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -24,7 +24,7 @@ type replica struct {
 	format      atomic.Int64 // of the file, a shardfile.Format
 	table       *memtable.Table
 	retention   atomic.Pointer[string]          // the cut-offs in the file, encoded
-	series      atomic.Pointer[catalogue.List]  // the series in the file
+	series      atomic.Pointer[catalog.List]    // the series in the file
 	pagesStored atomic.Uint64                   // see PagesStored
 	runs        atomic.Pointer[[]shardfile.Run] // see runList; never changed in place, replaced by opening, flushes and merges
 	recent      atomic.Pointer[cache.Recent]    // see keepRecent

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -33,7 +33,7 @@ type received struct {
 // image is a shard's durable content. Everything in it is immutable.
 type image struct {
 	state       outbound.AppliedState
-	series      catalogue.List
+	series      catalog.List
 	retention   memtable.Retention
 	generations []*memtable.Generation // without deleted samples
 }

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -43,7 +43,7 @@ func (i image) parts() iter.Seq[[]byte] {
 		if !yield(b) {
 			return
 		}
-		_ = memtable.EachSeries(i.generations, func(id catalogue.SeriesID, points []memtable.Point) error {
+		_ = memtable.EachSeries(i.generations, func(id catalog.SeriesID, points []memtable.Point) error {
 			b = binary.BigEndian.AppendUint32(b[:0], uint32(id))
 			b = binary.BigEndian.AppendUint32(b, uint32(len(points)))
 			for _, p := range points {
@@ -60,7 +60,7 @@ func (i image) parts() iter.Seq[[]byte] {
 
 // samples returns the number of samples.
 func (i image) samples() (n int64) {
-	_ = memtable.EachSeries(i.generations, func(_ catalogue.SeriesID, points []memtable.Point) error {
+	_ = memtable.EachSeries(i.generations, func(_ catalog.SeriesID, points []memtable.Point) error {
 		n += int64(len(points))
 		return nil
 	})
@@ -90,7 +90,7 @@ func (i image) encodeHead() []byte {
 		b = i.appendMetrics(b)
 	}
 	b = binary.BigEndian.AppendUint32(b, uint32(i.series.Stored()))
-	i.series.Each(func(id catalogue.SeriesID) {
+	i.series.Each(func(id catalog.SeriesID) {
 		if sparse {
 			b = binary.BigEndian.AppendUint32(b, uint32(id))
 		}
@@ -101,7 +101,7 @@ func (i image) encodeHead() []byte {
 	return b
 }
 
-func (i image) nextSeries() catalogue.SeriesID {
+func (i image) nextSeries() catalog.SeriesID {
 	next, _ := i.series.Next()
 	return next
 }
@@ -113,7 +113,7 @@ func (i image) appendMetrics(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(nextMetric))
 	count := len(b)
 	b = append(b, 0, 0, 0, 0)
-	i.series.EachMetric(func(id catalogue.MetricID, name metric.Metric) {
+	i.series.EachMetric(func(id catalog.MetricID, name metric.Metric) {
 		b = binary.BigEndian.AppendUint32(b, uint32(id))
 		b = binary.BigEndian.AppendUint32(b, uint32(len(name.String())))
 		b = append(b, name.String()...)
@@ -208,7 +208,7 @@ func (d *decoder) catalogue(version byte, table *memtable.Table) error {
 			if err != nil || id >= nextMetric {
 				return errImage.WithCause(err)
 			}
-			if err := table.RestoreMetrics([]catalogue.MetricID{catalogue.MetricID(id)}, []metric.Metric{name}); err != nil {
+			if err := table.RestoreMetrics([]catalog.MetricID{catalog.MetricID(id)}, []metric.Metric{name}); err != nil {
 				return errImage.WithCause(err)
 			}
 		}
@@ -221,14 +221,14 @@ func (d *decoder) catalogue(version byte, table *memtable.Table) error {
 				return errImage
 			}
 		}
-		if err := table.RestoreSeries([]catalogue.SeriesID{catalogue.SeriesID(number)}, []string{string(d.blob())}); err != nil {
+		if err := table.RestoreSeries([]catalog.SeriesID{catalog.SeriesID(number)}, []string{string(d.blob())}); err != nil {
 			return errImage.WithCause(err)
 		}
 	}
 	if d.short {
 		return errImage
 	}
-	table.Restored(catalogue.SeriesID(nextSeries), catalogue.MetricID(nextMetric))
+	table.Restored(catalog.SeriesID(nextSeries), catalog.MetricID(nextMetric))
 	return nil
 }
 
@@ -259,7 +259,7 @@ func (d *decoder) blob() []byte {
 // series adds the next series' samples to table.
 func (d *decoder) series(table *memtable.Table) error {
 	id, samples := d.uint32(), int(d.uint32())
-	if d.short || !table.Series().Has(catalogue.SeriesID(id)) || len(d.rest)/pointBytes < samples {
+	if d.short || !table.Series().Has(catalog.SeriesID(id)) || len(d.rest)/pointBytes < samples {
 		return errImage
 	}
 	c := outbound.Columns{

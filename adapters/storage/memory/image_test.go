@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -31,7 +31,7 @@ const (
 func smallImage(t *testing.T) image {
 	t.Helper()
 	table := memtable.New(0, 0)
-	if err := table.RestoreSeries([]catalogue.SeriesID{0, 1, 2}, []string{"a", "b", "c"}); err != nil {
+	if err := table.RestoreSeries([]catalog.SeriesID{0, 1, 2}, []string{"a", "b", "c"}); err != nil {
 		t.Fatal(err)
 	}
 	table.Restored(0, 0)

@@ -14,16 +14,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -144,18 +143,18 @@ func restore(i image, seriesMax int) (*memtable.Table, error) {
 	for _, g := range i.generations {
 		table.Keep(g)
 	}
-	return table, memtable.EachSeries(i.generations, func(id catalogue.SeriesID, points []memtable.Point) error {
+	return table, memtable.EachSeries(i.generations, func(id catalog.SeriesID, points []memtable.Point) error {
 		table.Observe(id, points[len(points)-1])
 		return nil
 	})
 }
 
-func restoreSeries(table *memtable.Table, list catalogue.List) (err error) {
-	list.EachMetric(func(id catalogue.MetricID, name metric.Metric) {
-		err = errors.Join(err, table.RestoreMetrics([]catalogue.MetricID{id}, []metric.Metric{name}))
+func restoreSeries(table *memtable.Table, list catalog.List) (err error) {
+	list.EachMetric(func(id catalog.MetricID, name metric.Metric) {
+		err = errors.Join(err, table.RestoreMetrics([]catalog.MetricID{id}, []metric.Metric{name}))
 	})
-	list.Each(func(id catalogue.SeriesID) {
-		err = errors.Join(err, table.RestoreSeries([]catalogue.SeriesID{id}, []string{string(list.AppendKey(nil, id))}))
+	list.Each(func(id catalog.SeriesID) {
+		err = errors.Join(err, table.RestoreSeries([]catalog.SeriesID{id}, []string{string(list.AppendKey(nil, id))}))
 	})
 	table.Restored(list.Next())
 	return err
@@ -327,7 +326,7 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 
 // Sweep implements outbound.ShardReader.
 func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
-	memory := allowance.NewScope(q.Allowance())
+	memory := outbound.NewMemoryScope(q.Allowance())
 	defer memory.Release()
 	samples, err := s.ReadSamples(ctx, shards, q.Samples().Within(memory))
 	if err != nil {
@@ -444,7 +443,7 @@ func (s *Store) PinContent(id shard.ID) (func(context.Context) ([]byte, error), 
 func digestOf(ctx context.Context, pinned *memtable.Pinned) ([32]byte, error) {
 	digest, each := memtable.NewDigest(), memtable.NewPointsDigest()
 	var key []byte
-	err := pinned.Walk(func(id catalogue.SeriesID, points []memtable.Point) error {
+	err := pinned.Walk(func(id catalog.SeriesID, points []memtable.Point) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

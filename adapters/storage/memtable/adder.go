@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
@@ -23,7 +23,7 @@ type adder struct {
 	builder   *aggregate.Builder
 	unchecked int // samples since the last check of the context
 	work      gathered
-	parts     catalogue.Parts
+	parts     catalog.Parts
 	times     []int64
 	values    []float64
 }

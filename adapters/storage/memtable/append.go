@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -15,7 +15,7 @@ var errExpired = fault.New(fault.Unprocessable, "timestamp_expired", "some sampl
 // withoutExpired returns an error if a sample lies before its metric's cut-off; with DropExpired it removes such samples
 // instead. plan is that of the columns, and not yet defined. Columns without a sample before the newest of all cut-offs,
 // which are most, need no further checks.
-func (t *Table) withoutExpired(plan *catalogue.Plan, columns outbound.Columns) (outbound.Columns, error) {
+func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (outbound.Columns, error) {
 	var kept outbound.Columns // set once a sample is removed
 	last, cutoff := uint32(math.MaxUint32), int64(0)
 	for i, at := range columns.Timestamps {
@@ -46,7 +46,7 @@ func (t *Table) withoutExpired(plan *catalogue.Plan, columns outbound.Columns) (
 
 // appendLocked appends columns in runs of neighbouring samples of one series. Replacing samples are compared with the
 // newest one of their series.
-func (t *Table) appendLocked(ids []catalogue.SeriesID, columns outbound.Columns) {
+func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 	t.scratch.slots = append(t.scratch.slots[:0], make([]uint32, len(ids))...)
 	if columns.Replace {
 		t.scratch.newest = append(t.scratch.newest[:0], make([]Point, len(ids))...)
@@ -75,7 +75,7 @@ func (t *Table) appendLocked(ids []catalogue.SeriesID, columns outbound.Columns)
 }
 
 // columnLocked returns the active generation's column of a key's series.
-func (t *Table) columnLocked(ids []catalogue.SeriesID, key uint32) *column {
+func (t *Table) columnLocked(ids []catalog.SeriesID, key uint32) *column {
 	slot := &t.scratch.slots[key]
 	if *slot == 0 {
 		*slot = t.mu.active.slot(ids[key]) + 1
@@ -94,7 +94,7 @@ func (t *Table) appendRunLocked(c *column, times []int64, values []float64, tric
 
 // isPlainLocked reports whether times, all of one key's series, rise and are later than its newest sample. Then they
 // replace nothing, which is the usual case.
-func (t *Table) isPlainLocked(ids []catalogue.SeriesID, key uint32, times []int64) bool {
+func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64) bool {
 	if t.scratch.slots[key] == 0 { // This is the key's first run, so the catalogue is still right.
 		newest := Point{At: math.MinInt64}
 		if at, value, ok := t.mu.catalogue.Newest(ids[key]); ok {
@@ -115,7 +115,7 @@ func (t *Table) isPlainLocked(ids []catalogue.SeriesID, key uint32, times []int6
 // replaceLocked appends a run of replacing samples one by one. A sample later than all of its series replaces nothing.
 // One that equals the newest is skipped if that is the only one of its time. The others are marked, and resolved when
 // they are read.
-func (t *Table) replaceLocked(ids []catalogue.SeriesID, key uint32, times []int64, values []float64) {
+func (t *Table) replaceLocked(ids []catalog.SeriesID, key uint32, times []int64, values []float64) {
 	g := t.mu.active
 	newest := &t.scratch.newest[key]
 	for i := range times {

@@ -8,7 +8,7 @@ import (
 	"sort"
 	"unsafe"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
 // Point is the time and value of a sample.
@@ -41,7 +41,7 @@ type column struct {
 	packed  *[]byte    // a list of packs; nil if nothing is packed
 	newest  Point      // the sample with the latest time; of several, the last in the log
 	oldest  int64
-	series  catalogue.SeriesID
+	series  catalog.SeriesID
 	ordered bool // timestamps never fall
 	marked  bool // there are marks, see mark
 	single  bool // no other sample of the series has the time of newest, here or before

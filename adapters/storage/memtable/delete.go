@@ -5,14 +5,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Tombstone hides samples of a metric: those from From to To, both included, in generations up to Generation.
 type Tombstone struct {
-	Metric     catalogue.MetricID
+	Metric     catalog.MetricID
 	From, To   int64
 	Generation uint64
 }
@@ -25,7 +25,7 @@ type deletion struct {
 }
 
 // of returns the tombstone of a metric, if the deletion affects it.
-func (d *deletion) of(id catalogue.MetricID) (Tombstone, bool) {
+func (d *deletion) of(id catalog.MetricID) (Tombstone, bool) {
 	if d.before == nil {
 		return d.Tombstone, d.Metric == id
 	}
@@ -58,7 +58,7 @@ func deadFrom(tombstones []Tombstone, last uint64) []Tombstone {
 }
 
 // deadOf returns the tombstones of one metric.
-func deadOf(deletions []deletion, id catalogue.MetricID) (own []Tombstone) {
+func deadOf(deletions []deletion, id catalog.MetricID) (own []Tombstone) {
 	for i := range deletions {
 		if d, ok := deletions[i].of(id); ok {
 			own = append(own, d)
@@ -72,7 +72,7 @@ func deadOf(deletions []deletion, id catalogue.MetricID) (own []Tombstone) {
 // everything at once. Between PlanRemoval and Remove the log must not change the table otherwise; flushes may continue.
 type Removal struct {
 	name       metric.Metric
-	metric     catalogue.MetricID
+	metric     catalog.MetricID
 	existed    bool
 	from, to   int64
 	since      int64 // the metric's cut-off
@@ -83,7 +83,7 @@ type Removal struct {
 
 // lost is a series that loses its newest sample.
 type lost struct {
-	series catalogue.SeriesID
+	series catalog.SeriesID
 	left   Point // the newest remaining sample
 	some   bool  // there is one
 }
@@ -114,7 +114,7 @@ func (t *Table) PlanRemoval(d outbound.Deletion) *Removal {
 }
 
 // newestBeforeLocked returns a series' newest sample in memory before the range of a removal.
-func (t *Table) newestBeforeLocked(s catalogue.SeriesID, r *Removal) (best Point, ok bool) {
+func (t *Table) newestBeforeLocked(s catalog.SeriesID, r *Removal) (best Point, ok bool) {
 	look := func(g *Generation) {
 		c := g.column(s)
 		if c == nil || c.oldest >= r.from {
@@ -140,14 +140,14 @@ func (t *Table) newestBeforeLocked(s catalogue.SeriesID, r *Removal) (best Point
 func (r *Removal) Existed() bool { return r.existed }
 
 // Metric returns the metric's number, if Existed.
-func (r *Removal) Metric() catalogue.MetricID { return r.metric }
+func (r *Removal) Metric() catalog.MetricID { return r.metric }
 
 // Unsettled returns the series, ascending, that lose their newest sample and may have an older one in the file.
-func (r *Removal) Unsettled() []catalogue.SeriesID {
+func (r *Removal) Unsettled() []catalog.SeriesID {
 	if r.durable == 0 || r.from <= r.since {
 		return nil
 	}
-	ids := make([]catalogue.SeriesID, len(r.lost))
+	ids := make([]catalog.SeriesID, len(r.lost))
 	for i, l := range r.lost {
 		ids[i] = l.series
 	}
@@ -166,8 +166,8 @@ func (r *Removal) Tombstones() []Tombstone { return r.tombstones }
 
 // Observe sets the newest remaining row of one of Unsettled. Of several with one timestamp it must be the last in the
 // log.
-func (r *Removal) Observe(id catalogue.SeriesID, stored Point) {
-	i, ok := slices.BinarySearchFunc(r.lost, id, func(l lost, id catalogue.SeriesID) int { return cmp.Compare(l.series, id) })
+func (r *Removal) Observe(id catalog.SeriesID, stored Point) {
+	i, ok := slices.BinarySearchFunc(r.lost, id, func(l lost, id catalog.SeriesID) int { return cmp.Compare(l.series, id) })
 	if !ok {
 		return
 	}
@@ -219,7 +219,7 @@ func CutoffsFell(generations []*Generation) bool {
 
 // Erasure says which samples a flush deletes from a file: those of Metrics from From to To, both included.
 type Erasure struct {
-	Metrics  []catalogue.MetricID // at least one
+	Metrics  []catalog.MetricID // at least one
 	From, To int64
 }
 
@@ -228,12 +228,12 @@ type Erasure struct {
 func Erasures(generations []*Generation) (all []Erasure) {
 	for _, d := range deletionsOf(generations) {
 		if d.before == nil {
-			all = append(all, Erasure{Metrics: []catalogue.MetricID{d.Metric}, From: d.From, To: d.To})
+			all = append(all, Erasure{Metrics: []catalog.MetricID{d.Metric}, From: d.From, To: d.To})
 			continue
 		}
 		by := map[int64]int{} // there are few different cut-offs, one per rule
 		for id := range d.before {
-			one, ok := d.of(catalogue.MetricID(id))
+			one, ok := d.of(catalog.MetricID(id))
 			if !ok {
 				continue
 			}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -22,7 +22,7 @@ func replacing(c outbound.Columns) outbound.Columns {
 // resolvedOf returns what a flush of generations would write, as text.
 func resolvedOf(t *testing.T, generations []*memtable.Generation) (lines []string) {
 	t.Helper()
-	err := memtable.EachResolved(generations, func(id catalogue.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
+	err := memtable.EachResolved(generations, func(id catalog.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
 		lines = append(lines, fmt.Sprintf("%d %v %d", id, points, effects))
 		return nil
 	})
@@ -82,13 +82,13 @@ func TestRemovalAsksForTheFile(t *testing.T) {
 	table := memtable.New(7, 0)
 	restore(t, table, `m{h="a"}`, `m{h="b"}`, `m{h="c"}`)
 	for id, at := range []int64{50, 60, 5} {
-		table.Observe(catalogue.SeriesID(id), memtable.Point{At: at, Value: float64(at)})
+		table.Observe(catalog.SeriesID(id), memtable.Point{At: at, Value: float64(at)})
 	}
 	mustAppend(t, table, one(`m{h="a"}`, memtable.Point{At: 8, Value: 80}))
 	name := mustName(t, "m")
 	first := table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, 10, 100)})
 	from, to := first.Span()
-	if got := first.Unsettled(); !slices.Equal(got, []catalogue.SeriesID{0, 1}) || !first.Existed() ||
+	if got := first.Unsettled(); !slices.Equal(got, []catalog.SeriesID{0, 1}) || !first.Existed() ||
 		to != 9 || from != int64(metric.TimestampMin) || first.Durable() != 7 || len(first.Tombstones()) != 0 {
 		t.Fatalf("unsettled %v from %d to %d up to %d", got, from, to, first.Durable())
 	}
@@ -109,7 +109,7 @@ func TestRemovalAsksForTheFile(t *testing.T) {
 	}
 	latest(`m{h="b"}9 90`)
 	second := table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, 9, 9)})
-	if got := second.Unsettled(); !slices.Equal(got, []catalogue.SeriesID{1}) || len(second.Tombstones()) != 1 {
+	if got := second.Unsettled(); !slices.Equal(got, []catalog.SeriesID{1}) || len(second.Tombstones()) != 1 {
 		t.Fatalf("unsettled %v next to %v", got, second.Tombstones())
 	}
 	table.Remove(second)
@@ -256,9 +256,9 @@ func TestCutoffsThatFall(t *testing.T) {
 	mustAppend(t, table, one("a", memtable.Point{At: 1, Value: 3}))
 	table.Freeze()
 	want := fmt.Sprint([]memtable.Erasure{
-		{Metrics: []catalogue.MetricID{0, 1}, From: int64(metric.TimestampMin), To: 4},
-		{Metrics: []catalogue.MetricID{0, 1}, From: int64(metric.TimestampMin), To: 1},
-		{Metrics: []catalogue.MetricID{2}, From: int64(metric.TimestampMin), To: 3},
+		{Metrics: []catalog.MetricID{0, 1}, From: int64(metric.TimestampMin), To: 4},
+		{Metrics: []catalog.MetricID{0, 1}, From: int64(metric.TimestampMin), To: 1},
+		{Metrics: []catalog.MetricID{2}, From: int64(metric.TimestampMin), To: 3},
 	})
 	if got := fmt.Sprint(memtable.Erasures(table.Frozen())); got != want || !memtable.CutoffsFell(table.Frozen()) {
 		t.Errorf("a flush erases %s, want %s", got, want)
@@ -297,7 +297,7 @@ func TestKeepForgets(t *testing.T) {
 func restore(t *testing.T, table *memtable.Table, keys ...string) {
 	t.Helper()
 	for i, key := range keys {
-		if err := table.RestoreSeries([]catalogue.SeriesID{catalogue.SeriesID(i)}, []string{key}); err != nil {
+		if err := table.RestoreSeries([]catalog.SeriesID{catalog.SeriesID(i)}, []string{key}); err != nil {
 			t.Fatal(err)
 		}
 	}

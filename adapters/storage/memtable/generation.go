@@ -6,20 +6,20 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
 // Generation has the samples between two freezes, or, merged, those of several neighbouring generations. Once frozen it
 // is immutable.
 type Generation struct {
 	first, last uint64
-	slots       slots                        // by series: index into columns plus one
-	columns     catalogue.StableList[column] // in order of first touch
+	slots       slots                      // by series: index into columns plus one
+	columns     catalog.StableList[column] // in order of first touch
 	samples     int
 	bytes       int64
-	series      catalogue.List // all series as of the freeze
-	retention   Retention      // as of the freeze
-	deleted     *deletion      // what ended it, or nil
+	series      catalog.List // all series as of the freeze
+	retention   Retention    // as of the freeze
+	deleted     *deletion    // what ended it, or nil
 }
 
 // firstGeneration is the number of a shard's first generation. There is nothing before it.
@@ -40,13 +40,13 @@ func (g *Generation) Samples() int { return g.samples }
 
 // Series returns all series of the shard as of the freeze, including those without samples here. It may lack series that
 // have samples here, if they were removed since.
-func (g *Generation) Series() catalogue.List { return g.series }
+func (g *Generation) Series() catalog.List { return g.series }
 
 // Retention returns the shard's cut-offs as of the freeze.
 func (g *Generation) Retention() Retention { return g.retention }
 
 // column returns the series' column, or nil.
-func (g *Generation) column(id catalogue.SeriesID) *column {
+func (g *Generation) column(id catalog.SeriesID) *column {
 	slot := g.slots.get(id)
 	if slot == 0 {
 		return nil
@@ -55,7 +55,7 @@ func (g *Generation) column(id catalogue.SeriesID) *column {
 }
 
 // slot returns the index of the series' column in columns. It creates a missing column.
-func (g *Generation) slot(id catalogue.SeriesID) uint32 {
+func (g *Generation) slot(id catalog.SeriesID) uint32 {
 	slot := g.slots.of(id)
 	if *slot == 0 {
 		g.columns.Add(column{series: id})
@@ -75,7 +75,7 @@ func Merge(generations []*Generation) *Generation {
 	}
 	newest := generations[len(generations)-1]
 	merged := &Generation{first: generations[0].first, last: newest.last, series: newest.series, retention: newest.retention}
-	_ = EachResolved(generations, func(id catalogue.SeriesID, points []Point, effects []Effect) error {
+	_ = EachResolved(generations, func(id catalog.SeriesID, points []Point, effects []Effect) error {
 		c := merged.columns.At(merged.slot(id))
 		c.tail = make([]Point, 0, len(points))
 		for i, p := range points {
@@ -92,8 +92,8 @@ func Merge(generations []*Generation) *Generation {
 }
 
 // EachSeries is EachResolved without effects.
-func EachSeries(generations []*Generation, use func(id catalogue.SeriesID, points []Point) error) error {
-	return EachResolved(generations, func(id catalogue.SeriesID, points []Point, _ []Effect) error { return use(id, points) })
+func EachSeries(generations []*Generation, use func(id catalog.SeriesID, points []Point) error) error {
+	return EachResolved(generations, func(id catalog.SeriesID, points []Point, _ []Effect) error { return use(id, points) })
 }
 
 // EachResolved calls use for every series with samples in generations, which are frozen, neighbouring and ascending.
@@ -102,7 +102,7 @@ func EachSeries(generations []*Generation, use func(id catalogue.SeriesID, point
 //
 // effects is nil, or says which points replace samples stored before generations: the first of a timestamp may be
 // Replaces. points and effects are valid until use returns. An error of use stops the iteration.
-func EachResolved(generations []*Generation, use func(id catalogue.SeriesID, points []Point, effects []Effect) error) error {
+func EachResolved(generations []*Generation, use func(id catalog.SeriesID, points []Point, effects []Effect) error) error {
 	if len(generations) == 0 {
 		return nil
 	}
@@ -112,7 +112,7 @@ func EachResolved(generations []*Generation, use func(id catalogue.SeriesID, poi
 	var w gathered
 	var dead []Tombstone
 	from, to := everything()
-	of := catalogue.MetricID(math.MaxUint32)
+	of := catalog.MetricID(math.MaxUint32)
 	for _, id := range seriesOf(generations) {
 		if m := newest.series.MetricOf(id); m != of {
 			of, dead = m, deadOf(deletions, m)
@@ -137,12 +137,12 @@ func EachResolved(generations []*Generation, use func(id catalogue.SeriesID, poi
 
 // seriesOf returns the series that have samples in generations, by metric id, then series id. Series that were removed by
 // the end of the last generation have none: all were deleted or have expired.
-func seriesOf(generations []*Generation) []catalogue.SeriesID {
+func seriesOf(generations []*Generation) []catalog.SeriesID {
 	if len(generations) == 0 {
 		return nil
 	}
 	list := generations[len(generations)-1].series
-	var ids []catalogue.SeriesID
+	var ids []catalog.SeriesID
 	for _, g := range generations {
 		g.columns.All(func(c *column) {
 			if list.Has(c.series) {
@@ -150,7 +150,7 @@ func seriesOf(generations []*Generation) []catalogue.SeriesID {
 			}
 		})
 	}
-	slices.SortFunc(ids, func(a, b catalogue.SeriesID) int {
+	slices.SortFunc(ids, func(a, b catalog.SeriesID) int {
 		return cmp.Or(cmp.Compare(list.MetricOf(a), list.MetricOf(b)), cmp.Compare(a, b))
 	})
 	return slices.Compact(ids)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -15,7 +15,7 @@ import (
 
 // tied is one of the samples with the newest time.
 type tied struct {
-	series catalogue.SeriesID
+	series catalog.SeriesID
 	value  float64
 }
 
@@ -51,7 +51,7 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 }
 
 // newestLocked returns the time of the newest finite samples of ids, those samples, and newestFound.ended.
-func (t *Table) newestLocked(ids []catalogue.SeriesID) (at int64, ties []tied, ended metric.Timestamp) {
+func (t *Table) newestLocked(ids []catalog.SeriesID) (at int64, ties []tied, ended metric.Timestamp) {
 	ended = beforeAll
 	for _, id := range ids {
 		a, value, ok := t.mu.catalogue.Newest(id)

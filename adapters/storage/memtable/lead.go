@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // PastReader calls take for those of ids, ascending, that have samples in past, with these samples, ascending. It may keep
 // ids.
-type PastReader func(past *View, ids []catalogue.SeriesID, take func(id catalogue.SeriesID, samples []rawdata.Column)) error
+type PastReader func(past *View, ids []catalog.SeriesID, take func(id catalog.SeriesID, samples []rawdata.Column)) error
 
 // FindLeads finds the newest sample before the query's range of each series that has samples inside, if the query of v
 // needs them (see aggregate.Query.Leads). Folds of v begin with them. If only newest samples count (Query.OnlyNewest), it
@@ -31,11 +31,11 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 	if v.from > v.to {
 		return nil
 	}
-	var missing []catalogue.SeriesID
+	var missing []catalog.SeriesID
 	var past *View
 	switch {
 	case v.query.OnlyNewest():
-		v.leads = map[catalogue.SeriesID]Point{}
+		v.leads = map[catalog.SeriesID]Point{}
 		missing = t.withoutKnown(v)
 		inside := *v
 		past = &inside
@@ -43,7 +43,7 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 		if missing = t.notBefore(v.ids, int64(v.query.Range().From())); len(missing) == 0 {
 			return nil
 		}
-		v.leads = make(map[catalogue.SeriesID]Point, len(missing))
+		v.leads = make(map[catalog.SeriesID]Point, len(missing))
 		if past, err = t.View(ctx, v.query.Earlier()); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 	if read == nil {
 		read = readPoints
 	}
-	take := func(id catalogue.SeriesID, samples []rawdata.Column) {
+	take := func(id catalog.SeriesID, samples []rawdata.Column) {
 		if p, ok := v.newestOf(samples); ok {
 			v.leads[id] = p
 		}
@@ -77,7 +77,7 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 }
 
 // withoutLead returns those of ids, which it does not change, whose lead is not known.
-func (v *View) withoutLead(ids []catalogue.SeriesID) (missing []catalogue.SeriesID) {
+func (v *View) withoutLead(ids []catalog.SeriesID) (missing []catalog.SeriesID) {
 	for _, id := range ids {
 		if _, found := v.leads[id]; !found {
 			missing = append(missing, id)
@@ -87,7 +87,7 @@ func (v *View) withoutLead(ids []catalogue.SeriesID) (missing []catalogue.Series
 }
 
 // withoutKnown returns those series of v whose newest sample in its span is not known, and makes the others leads.
-func (t *Table) withoutKnown(v *View) (missing []catalogue.SeriesID) {
+func (t *Table) withoutKnown(v *View) (missing []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range v.ids {
@@ -108,7 +108,7 @@ func (v *View) AddLeads(b *aggregate.Builder) error {
 	if v.live {
 		b.MarkKnown()
 	}
-	var parts catalogue.Parts
+	var parts catalog.Parts
 	for _, id := range v.ids {
 		lead, ok := v.leads[id]
 		if !ok {
@@ -131,7 +131,7 @@ func (v *View) counts(value float64) bool {
 }
 
 // notBefore returns those of ids whose newest sample is at or after a time.
-func (t *Table) notBefore(ids []catalogue.SeriesID, at int64) (newer []catalogue.SeriesID) {
+func (t *Table) notBefore(ids []catalog.SeriesID, at int64) (newer []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range ids {
@@ -156,7 +156,7 @@ func (v *View) newestOf(samples []rawdata.Column) (Point, bool) {
 }
 
 // readPoints is the PastReader of storages that have all samples in memory.
-func readPoints(past *View, ids []catalogue.SeriesID, take func(id catalogue.SeriesID, samples []rawdata.Column)) error {
+func readPoints(past *View, ids []catalog.SeriesID, take func(id catalog.SeriesID, samples []rawdata.Column)) error {
 	var scratch Points
 	for _, id := range ids {
 		if points, _ := past.Points(id, &scratch); len(points) > 0 {

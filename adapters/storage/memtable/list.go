@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -78,8 +78,8 @@ func (r *lister) list(ctx context.Context) error {
 			return err
 		}
 	}
-	matching := catalogue.NewMatchingTags(l.Matchers())
-	var few []catalogue.SeriesID // of metrics with few series, which are checked together
+	matching := catalog.NewMatchingTags(l.Matchers())
+	var few []catalog.SeriesID // of metrics with few series, which are checked together
 	list, all := t.liveMetrics(l.Metric())
 	for _, s := range all {
 		if ctx.Err() != nil {
@@ -118,8 +118,8 @@ type lister struct {
 	table     *Table
 	listing   metric.Listing
 	items     *items
-	visited   catalogue.VisitedTags // for listings of tags
-	undecided []catalogue.SeriesID  // see listsLocked
+	visited   catalog.VisitedTags // for listings of tags
+	undecided []catalog.SeriesID  // see listsLocked
 }
 
 // addMetrics adds the names of metrics, whatever their series.
@@ -187,12 +187,12 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 		return false, nil
 	}
 	if !all {
-		if ids, err = catalogue.NewMatchingTags(l.Matchers()).Append(ctx, nil, list, ids); err != nil {
+		if ids, err = catalog.NewMatchingTags(l.Matchers()).Append(ctx, nil, list, ids); err != nil {
 			return false, fmt.Errorf("list series: %w", err)
 		}
 	}
-	covered := map[catalogue.MetricID]bool{}
-	ids = slices.DeleteFunc(ids, func(id catalogue.SeriesID) bool {
+	covered := map[catalog.MetricID]bool{}
+	ids = slices.DeleteFunc(ids, func(id catalog.SeriesID) bool {
 		m := list.MetricOf(id)
 		is, checked := covered[m]
 		if !checked {
@@ -211,11 +211,11 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 }
 
 // tagIndex returns the index of all series by tags in an era, or nil if that is over.
-func (t *Table) tagIndex(era uint32) *catalogue.TagIndex {
+func (t *Table) tagIndex(era uint32) *catalog.TagIndex {
 	t.tagged.Lock()
 	defer t.tagged.Unlock()
 	if t.tagged.index == nil || t.tagged.era < era {
-		t.tagged.index, t.tagged.era = &catalogue.TagIndex{}, era
+		t.tagged.index, t.tagged.era = &catalog.TagIndex{}, era
 	}
 	if t.tagged.era > era {
 		return nil
@@ -247,7 +247,7 @@ func (r *lister) addMetric(ctx context.Context, name metric.Metric) error {
 }
 
 // add adds series, and reports whether one of them has samples.
-func (r *lister) add(list catalogue.List, ids []catalogue.SeriesID) (some bool) {
+func (r *lister) add(list catalog.List, ids []catalog.SeriesID) (some bool) {
 	kind := r.listing.Kind()
 	ofTags := kind == metric.ListTagKeys || kind == metric.ListTagValues
 	if ofTags {
@@ -267,7 +267,7 @@ func (r *lister) add(list catalogue.List, ids []catalogue.SeriesID) (some bool) 
 }
 
 // indexOfLocked returns the index of a selection's metric, or nil.
-func (t *Table) indexOfLocked(s selection) *catalogue.Index {
+func (t *Table) indexOfLocked(s selection) *catalog.Index {
 	if !s.known {
 		return nil
 	}
@@ -275,9 +275,9 @@ func (t *Table) indexOfLocked(s selection) *catalogue.Index {
 }
 
 // listValues adds the values of a tag that the index has, which are sorted, and returns the series that it does not know.
-func (r *lister) listValues(index *catalogue.Index, ids []catalogue.SeriesID) (rest []catalogue.SeriesID) {
+func (r *lister) listValues(index *catalog.Index, ids []catalog.SeriesID) (rest []catalog.SeriesID) {
 	t, l := r.table, r.listing
-	values, rest := index.AppendValues(nil, l.Key(), ids, l.Limit()+1, func(id catalogue.SeriesID) bool {
+	values, rest := index.AppendValues(nil, l.Key(), ids, l.Limit()+1, func(id catalog.SeriesID) bool {
 		t.mu.RLock()
 		defer t.mu.RUnlock()
 		return r.listsLocked(id)
@@ -293,12 +293,12 @@ func (r *lister) listValues(index *catalogue.Index, ids []catalogue.SeriesID) (r
 
 // liveMetric is a metric that has samples, with all its series.
 type liveMetric struct {
-	id     catalogue.MetricID
-	series []catalogue.SeriesID
+	id     catalog.MetricID
+	series []catalog.SeriesID
 }
 
 // liveMetrics returns the metrics that have samples: all metrics, or at most the given one.
-func (t *Table) liveMetrics(only metric.Metric) (list catalogue.List, all []liveMetric) {
+func (t *Table) liveMetrics(only metric.Metric) (list catalog.List, all []liveMetric) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	list = t.mu.catalogue.Series()
@@ -310,14 +310,14 @@ func (t *Table) liveMetrics(only metric.Metric) (list catalogue.List, all []live
 	}
 	_, next := list.Next()
 	all = make([]liveMetric, 0, next)
-	t.mu.catalogue.EachLive(func(id catalogue.MetricID, series []catalogue.SeriesID) { all = append(all, liveMetric{id, series}) })
+	t.mu.catalogue.EachLive(func(id catalog.MetricID, series []catalog.SeriesID) { all = append(all, liveMetric{id, series}) })
 	return list, all
 }
 
 // liveOf returns those of ids that have samples in the listing's time.
-func (r *lister) liveOf(ids []catalogue.SeriesID) []catalogue.SeriesID {
+func (r *lister) liveOf(ids []catalog.SeriesID) []catalog.SeriesID {
 	t := r.table
-	live := make([]catalogue.SeriesID, 0, len(ids))
+	live := make([]catalog.SeriesID, 0, len(ids))
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range ids {
@@ -335,14 +335,14 @@ type items struct {
 	seen  map[string]struct{} // candidates that many series have
 	bound string              // if full: texts from here on are not needed
 	full  bool
-	parts catalogue.Parts
+	parts catalog.Parts
 	key   []byte
 }
 
 func newItems(limit int) *items { return &items{max: limit, seen: map[string]struct{}{}} }
 
 // addOf adds the text that l asks for of a series.
-func (i *items) addOf(list catalogue.List, id catalogue.SeriesID, l metric.Listing) {
+func (i *items) addOf(list catalog.List, id catalog.SeriesID, l metric.Listing) {
 	switch l.Kind() {
 	case metric.ListSeries:
 		i.key = list.AppendKey(i.key[:0], id)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -13,13 +13,13 @@ import (
 type History interface {
 	// BegunBefore returns those of ids, which are ascending series of list, that have a stored sample before a time.
 	// It sees all that was flushed before the call, and may count samples that were deleted or have expired.
-	BegunBefore(ctx context.Context, id shard.ID, list catalogue.List, ids []catalogue.SeriesID, before int64,
-	) ([]catalogue.SeriesID, error)
+	BegunBefore(ctx context.Context, id shard.ID, list catalog.List, ids []catalog.SeriesID, before int64,
+	) ([]catalog.SeriesID, error)
 }
 
 // listsLocked reports whether a series has samples in the listing's time. If only the history can show that the series
 // began early enough, it returns false and notes the series for addUndecided.
-func (r *lister) listsLocked(id catalogue.SeriesID) bool {
+func (r *lister) listsLocked(id catalog.SeriesID) bool {
 	t, before := r.table, int64(r.listing.Before())
 	newest, _, ok := t.mu.catalogue.Newest(id)
 	if !ok || !r.listing.Holds(metric.Timestamp(newest)) {
@@ -46,7 +46,7 @@ func (r *lister) addUndecided(ctx context.Context, id shard.ID, history History)
 	}
 	list := r.table.Series()
 	slices.Sort(r.undecided)
-	ids := slices.DeleteFunc(slices.Compact(r.undecided), func(id catalogue.SeriesID) bool {
+	ids := slices.DeleteFunc(slices.Compact(r.undecided), func(id catalog.SeriesID) bool {
 		return !list.Has(id) || !r.listing.Covers(list.Name(list.MetricOf(id)))
 	})
 	begun, err := history.BegunBefore(ctx, id, list, ids, int64(r.listing.Before()))

@@ -3,17 +3,17 @@ package memtable
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalogue has them: a series
 // whose newest sample is before the range has none. rest are the others, ascending: those with later samples, and those that
 // end with a payload, which is several samples.
-func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdata.Series, rest []catalogue.SeriesID, err error) {
+func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdata.Series, rest []catalog.SeriesID, err error) {
 	s, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
 	if err != nil {
 		return nil, nil, err
@@ -22,7 +22,7 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 	if s.known {
 		from = max(from, t.mu.catalogue.Cutoff(s.metric))
 	}
-	ids, times, values := make([]catalogue.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64, 0, len(s.ids))
+	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64, 0, len(s.ids))
 	for _, id := range s.ids {
 		at, value, ok := t.mu.catalogue.Newest(id)
 		part, _ := metric.IsPayload(value)
@@ -57,7 +57,7 @@ func (t *Table) NewestSince(columns outbound.Columns, from metric.Timestamp) (fo
 				continue
 			}
 		}
-		id := catalogue.SeriesID(number[0] - 1)
+		id := catalog.SeriesID(number[0] - 1)
 		if at, value, ok := c.Newest(id); ok && at >= int64(from) {
 			series, _ := c.Series().At(id)
 			found = append(found, outbound.SeriesSample{Key: uint32(i), Series: series, At: metric.Timestamp(at), Value: value})

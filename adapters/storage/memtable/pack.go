@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 )
 
 const (
@@ -18,21 +18,21 @@ const (
 
 // packer has the memory for packing and unpacking.
 type packer struct {
-	encoder pack.Encoder
-	samples pack.Samples
+	encoder chunk.Encoder
+	samples chunk.Samples
 	points  []Point
 }
 
 var packers = sync.Pool{New: func() any { return new(packer) }}
 
 // SetSamples replaces the samples of s by points.
-func SetSamples(s *pack.Samples, points []Point) {
+func SetSamples(s *chunk.Samples, points []Point) {
 	s.Reset()
 	AppendSamples(s, points)
 }
 
 // AppendSamples adds points to s.
-func AppendSamples(s *pack.Samples, points []Point) {
+func AppendSamples(s *chunk.Samples, points []Point) {
 	n := s.Len()
 	s.Times, s.Values = slices.Grow(s.Times, len(points))[:n+len(points)], slices.Grow(s.Values, len(points))[:n+len(points)]
 	times, values := s.Times[n:], s.Values[n:]
@@ -58,7 +58,7 @@ func (c *column) pack() (grown int64) {
 	grown = int64(packPoints-cap(c.tail))*pointBytes - int64(cap(packed))
 	SetSamples(&p.samples, c.tail)
 	for _, data := range p.encoder.Packs(p.samples.Times, p.samples.Values) {
-		packed = pack.AppendTo(packed, data)
+		packed = chunk.AppendTo(packed, data)
 	}
 	c.packed, c.tail = &packed, make([]Point, 0, packPoints)
 	return grown + int64(cap(packed))
@@ -71,8 +71,8 @@ func (c *column) unpack(from, to int64, yield func([]Point) bool) bool {
 	defer packers.Put(p)
 	for rest := *c.packed; len(rest) > 0; {
 		var data []byte
-		data, rest = pack.Cut(rest)
-		if h, _ := pack.HeadOf(data); c.ordered && (h.Last < from || h.First > to) {
+		data, rest = chunk.Cut(rest)
+		if h, _ := chunk.HeadOf(data); c.ordered && (h.Last < from || h.First > to) {
 			continue
 		}
 		if err := p.samples.Unpack(data); err != nil {

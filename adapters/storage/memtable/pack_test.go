@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -59,11 +59,11 @@ func TestPackedTableAnswersAlike(t *testing.T) {
 }
 
 // content freezes a table and returns the samples that a flush writes.
-func content(t *testing.T, table *memtable.Table) map[catalogue.SeriesID][]memtable.Point {
+func content(t *testing.T, table *memtable.Table) map[catalog.SeriesID][]memtable.Point {
 	t.Helper()
 	table.Freeze()
-	all := map[catalogue.SeriesID][]memtable.Point{}
-	if err := memtable.EachSeries(table.Frozen(), func(id catalogue.SeriesID, points []memtable.Point) error {
+	all := map[catalog.SeriesID][]memtable.Point{}
+	if err := memtable.EachSeries(table.Frozen(), func(id catalog.SeriesID, points []memtable.Point) error {
 		all[id] = append([]memtable.Point(nil), points...)
 		return nil
 	}); err != nil {

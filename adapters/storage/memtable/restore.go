@@ -1,13 +1,13 @@
 package memtable
 
 import (
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // RestoreMetrics adds stored metrics when a shard is opened, before their series. Numbers must ascend, also over several
 // calls.
-func (t *Table) RestoreMetrics(ids []catalogue.MetricID, names []metric.Metric) error {
+func (t *Table) RestoreMetrics(ids []catalog.MetricID, names []metric.Metric) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, id := range ids {
@@ -19,7 +19,7 @@ func (t *Table) RestoreMetrics(ids []catalogue.MetricID, names []metric.Metric) 
 }
 
 // RestoreSeries adds stored series. Numbers must ascend, also over several calls. The table does not keep keys.
-func (t *Table) RestoreSeries(ids []catalogue.SeriesID, keys []string) error {
+func (t *Table) RestoreSeries(ids []catalog.SeriesID, keys []string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, id := range ids {
@@ -32,7 +32,7 @@ func (t *Table) RestoreSeries(ids []catalogue.SeriesID, keys []string) error {
 
 // Restored returns what was restored, and makes it visible. New series and metrics get numbers from the given ones on. It
 // must be called before the first Append.
-func (t *Table) Restored(series catalogue.SeriesID, metrics catalogue.MetricID) catalogue.List {
+func (t *Table) Restored(series catalog.SeriesID, metrics catalog.MetricID) catalog.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.catalogue.Restored(series, metrics)

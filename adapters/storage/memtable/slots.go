@@ -3,7 +3,7 @@ package memtable
 import (
 	"math/bits"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
 const (
@@ -21,7 +21,7 @@ type slots struct {
 }
 
 // get returns the number of a series, or 0.
-func (s *slots) get(id catalogue.SeriesID) uint32 {
+func (s *slots) get(id catalog.SeriesID) uint32 {
 	if len(s.table) == 0 {
 		return 0
 	}
@@ -33,7 +33,7 @@ func (s *slots) get(id catalogue.SeriesID) uint32 {
 }
 
 // of returns the address of the number of a series, which is 0 at first. It is valid until the next call.
-func (s *slots) of(id catalogue.SeriesID) *uint32 {
+func (s *slots) of(id catalog.SeriesID) *uint32 {
 	if 4*(len(s.groups)+1) > 3*len(s.table) {
 		s.grow()
 	}

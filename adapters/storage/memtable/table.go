@@ -13,7 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -23,7 +23,7 @@ import (
 // and RemoveEmpty are for one goroutine at a time, and so are the methods of restore.go. Everything else may run concurrently with them and with each other.
 type Table struct {
 	scratch struct { // only used by the appending goroutine
-		plan   *catalogue.Plan
+		plan   *catalog.Plan
 		slots  []uint32
 		newest []Point
 	}
@@ -42,12 +42,12 @@ type Table struct {
 	tagged         struct {      // see tagIndex
 		sync.Mutex
 		era   uint32
-		index *catalogue.TagIndex
+		index *catalog.TagIndex
 	}
 
 	mu struct {
 		sync.RWMutex
-		catalogue *catalogue.Catalogue
+		catalogue *catalog.Catalogue
 		active    *Generation
 		sealed    []*Generation // frozen or kept, ascending
 		durable   uint64        // number of the newest durable generation
@@ -66,7 +66,7 @@ type Table struct {
 func New(durable uint64, seriesMax int) *Table {
 	t := &Table{cutoffNewest: int64(metric.TimestampMin)}
 	t.era.Store(eras.Add(1))
-	t.mu.catalogue = catalogue.New(seriesMax)
+	t.mu.catalogue = catalog.New(seriesMax)
 	t.mu.active = newGeneration(durable + 1)
 	t.mu.durable, t.mu.cut = durable, durable
 	return t
@@ -95,7 +95,7 @@ func (t *Table) Append(columns outbound.Columns) error {
 }
 
 // observeLocked updates the newest samples of the series that were appended to.
-func (t *Table) observeLocked(ids []catalogue.SeriesID) {
+func (t *Table) observeLocked(ids []catalog.SeriesID) {
 	for i, id := range ids {
 		if slot := t.scratch.slots[i]; slot > 0 {
 			newest := t.mu.active.columns.At(slot - 1).newest
@@ -106,7 +106,7 @@ func (t *Table) observeLocked(ids []catalogue.SeriesID) {
 
 // Observe sets the newest stored sample of a series when a shard is opened. Of several calls for one series
 // catalogue.Observe picks the newest sample.
-func (t *Table) Observe(id catalogue.SeriesID, p Point) {
+func (t *Table) Observe(id catalog.SeriesID, p Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.catalogue.Observe(id, p.At, p.Value)
@@ -234,7 +234,7 @@ func (t *Table) Durable() uint64 {
 }
 
 // Series returns all series defined so far.
-func (t *Table) Series() catalogue.List {
+func (t *Table) Series() catalog.List {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.catalogue.Series()

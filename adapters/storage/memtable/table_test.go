@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -143,7 +143,7 @@ func TestEachSeriesSortsByMetricSeriesTime(t *testing.T) {
 	table.Freeze()
 
 	var got []string
-	err := memtable.EachSeries(table.Frozen(), func(id catalogue.SeriesID, points []memtable.Point) error {
+	err := memtable.EachSeries(table.Frozen(), func(id catalog.SeriesID, points []memtable.Point) error {
 		series, m := table.Series().At(id)
 		got = append(got, fmt.Sprintf("%d %d %s %v", m, id, series.Key(), points))
 		return nil

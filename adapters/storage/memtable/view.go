@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -24,23 +24,23 @@ type View struct {
 	dead     []Tombstone // of the metric, ascending by generation
 	selection
 	parts []part
-	leads map[catalogue.SeriesID]Point // see Table.FindLeads
+	leads map[catalog.SeriesID]Point // see Table.FindLeads
 }
 
 // part is one series' samples in one generation: a frozen column, or a copy of an active one.
 type part struct {
-	series catalogue.SeriesID
+	series catalog.SeriesID
 	column *column
 	last   uint64 // of the generation
 }
 
 // selection has the series that a query selects.
 type selection struct {
-	metric catalogue.MetricID
+	metric catalog.MetricID
 	known  bool
-	ids    []catalogue.SeriesID
-	all    []catalogue.SeriesID // of the metric
-	list   catalogue.List
+	ids    []catalog.SeriesID
+	all    []catalog.SeriesID // of the metric
+	list   catalog.List
 	era    uint32 // see Table.Era
 }
 
@@ -87,12 +87,12 @@ func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*
 }
 
 // withKeys returns those of ids that have one of keys. Both lists of series are ascending. The caller holds the lock.
-func (t *Table) withKeys(ids []catalogue.SeriesID, keys []string) (found []catalogue.SeriesID) {
+func (t *Table) withKeys(ids []catalog.SeriesID, keys []string) (found []catalog.SeriesID) {
 	numbers := make([]uint32, len(keys))
 	t.mu.catalogue.Number(keys, numbers)
 	slices.Sort(numbers)
 	for _, number := range slices.Compact(numbers) {
-		if i, selected := slices.BinarySearch(ids, catalogue.SeriesID(number-1)); selected && number > 0 {
+		if i, selected := slices.BinarySearch(ids, catalog.SeriesID(number-1)); selected && number > 0 {
 			found = append(found, ids[i])
 		}
 	}
@@ -145,7 +145,7 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 		added := s.since(before)
 		if len(added) == 0 {
 			if s.era != before.era {
-				matched = slices.DeleteFunc(matched, func(id catalogue.SeriesID) bool { return !s.list.Has(id) })
+				matched = slices.DeleteFunc(matched, func(id catalog.SeriesID) bool { return !s.list.Has(id) })
 			}
 			s.ids = matched
 			return s, nil
@@ -163,7 +163,7 @@ func (t *Table) selectionOf(name metric.Metric) selection {
 }
 
 // since returns the series that are newer than those of before.
-func (s selection) since(before selection) []catalogue.SeriesID {
+func (s selection) since(before selection) []catalog.SeriesID {
 	next, _ := before.list.Next()
 	first, _ := slices.BinarySearch(s.ids, next)
 	return s.ids[first:]
@@ -182,21 +182,21 @@ func (v *View) Span() (from, to int64) { return v.from, v.to }
 func (v *View) Tombstones() []Tombstone { return v.dead }
 
 // Metric returns the metric's number, and whether it has any series with samples, regardless of matchers and range.
-func (v *View) Metric() (id catalogue.MetricID, known bool) { return v.metric, v.live }
+func (v *View) Metric() (id catalog.MetricID, known bool) { return v.metric, v.live }
 
 // Selected returns the selected series, ascending, including those without samples in the view. Callers must not change
 // them.
-func (v *View) Selected() []catalogue.SeriesID { return v.ids }
+func (v *View) Selected() []catalog.SeriesID { return v.ids }
 
 // OfMetric returns all series of the metric, selected or not, ascending. Callers must not change them.
-func (v *View) OfMetric() []catalogue.SeriesID { return v.all }
+func (v *View) OfMetric() []catalog.SeriesID { return v.all }
 
 // Series returns all series of the shard as of the view.
-func (v *View) Series() catalogue.List { return v.list }
+func (v *View) Series() catalog.List { return v.list }
 
 // Fold returns a fold for one of Series in b, a builder for the same query. parts is scratch memory for its tags, and
 // free for reuse afterwards.
-func (v *View) Fold(b *aggregate.Builder, id catalogue.SeriesID, parts *catalogue.Parts) (*aggregate.Fold, error) {
+func (v *View) Fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Parts) (*aggregate.Fold, error) {
 	fold, err := v.fold(b, id, parts)
 	if lead, ok := v.leads[id]; ok && err == nil {
 		fold.Lead(metric.Timestamp(lead.At), lead.Value)
@@ -204,7 +204,7 @@ func (v *View) Fold(b *aggregate.Builder, id catalogue.SeriesID, parts *catalogu
 	return fold, err
 }
 
-func (v *View) fold(b *aggregate.Builder, id catalogue.SeriesID, parts *catalogue.Parts) (*aggregate.Fold, error) {
+func (v *View) fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Parts) (*aggregate.Fold, error) {
 	switch {
 	case v.query.NamesSeries():
 		series, _ := v.list.At(id)
@@ -216,7 +216,7 @@ func (v *View) fold(b *aggregate.Builder, id catalogue.SeriesID, parts *catalogu
 }
 
 // Replacing returns the series, ascending, with samples that may replace rows of the file. Mostly there are none.
-func (v *View) Replacing() (ids []catalogue.SeriesID) {
+func (v *View) Replacing() (ids []catalog.SeriesID) {
 	var w gathered
 	for parts := range v.bySeries() {
 		if marked(parts) {
@@ -236,8 +236,8 @@ type Points struct {
 // Points returns a selected series' samples in memory inside the span, ascending by time, ties in log order, as Resolve
 // returns them: effects is nil, or says which samples replace rows of the file. Both are valid until the next use of
 // scratch. One goroutine at a time may use scratch.
-func (v *View) Points(id catalogue.SeriesID, scratch *Points) (points []Point, effects []Effect) {
-	first, _ := slices.BinarySearchFunc(v.parts, id, func(p part, id catalogue.SeriesID) int { return cmp.Compare(p.series, id) })
+func (v *View) Points(id catalog.SeriesID, scratch *Points) (points []Point, effects []Effect) {
+	first, _ := slices.BinarySearchFunc(v.parts, id, func(p part, id catalog.SeriesID) int { return cmp.Compare(p.series, id) })
 	last := first
 	for last < len(v.parts) && v.parts[last].series == id {
 		last++
@@ -282,7 +282,7 @@ func (v *View) AddTo(ctx context.Context, b *aggregate.Builder) error {
 }
 
 // AddSome is AddTo without the series in but, ascending.
-func (v *View) AddSome(ctx context.Context, b *aggregate.Builder, but []catalogue.SeriesID) error {
+func (v *View) AddSome(ctx context.Context, b *aggregate.Builder, but []catalog.SeriesID) error {
 	if v.live {
 		b.MarkKnown()
 	}

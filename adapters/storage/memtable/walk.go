@@ -8,13 +8,13 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Pinned is the whole content of a table in memory as of one moment. It keeps samples in memory, so drop it after use.
 type Pinned struct {
-	list      catalogue.List
+	list      catalog.List
 	columns   []pinnedColumn // those of one series in log order
 	durable   uint64
 	cutoffs   []int64 // by metric
@@ -32,11 +32,11 @@ type pinnedColumn struct {
 func (p *Pinned) Durable() uint64 { return p.durable }
 
 // Series returns all series of the shard as of the pin.
-func (p *Pinned) Series() catalogue.List { return p.list }
+func (p *Pinned) Series() catalog.List { return p.list }
 
 // Forgets reports whether a row of the file, of a generation up to Durable, must be ignored: it lies before the
 // metric's cut-off, or in the range of a deletion that is not yet applied to the file.
-func (p *Pinned) Forgets(id catalogue.MetricID, at int64) bool {
+func (p *Pinned) Forgets(id catalog.MetricID, at int64) bool {
 	if at < p.cutoffs[id] {
 		return true
 	}
@@ -50,12 +50,12 @@ func (p *Pinned) Forgets(id catalogue.MetricID, at int64) bool {
 
 // Resolved returns one series' samples in memory, as Resolve returns them. They are valid until the next call. One
 // goroutine at a time may call it, and not during Walk.
-func (p *Pinned) Resolved(id catalogue.SeriesID) ([]Point, []Effect) {
+func (p *Pinned) Resolved(id catalog.SeriesID) ([]Point, []Effect) {
 	if !p.sorted {
 		slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int { return cmp.Compare(a.series, b.series) })
 		p.sorted = true
 	}
-	at, _ := slices.BinarySearchFunc(p.columns, id, func(c pinnedColumn, id catalogue.SeriesID) int { return cmp.Compare(c.series, id) })
+	at, _ := slices.BinarySearchFunc(p.columns, id, func(c pinnedColumn, id catalog.SeriesID) int { return cmp.Compare(c.series, id) })
 	n := at
 	for n < len(p.columns) && p.columns[n].series == id {
 		n++
@@ -82,7 +82,7 @@ func (p *Pinned) resolve(columns []pinnedColumn) ([]Point, []Effect) {
 // Walk calls use for every series with samples in memory, in the order of their keys. The samples are sorted by time,
 // ties in log order, and valid until use returns. An error of use stops the iteration. One goroutine at a time may call
 // it.
-func (p *Pinned) Walk(use func(id catalogue.SeriesID, points []Point) error) error {
+func (p *Pinned) Walk(use func(id catalog.SeriesID, points []Point) error) error {
 	p.sorted = false
 	slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int {
 		if a.series == b.series {
@@ -110,7 +110,7 @@ func (p *Pinned) Walk(use func(id catalogue.SeriesID, points []Point) error) err
 // Walk is Pinned.Walk for the current content, with series instead of numbers.
 func (t *Table) Walk(use func(series metric.Series, points []Point) error) error {
 	p := t.Pin()
-	return p.Walk(func(id catalogue.SeriesID, points []Point) error {
+	return p.Walk(func(id catalog.SeriesID, points []Point) error {
 		series, _ := p.list.At(id)
 		return use(series, points)
 	})

@@ -19,7 +19,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -133,7 +132,7 @@ func (s *Service) atLeader(ctx context.Context, call func(cluster.NodeID) error)
 		}
 		select {
 		case <-ctx.Done():
-			return cluster.NodeID{}, ending.Of(ctx, errNoLeader.WithCause(err))
+			return cluster.NodeID{}, outbound.WaitError(ctx, errNoLeader.WithCause(err))
 		case <-s.Timer.After(searchRetryWait):
 		}
 	}
@@ -156,7 +155,7 @@ func (s *Service) awaitViewFor(ctx context.Context, limit time.Duration, shows f
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return ending.Of(ctx, late)
+			return outbound.WaitError(ctx, late)
 		}
 	}
 }

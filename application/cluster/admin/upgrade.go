@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -69,7 +68,7 @@ func (s *Service) allReports(ctx context.Context) ([]outbound.HeardReport, error
 		case <-s.Timer.After(searchRetryWait):
 			continue
 		case <-ctx.Done():
-			return nil, ending.Of(ctx, errNoReports)
+			return nil, outbound.WaitError(ctx, errNoReports)
 		case <-late:
 		}
 		if missing == len(reports) {

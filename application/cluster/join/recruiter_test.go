@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 var errUnreachable = fault.New(fault.Unavailable, "unreachable", "no answer")

@@ -14,7 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/ending"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -243,8 +242,8 @@ func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID,
 // failureOf returns, for operators, why a replica returned no digest or a node did not flush. Internal errors are only in
 // that node's log.
 func failureOf(err error) string {
-	switch f := ending.Fault(err); {
-	case f.Code() == ending.CodeTimeout:
+	switch f := outbound.FaultOf(err); {
+	case f.Code() == outbound.CodeTimeout:
 		return "no answer in time"
 	case f.Kind() != fault.Internal:
 		return f.Message()

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // verifierMocks are the ports of a verifier on node a in a cluster of a, b and c. Each call that a test does not expect

@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
 
 // TryNotifying is the method of inbound.Notifications. The test alert takes the path of a real one: it is sent by the
 // node that would own its group, and by the next one if no receiver accepts it from there. Alerting rules whose alerts
 // cannot go out at all add a failure to the result.
-func (t *Tracker) TryNotifying(ctx context.Context) (answers []notice.Answer, err error) {
+func (t *Tracker) TryNotifying(ctx context.Context) (answers []notification.Answer, err error) {
 	for i, id := range t.Senders() {
 		got, failure := t.c.Peers.At(id).TestAlert(ctx)
 		if i == 0 || failure == nil && (err != nil || anyAccepted(got)) {
@@ -29,11 +29,11 @@ func (t *Tracker) TryNotifying(ctx context.Context) (answers []notice.Answer, er
 	gaps := slices.DeleteFunc(t.View().Gaps(), func(g ownership.Gap) bool { return g.Tasks[ownership.AlertingGroup] == 0 })
 	if len(gaps) > 0 {
 		unassigned := fault.New(fault.Unavailable, "monitoring_unassigned", health.Unassigned(gaps))
-		answers = append(answers, notice.Answer{Receiver: "the cluster", Err: unassigned})
+		answers = append(answers, notification.Answer{Receiver: "the cluster", Err: unassigned})
 	}
 	return answers, nil
 }
 
-func anyAccepted(answers []notice.Answer) bool {
-	return slices.ContainsFunc(answers, func(a notice.Answer) bool { return a.Err == nil })
+func anyAccepted(answers []notification.Answer) bool {
+	return slices.ContainsFunc(answers, func(a notification.Answer) bool { return a.Err == nil })
 }

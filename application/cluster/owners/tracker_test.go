@@ -12,12 +12,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/notice"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 var (
@@ -167,7 +167,7 @@ func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownershi
 	return reports, nil
 }
 
-func (l link) TestAlert(context.Context) ([]notice.Answer, error) {
+func (l link) TestAlert(context.Context) ([]notification.Answer, error) {
 	w := l.from.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,9 +176,9 @@ func (l link) TestAlert(context.Context) ([]notice.Answer, error) {
 	case to.webhook == ownership.Unconfigured:
 		return nil, errors.New("no receiver")
 	case to.refuses:
-		return []notice.Answer{{Err: errors.New("refused " + l.to)}}, nil
+		return []notification.Answer{{Err: errors.New("refused " + l.to)}}, nil
 	}
-	return []notice.Answer{{}}, nil
+	return []notification.Answer{{}}, nil
 }
 
 func TestWorkFollowsConfigurationAndReceivers(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // Check is a question in PromQL with its answer by pod.

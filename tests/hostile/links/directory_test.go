@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and that

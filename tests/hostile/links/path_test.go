@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/adapters/peer/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 )
 
 // between accepts connections for the address target and has somebody on the path handle each. It returns where to connect.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // TestSecretChangesNodeByNode restarts one node after the other with another CLUSTER_SECRET, under load, of which no

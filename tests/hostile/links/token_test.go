@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/cluster/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // TestTokenBringsNoNodeIn uses what a client may hold, the token, to have the cluster take in a node of its own.

@@ -18,10 +18,10 @@ import (
 	aggregate "github.com/raftmetrics/raftmetrics/domain/aggregate"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
+	rawdata "github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	running "github.com/raftmetrics/raftmetrics/domain/query/running"
+	statement "github.com/raftmetrics/raftmetrics/domain/query/statement"
 	rangefunc "github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	rawdata "github.com/raftmetrics/raftmetrics/domain/rawdata"
-	running "github.com/raftmetrics/raftmetrics/domain/running"
-	statement "github.com/raftmetrics/raftmetrics/domain/statement"
 	inbound "github.com/raftmetrics/raftmetrics/ports/inbound"
 	gomock "go.uber.org/mock/gomock"
 )

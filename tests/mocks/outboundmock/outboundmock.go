@@ -16,15 +16,15 @@ import (
 	time "time"
 
 	aggregate "github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	rule "github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
-	consistency "github.com/raftmetrics/raftmetrics/domain/consistency"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
-	notice "github.com/raftmetrics/raftmetrics/domain/notice"
 	ownership "github.com/raftmetrics/raftmetrics/domain/ownership"
+	consistency "github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	rawdata "github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	running "github.com/raftmetrics/raftmetrics/domain/query/running"
 	rangefunc "github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	rawdata "github.com/raftmetrics/raftmetrics/domain/rawdata"
-	rule "github.com/raftmetrics/raftmetrics/domain/rule"
-	running "github.com/raftmetrics/raftmetrics/domain/running"
 	shard "github.com/raftmetrics/raftmetrics/domain/shard"
 	target "github.com/raftmetrics/raftmetrics/domain/target"
 	outbound "github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -1471,10 +1471,10 @@ func (c *MockNodeTargetsCall) DoAndReturn(f func(context.Context) (target.Report
 }
 
 // TestAlert mocks base method.
-func (m *MockNode) TestAlert(ctx context.Context) ([]notice.Answer, error) {
+func (m *MockNode) TestAlert(ctx context.Context) ([]notification.Answer, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "TestAlert", ctx)
-	ret0, _ := ret[0].([]notice.Answer)
+	ret0, _ := ret[0].([]notification.Answer)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -1492,19 +1492,19 @@ type MockNodeTestAlertCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockNodeTestAlertCall) Return(arg0 []notice.Answer, arg1 error) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) Return(arg0 []notification.Answer, arg1 error) *MockNodeTestAlertCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeTestAlertCall) Do(f func(context.Context) ([]notice.Answer, error)) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) Do(f func(context.Context) ([]notification.Answer, error)) *MockNodeTestAlertCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeTestAlertCall) DoAndReturn(f func(context.Context) ([]notice.Answer, error)) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) DoAndReturn(f func(context.Context) ([]notification.Answer, error)) *MockNodeTestAlertCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

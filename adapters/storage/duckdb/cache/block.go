@@ -4,8 +4,8 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Content is the data of one series in a block: Hours, Packs or a rawdata.Column.
@@ -36,15 +36,15 @@ const (
 // Block has one metric's stored data in one window of time, mostly a day, for some series or all. It is immutable.
 type Block[T Content] struct {
 	version Version
-	ids     []catalogue.SeriesID // ascending
-	items   []T                  // by index in ids; zero for a series without samples
-	all     bool                 // series that are not in ids have no samples
+	ids     []catalog.SeriesID // ascending
+	items   []T                // by index in ids; zero for a series without samples
+	all     bool               // series that are not in ids have no samples
 	samples int64
 	bytes   int64
 }
 
 // NewBlock returns a block; ids are ascending. With all, a series not among ids has no samples.
-func NewBlock[T Content](version Version, ids []catalogue.SeriesID, items []T, all bool) *Block[T] {
+func NewBlock[T Content](version Version, ids []catalog.SeriesID, items []T, all bool) *Block[T] {
 	b := &Block[T]{version: version, ids: ids, items: items, all: all}
 	b.bytes = int64(unsafe.Sizeof(*b)) + blockBytes + int64(cap(ids))*int64(unsafe.Sizeof(ids[0])) +
 		int64(cap(items))*int64(unsafe.Sizeof(items[0]))
@@ -92,7 +92,7 @@ type Cursor[T Content] struct {
 func (b *Block[T]) Cursor() Cursor[T] { return Cursor[T]{block: b} }
 
 // Find returns a series' content, nil if it has no samples. known is false if the block has no data about the series.
-func (c *Cursor[T]) Find(id catalogue.SeriesID) (item *T, known bool) {
+func (c *Cursor[T]) Find(id catalog.SeriesID) (item *T, known bool) {
 	b := c.block
 	i := c.next
 	if i >= len(b.ids) || b.ids[i] != id {
@@ -106,7 +106,7 @@ func (c *Cursor[T]) Find(id catalogue.SeriesID) (item *T, known bool) {
 }
 
 // Knows reports whether the block has data about each of ids, ascending.
-func (b *Block[T]) Knows(ids []catalogue.SeriesID) bool {
+func (b *Block[T]) Knows(ids []catalog.SeriesID) bool {
 	if b.all {
 		return true
 	}
@@ -127,7 +127,7 @@ func union[T Content](a, b *Block[T]) *Block[T] {
 	case a.all:
 		return a
 	}
-	ids := make([]catalogue.SeriesID, 0, len(a.ids)+len(b.ids))
+	ids := make([]catalog.SeriesID, 0, len(a.ids)+len(b.ids))
 	items := make([]T, 0, cap(ids))
 	i := 0
 	for j, id := range b.ids {

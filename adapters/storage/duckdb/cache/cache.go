@@ -4,13 +4,13 @@ import (
 	"container/list"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
 // Key identifies a block.
 type Key struct {
 	Owner  uint64 // the file, unique in this process
-	Metric catalogue.MetricID
+	Metric catalog.MetricID
 	Day    int64 // begin of the window, in days since 1970
 	Days   int64 // width of the window
 	kind   kind
@@ -100,7 +100,7 @@ func (c *Cache) Stats() Stats {
 
 // Get returns the block of key if it is valid and has data about ids, ascending; otherwise nil. It evicts an outdated
 // block.
-func Get[T Content](c *Cache, key Key, ids []catalogue.SeriesID, worth func(Version) Validity) *Block[T] {
+func Get[T Content](c *Cache, key Key, ids []catalog.SeriesID, worth func(Version) Validity) *Block[T] {
 	key.kind = kindOf[T]()
 	c.mu.Lock()
 	defer c.mu.Unlock()

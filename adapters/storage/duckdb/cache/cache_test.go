@@ -5,9 +5,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 func is(v cache.Version) func(cache.Version) cache.Validity {
@@ -28,7 +28,7 @@ func columnOf(n int, value float64) rawdata.Column {
 	return rawdata.NewColumn(times, values)
 }
 
-func blockOf(v cache.Version, value float64, n int, ids ...catalogue.SeriesID) *cache.Block[rawdata.Column] {
+func blockOf(v cache.Version, value float64, n int, ids ...catalog.SeriesID) *cache.Block[rawdata.Column] {
 	items := make([]rawdata.Column, len(ids))
 	for i := range items {
 		items[i] = columnOf(n, value)
@@ -44,13 +44,13 @@ func TestCacheAnswersWhatItWasTold(t *testing.T) {
 		c := cache.New(limit)
 		type place struct {
 			key  cache.Key
-			id   catalogue.SeriesID
+			id   catalog.SeriesID
 			kind cache.Version
 		}
 		told := map[place]float64{}
 		version := map[cache.Key]cache.Version{}
 		for step := range rapid.IntRange(1, 60).Draw(t, "steps") {
-			key := cache.Key{Owner: 1, Metric: catalogue.MetricID(rapid.IntRange(0, 3).Draw(t, "metric"))}
+			key := cache.Key{Owner: 1, Metric: catalog.MetricID(rapid.IntRange(0, 3).Draw(t, "metric"))}
 			ids := rapid.SliceOfNDistinct(rapid.Uint32Range(0, 5), 1, 4, rapid.ID).Draw(t, "ids")
 			series := ascending(ids)
 			switch rapid.IntRange(0, 3).Draw(t, "what") {
@@ -82,8 +82,8 @@ func TestCacheAnswersWhatItWasTold(t *testing.T) {
 	})
 }
 
-func ascending(ids []uint32) (series []catalogue.SeriesID) {
-	for id := range catalogue.SeriesID(6) {
+func ascending(ids []uint32) (series []catalog.SeriesID) {
+	for id := range catalog.SeriesID(6) {
 		for _, other := range ids {
 			if uint32(id) == other {
 				series = append(series, id)
@@ -100,7 +100,7 @@ func TestCacheKeepsWhatIsUsed(t *testing.T) {
 	for day := range int64(5) {
 		cache.Put(c, key(day), block(), is(cache.Version{}))
 	}
-	ids := []catalogue.SeriesID{0}
+	ids := []catalog.SeriesID{0}
 	if cache.Get[rawdata.Column](c, key(0), ids, is(cache.Version{})) == nil {
 		t.Fatal("the first block is gone though all fit")
 	}
@@ -117,7 +117,7 @@ func TestCacheKeepsWhatIsUsed(t *testing.T) {
 
 // TestOlderQuestionsLeaveNewerBlocks: a question with an earlier view neither gets a newer block nor removes it.
 func TestOlderQuestionsLeaveNewerBlocks(t *testing.T) {
-	c, key, ids := cache.New(1<<20), cache.Key{Owner: 1}, []catalogue.SeriesID{0}
+	c, key, ids := cache.New(1<<20), cache.Key{Owner: 1}, []catalog.SeriesID{0}
 	newer := func(cache.Version) cache.Validity { return cache.Newer }
 	version := cache.Version{Generation: 2}
 	cache.Put(c, key, blockOf(version, 2, 10, 0), is(version))

@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // Recent is a copy of the newest packs of a file: all with samples from From on, as of a version. It is immutable. Merges keep the
@@ -84,7 +84,7 @@ type gathered struct {
 func (g *gathering) add(p *shardfile.Pack) {
 	begin := len(g.packs)
 	g.packs = binary.LittleEndian.AppendUint64(withRoom(g.packs, packBytes+len(p.Data)), uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
-	g.times, g.packs = g.times.With(p.Span), pack.AppendTo(binary.AppendUvarint(g.packs, uint64(p.Gen)), p.Data)
+	g.times, g.packs = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.packs, uint64(p.Gen)), p.Data)
 	g.places = append(withRoom(g.places, 1), gathered{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.packs))})
 }
 
@@ -142,7 +142,7 @@ func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint
 			var data []byte
 			times := binary.LittleEndian.Uint64(rest)
 			gen, n := binary.Uvarint(rest[8:])
-			if data, rest = pack.Cut(rest[8+n:]); gen > generation || int32(times>>32) > to || int32(times) < from {
+			if data, rest = chunk.Cut(rest[8+n:]); gen > generation || int32(times>>32) > to || int32(times) < from {
 				continue
 			}
 			*p = shardfile.Pack{Of: series, Gen: int64(gen), Row: -int64(len(rest))}

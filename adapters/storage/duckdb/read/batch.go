@@ -6,10 +6,10 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // A file has its packs by day, and PromQL needs them by series. So a scan loads the packs of as many series as fit into
@@ -88,7 +88,7 @@ func (b *batch) appendPacks(packs []shardfile.Pack, s *batchSeries) []shardfile.
 }
 
 // skipFunc reports whether the samples of a series in a span are not needed.
-type skipFunc func(id catalogue.SeriesID, s shardfile.Span) bool
+type skipFunc func(id catalog.SeriesID, s shardfile.Span) bool
 
 // scan adds the series of a selection from its file, or from cached packs. skip may be nil.
 func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc) error {
@@ -180,7 +180,7 @@ func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipF
 }
 
 // needs reports whether the query needs samples of a series in a span.
-func (c *sampleCollector) needs(id catalogue.SeriesID, s shardfile.Span, skip skipFunc) bool {
+func (c *sampleCollector) needs(id catalog.SeriesID, s shardfile.Span, skip skipFunc) bool {
 	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
 }
 

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/allowance"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // sampleBlock has the cached samples of a metric in one window of a file.
@@ -26,7 +26,7 @@ type sampleCollector struct {
 	to       receiver
 	// cachesPacks is set if a scan uses the cache of packs.
 	cachesPacks bool
-	memory      *allowance.Scope
+	memory      *outbound.MemoryScope
 	longest     int // the most samples of a series that memory accounts for
 
 	unpacker
@@ -47,7 +47,7 @@ func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollecto
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
 	c.cachesPacks = p.samples >= s.cacheableSamplesMax() && p.samples*sampleBytesAbout <= s.cacheBytesMax/2 && !p.isPiece
-	c.memory, c.longest = allowance.NewScope(p.memory), freeSamples
+	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }
 
@@ -116,7 +116,7 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 }
 
 // addPacks adds a series whose stored samples are in c.packs. If the receiver defers it, their summary is enough.
-func (c *sampleCollector) addPacks(ctx context.Context, p *selection, id catalogue.SeriesID, stored rawdata.Summary) error {
+func (c *sampleCollector) addPacks(ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -164,7 +164,7 @@ func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []
 }
 
 // finish passes a series on. Its stored samples are either in columns or in c.samples, and get those of the memtable.
-func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalogue.SeriesID, columns []rawdata.Column) error {
+func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.SeriesID, columns []rawdata.Column) error {
 	recent, effects := p.view.Points(id, &c.points)
 	if len(recent) > 0 && c.reaches(columns, recent[0].At) {
 		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))

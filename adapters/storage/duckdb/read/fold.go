@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -58,8 +58,8 @@ type folding struct {
 	builder *aggregate.Builder
 	fold    *aggregate.Fold
 	of      int64 // the series of fold
-	parts   catalogue.Parts
-	scratch *pack.Samples
+	parts   catalog.Parts
+	scratch *chunk.Samples
 }
 
 func (f *folding) sql() (text string, args []any) {

@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // findLeads finds the newest samples before the range where the query needs them, see memtable.Table.FindLeads.
 func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 	for i := range sources {
 		src := sources[i]
-		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalogue.SeriesID, take func(catalogue.SeriesID, []rawdata.Column)) error {
+		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalog.SeriesID, take func(catalog.SeriesID, []rawdata.Column)) error {
 			// The view is newer than the source, and so may be what is in the file.
 			earlier := newSource(src.watched, src.query.Earlier(), past)
 			part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
@@ -30,12 +30,12 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 // leading is the receiver that passes the series of one shard to take, instead of keeping them.
 type leading struct {
 	answering
-	take func(catalogue.SeriesID, []rawdata.Column)
+	take func(catalog.SeriesID, []rawdata.Column)
 }
 
 func (l *leading) defers(int) bool { return false }
 
-func (l *leading) series(_ context.Context, _ int, _ *selection, id catalogue.SeriesID, found rawdata.Series) error {
+func (l *leading) series(_ context.Context, _ int, _ *selection, id catalog.SeriesID, found rawdata.Series) error {
 	l.take(id, found.Columns)
 	return nil
 }

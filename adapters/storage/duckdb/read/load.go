@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -26,7 +26,7 @@ func (f *finder) find(number int64) bool {
 	}
 	f.number, f.selection = number, int(number>>32)
 	var found bool
-	f.index, found = slices.BinarySearch(f.selections[f.selection].ids, catalogue.SeriesID(uint32(number)))
+	f.index, found = slices.BinarySearch(f.selections[f.selection].ids, catalog.SeriesID(uint32(number)))
 	if !found {
 		f.index = -1
 	}

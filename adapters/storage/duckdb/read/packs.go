@@ -4,10 +4,10 @@ import (
 	"context"
 	"math"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // isRecent reports whether the packs of a span are in memory.
@@ -83,7 +83,7 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 }
 
 // eachRecentOf is eachRecent for one series.
-func (p *selection) eachRecentOf(id catalogue.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
+func (p *selection) eachRecentOf(id catalog.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
 	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) })
 }
 

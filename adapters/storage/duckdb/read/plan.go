@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -194,7 +194,7 @@ func (r *collector) scanHours(ctx context.Context, selections []selection, block
 
 func (r *collector) scanSelectionHours(p *selection, blocks []*cache.Block[cache.Hours]) error {
 	var fold *aggregate.Fold
-	var parts catalogue.Parts
+	var parts catalog.Parts
 	grouped, of := len(r.query.GroupBy()) > 0, cursors(blocks)
 	for _, id := range p.ids {
 		if grouped {

@@ -6,12 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // PromQL must get exactly what its engine computes from samples. So a row of hours stands in for them only if it is
@@ -22,10 +22,10 @@ import (
 const rollupRowsMax = 1 << 16
 
 // seriesRollups has the usable rollups of series, ascending.
-type seriesRollups map[catalogue.SeriesID][]rangefunc.Rollup
+type seriesRollups map[catalog.SeriesID][]rangefunc.Rollup
 
 // cover reports whether the rollups of a series stand in for all of a span.
-func (all seriesRollups) cover(id catalogue.SeriesID, s shardfile.Span) bool {
+func (all seriesRollups) cover(id catalog.SeriesID, s shardfile.Span) bool {
 	first, last := shardfile.FloorTo(s.From, shardfile.HourMicros), shardfile.FloorTo(s.To, shardfile.HourMicros)
 	rollups := all[id]
 	i, found := slices.BinarySearchFunc(rollups, first, compareStart)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Samples answers a query for samples from shards, ascending. It returns ErrRewritten if rows were removed meanwhile.
@@ -31,7 +31,7 @@ type receiver interface {
 	// newest takes the series whose newest sample is enough, before the selector's others.
 	newest(selector int, found []rawdata.Series) error
 	// series takes the columns of a series, or its summary. found.Series is not set.
-	series(ctx context.Context, selector int, p *selection, id catalogue.SeriesID, found rawdata.Series) error
+	series(ctx context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error
 	// scan has c read a selection from its file.
 	scan(ctx context.Context, c *sampleCollector, p *selection) error
 	// fork returns an empty receiver for another goroutine, and a function that adds what it got to this one.
@@ -174,7 +174,7 @@ func (a *answering) newest(selector int, found []rawdata.Series) error {
 	return nil
 }
 
-func (a *answering) series(_ context.Context, selector int, p *selection, id catalogue.SeriesID, found rawdata.Series) error {
+func (a *answering) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
 	found.Series, _ = p.view.Series().At(id)
 	err := a.budget.admit(&found)
 	a.answer[selector] = append(a.answer[selector], found)
@@ -219,7 +219,7 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 		p.others = make([]selection, 0, len(all))
 	}
 	for i := range all {
-		var rest []catalogue.SeriesID
+		var rest []catalog.SeriesID
 		if selector.Newest {
 			var found []rawdata.Series
 			if found, rest, err = all[i].shard.Memtable().NewestIn(ctx, q); err != nil {
@@ -236,7 +236,7 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 		src := newSource(all[i], q, view)
 		other := selection{source: src, ids: view.Selected(), spans: src.storedSpans()}
 		if selector.Newest {
-			other.ids = slices.DeleteFunc(slices.Clone(other.ids), func(id catalogue.SeriesID) bool {
+			other.ids = slices.DeleteFunc(slices.Clone(other.ids), func(id catalog.SeriesID) bool {
 				_, left := slices.BinarySearch(rest, id)
 				return !left
 			})

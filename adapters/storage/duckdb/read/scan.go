@@ -5,13 +5,13 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // stepMax is the number of samples that are added at once and between two checks of the context. So many fit into the
@@ -55,7 +55,7 @@ type scanner struct {
 	times  []int64
 	values []float64
 	points memtable.Points
-	parts  catalogue.Parts
+	parts  catalog.Parts
 	stored []memtable.Point
 	both   []memtable.Point
 }
@@ -99,7 +99,7 @@ func cursors[T cache.Content](blocks []*cache.Block[T]) []cache.Cursor[T] {
 // seriesOf adds a series' samples. column returns them for each of the selection's windows, nil for none, and the hours
 // there if they are known.
 func (s *scanner) seriesOf(
-	ctx context.Context, p *selection, id catalogue.SeriesID, windows int,
+	ctx context.Context, p *selection, id catalog.SeriesID, windows int,
 	column func(w int) (*rawdata.Column, *cache.Hours, error),
 ) error {
 	if ctx.Err() != nil {
@@ -139,7 +139,7 @@ func (s *scanner) seriesOf(
 	return s.addPoints(fold, s.recent)
 }
 
-func (s *scanner) fold(p *selection, id catalogue.SeriesID) (*aggregate.Fold, error) {
+func (s *scanner) fold(p *selection, id catalog.SeriesID) (*aggregate.Fold, error) {
 	return p.view.Fold(s.builder, id, &s.parts)
 }
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
@@ -14,16 +14,16 @@ import (
 // selection is the part of one file that a statement reads.
 type selection struct {
 	source
-	ids     []catalogue.SeriesID // of the selected series, ascending; at least one
-	spans   []shardfile.Span     // ascending and disjoint; at least one
-	metrics metrics              // of the series, if they are of several
-	isBatch bool                 // of a scan, see batch.go
+	ids     []catalog.SeriesID // of the selected series, ascending; at least one
+	spans   []shardfile.Span   // ascending and disjoint; at least one
+	metrics metrics            // of the series, if they are of several
+	isBatch bool               // of a scan, see batch.go
 }
 
 // metrics are those whose series a selection has. The zero value means that of its view.
 type metrics struct {
-	ids []catalogue.MetricID // ascending
-	all bool                 // the selection has every series of each
+	ids []catalog.MetricID // ascending
+	all bool               // the selection has every series of each
 }
 
 // statement is a SQL statement over files, and the receiver of its result.
@@ -162,7 +162,7 @@ func (a *parameters) where(p *selection, f filtering) string {
 }
 
 // few returns placeholders for ids. It repeats the last id up to a power of two, to keep the number of texts small.
-func few[T catalogue.SeriesID | catalogue.MetricID](a *parameters, ids []T) string {
+func few[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string {
 	names := make([]string, 0, fewMax)
 	for n := 1; len(names) < len(ids); n *= 2 {
 		for len(names) < n {
@@ -173,12 +173,12 @@ func few[T catalogue.SeriesID | catalogue.MetricID](a *parameters, ids []T) stri
 }
 
 // listed returns a subquery that selects ids.
-func (a *parameters) listed(ids []catalogue.SeriesID) string {
+func (a *parameters) listed(ids []catalog.SeriesID) string {
 	return "SELECT unnest(" + list(a, ids) + ") AS id"
 }
 
 // list binds ids and returns an expression for them.
-func list[T catalogue.SeriesID | catalogue.MetricID](a *parameters, ids []T) string {
+func list[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string {
 	numbers := make([]int64, len(ids))
 	for i, id := range ids {
 		numbers[i] = int64(id)

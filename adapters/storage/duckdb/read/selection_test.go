@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
 // TestFewTextsForFewSeries checks that every series is selected, and that there are few different texts.
 func TestFewTextsForFewSeries(t *testing.T) {
 	texts := map[string]bool{}
-	var ids []catalogue.SeriesID
-	for n := range catalogue.SeriesID(fewMax) {
+	var ids []catalog.SeriesID
+	for n := range catalog.SeriesID(fewMax) {
 		ids = append(ids, 3*n)
 		var a parameters
 		text := few(&a, ids)
@@ -26,7 +26,7 @@ func TestFewTextsForFewSeries(t *testing.T) {
 			}
 		}
 		for _, arg := range a {
-			if id, _ := arg.(int64); !slices.Contains(ids, catalogue.SeriesID(id)) {
+			if id, _ := arg.(int64); !slices.Contains(ids, catalog.SeriesID(id)) {
 				t.Errorf("%d series: %v names one more", n+1, a)
 			}
 		}

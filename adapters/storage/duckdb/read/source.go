@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -18,7 +18,7 @@ type source struct {
 	query   aggregate.Query
 	view    *memtable.View
 	extent  *shardfile.Extent
-	metric  catalogue.MetricID
+	metric  catalog.MetricID
 	recent  *cache.Recent
 	durable uint64 // the newest generation that is read from the file
 }
@@ -159,8 +159,8 @@ func (src *source) selections() (together, apart selection) {
 }
 
 // withoutSeries returns the elements of all that are not in some. Both are ascending.
-func withoutSeries(all, some []catalogue.SeriesID) []catalogue.SeriesID {
-	left := make([]catalogue.SeriesID, 0, len(all))
+func withoutSeries(all, some []catalog.SeriesID) []catalog.SeriesID {
+	left := make([]catalog.SeriesID, 0, len(all))
 	for _, id := range all {
 		if len(some) > 0 && some[0] == id {
 			some = some[1:]

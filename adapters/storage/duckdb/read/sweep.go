@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
 )
 
 // Sweep answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
@@ -23,7 +23,7 @@ func (s *Reader) Sweep(ctx context.Context, shards []Shard, q rangefunc.Query, h
 type sweeping struct {
 	query   rangefunc.Query
 	builder *rangefunc.Builder
-	tags    catalogue.Parts
+	tags    catalog.Parts
 	rollups seriesRollups // of the series that are being scanned and have not been added yet
 }
 
@@ -45,7 +45,7 @@ func (w *sweeping) newest(part int, found []rawdata.Series) error {
 	return nil
 }
 
-func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalogue.SeriesID, found rawdata.Series) error {
+func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
 	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
 	delete(w.rollups, id)
 	return w.add(part, series, func() error { return context.Cause(ctx) })

@@ -4,10 +4,10 @@ import (
 	"context"
 	"math"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // uncachedSamplesMax bounds the samples read at once for a query that needs them in order and that the cache cannot answer.
@@ -66,7 +66,7 @@ func (r *collector) scanUncached(ctx context.Context, selections []selection, ov
 }
 
 // withSeries returns the selection with these of its series.
-func (p *selection) withSeries(ids []catalogue.SeriesID) selection {
+func (p *selection) withSeries(ids []catalog.SeriesID) selection {
 	some := *p
 	some.ids = ids
 	return some

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // errTooMany ends a read that has found more samples than it may.
@@ -61,7 +61,7 @@ func (p *selection) hull() []shardfile.Window {
 // unpacker has the memory for unpacking.
 type unpacker struct {
 	sorter  shardfile.Sorter
-	samples pack.Samples
+	samples chunk.Samples
 }
 
 var unpackers = sync.Pool{New: func() any { return new(unpacker) }}

@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -17,13 +17,13 @@ import (
 // eraser removes samples from a file, in one transaction, and updates rollups and runs. The row counts of runs stay
 // exact; their first and last times become bounds.
 type eraser struct {
-	ctx     context.Context //nolint:containedctx // lives for one transaction
-	conn    *engine.Conn
-	catalog string
-	format  Format
-	runs    map[runKey]*Run
-	erased  int64 // number of samples
-	renewed bool  // runs were merged
+	ctx      context.Context //nolint:containedctx // lives for one transaction
+	conn     *engine.Conn
+	database string
+	format   Format
+	runs     map[runKey]*Run
+	erased   int64 // number of samples
+	renewed  bool  // runs were merged
 }
 
 // runKey identifies a run by its generation and the begin of its window.
@@ -31,13 +31,13 @@ type runKey struct{ gen, since int64 }
 
 func (r Run) key() runKey { return runKey{r.Gen, r.span().From} }
 
-func newEraser(ctx context.Context, c *engine.Conn, catalog string) (*eraser, error) {
-	runs, err := LoadRuns(ctx, c, catalog)
+func newEraser(ctx context.Context, c *engine.Conn, database string) (*eraser, error) {
+	runs, err := LoadRuns(ctx, c, database)
 	if err != nil {
 		return nil, err
 	}
-	e := &eraser{ctx: ctx, conn: c, catalog: catalog, runs: make(map[runKey]*Run, len(runs))}
-	if e.format, _, _, err = identity(ctx, c, catalog); err != nil {
+	e := &eraser{ctx: ctx, conn: c, database: database, runs: make(map[runKey]*Run, len(runs))}
+	if e.format, _, _, err = identity(ctx, c, database); err != nil {
 		return nil, err
 	}
 	for i := range runs {
@@ -48,7 +48,7 @@ func newEraser(ctx context.Context, c *engine.Conn, catalog string) (*eraser, er
 
 // source returns the samples of runs, of the series that where selects.
 func (e *eraser) source(runs []Run, where string, args ...any) Source {
-	return Source{Catalog: e.catalog, Runs: runs, Where: where, Args: args, Stream: e.conn.Stream}
+	return Source{Catalog: e.database, Runs: runs, Where: where, Args: args, Stream: e.conn.Stream}
 }
 
 // runsIn returns the runs that may still have samples in s.
@@ -67,15 +67,15 @@ func (e *eraser) finish() error {
 	if e.erased == 0 && !e.renewed {
 		return nil
 	}
-	if err := e.conn.Exec(e.ctx, "DELETE FROM "+e.catalog+".runs"); err != nil {
+	if err := e.conn.Exec(e.ctx, "DELETE FROM "+e.database+".runs"); err != nil {
 		return err
 	}
-	return e.writeRuns(e.catalog)
+	return e.writeRuns(e.database)
 }
 
 // writeRuns adds the runs that still have rows to the file catalog.
-func (e *eraser) writeRuns(catalog string) error {
-	return writeRuns(e.ctx, e.conn, catalog, e.runsIn(Always))
+func (e *eraser) writeRuns(database string) error {
+	return writeRuns(e.ctx, e.conn, database, e.runsIn(Always))
 }
 
 func (e *eraser) exec(text string, args ...any) error {
@@ -119,7 +119,7 @@ var rollups = []struct {
 }{{"hours", HourMicros}, {"minutes", MinuteMicros}}
 
 // ofMetrics returns the condition that selects the rows of metrics, and the value of its parameter.
-func ofMetrics(metrics []catalogue.MetricID) (where string, value any) {
+func ofMetrics(metrics []catalog.MetricID) (where string, value any) {
 	if len(metrics) == 1 { // A comparison lets DuckDB skip blocks, a join does not.
 		return "metric_id = $1", int64(metrics[0])
 	}
@@ -191,7 +191,7 @@ func (e *eraser) eraseWindows(s Span, where string, args []any) error {
 	}
 	for i := 0; i < len(rollups) && e.erased > erased; i++ {
 		r := rollups[i]
-		text := fmt.Sprintf("DELETE FROM %s.%s WHERE %s AND bucket >= %d AND bucket <= %d", e.catalog, r.table, where, s.From, s.To-r.width+1)
+		text := fmt.Sprintf("DELETE FROM %s.%s WHERE %s AND bucket >= %d AND bucket <= %d", e.database, r.table, where, s.From, s.To-r.width+1)
 		if err := e.exec(text, args...); err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func (e *eraser) eraseWindows(s Span, where string, args []any) error {
 
 // deleteRows deletes the rows of a form that where selects, and counts their samples.
 func (e *eraser) deleteRows(f Form, where string, args []any) error {
-	from, erased := " FROM "+f.Table(e.catalog)+" WHERE "+where, e.erased
+	from, erased := " FROM "+f.Table(e.database)+" WHERE "+where, e.erased
 	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args, func(chunk engine.Chunk) error {
 		since, counts := chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range chunk.Int64s(0) {
@@ -220,12 +220,12 @@ func (e *eraser) deleteRows(f Form, where string, args []any) error {
 // restoreNewest updates the newest samples of series that may have lost theirs.
 func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	selected, metrics := ofMetrics(x.Metrics)
-	series := "series_id IN (SELECT id FROM " + e.catalog + ".series WHERE " + selected + ")"
+	series := "series_id IN (SELECT id FROM " + e.database + ".series WHERE " + selected + ")"
 	if x.From <= int64(metric.TimestampMin) { // A newest sample after the range is still the newest.
-		return e.exec("DELETE FROM "+e.catalog+".newest WHERE ts <= $2 AND "+series, metrics, x.To)
+		return e.exec("DELETE FROM "+e.database+".newest WHERE ts <= $2 AND "+series, metrics, x.To)
 	}
 	var lost []int64
-	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.catalog+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
+	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.database+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
 		[]any{metrics, x.From, x.To}, func(chunk engine.Chunk) error {
 			lost = append(lost, chunk.Int64s(0)...)
 			return nil
@@ -233,7 +233,7 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	if err != nil || len(lost) == 0 {
 		return err
 	}
-	if err := e.exec("DELETE FROM "+e.catalog+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))", lost); err != nil {
+	if err := e.exec("DELETE FROM "+e.database+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))", lost); err != nil {
 		return err
 	}
 	left := e.source(e.runsIn(Always), selected+" AND series_id IN (SELECT unnest($2::BIGINT[]))", metrics, lost)

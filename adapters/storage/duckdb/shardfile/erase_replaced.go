@@ -5,16 +5,16 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // replacer removes the rows of a file that newer samples replace. It records which of those samples are unchanged: the
 // file has exactly one sample with their time, and an equal value.
 type replacer struct {
 	*eraser
-	list      catalogue.List
+	list      catalog.List
 	stored    []Span      // see spans
 	batch     []replacing // by series and time
 	sorter    Sorter
@@ -43,7 +43,7 @@ type replacing struct {
 const replacingMin, replacingMax = 1 << 16, 1 << 20
 
 // series adds the replacing samples of the next series; its parameters are those of memtable.EachResolved.
-func (r *replacer) series(id catalogue.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
+func (r *replacer) series(id catalog.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
 	metric := r.list.MetricOf(id)
 	for i, effect := range effects {
 		if effect == memtable.Adds {
@@ -90,7 +90,7 @@ func (r *replacer) replaced(packs []Pack) (doomed []Span, err error) {
 	}
 	batch := r.batch[from(packs[0].Of):from(packs[0].Of+1)]
 	var found []replacing
-	err = r.sorter.Each(packs, func(s pack.Samples) error {
+	err = r.sorter.Each(packs, func(s chunk.Samples) error {
 		for i, at := range s.Times {
 			for len(batch) > 0 && batch[0].point.At < at {
 				batch = batch[1:]

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 )
 
 // Single samples are removed by writing all others of their series and run anew, with their rollups. So these keep their order.
@@ -69,10 +69,10 @@ func (e *eraser) deleteSeries(left []remainder) error {
 	of := map[target]*keys{}
 	for _, l := range left {
 		window, at := l.run.span(), l.packs[0].Of
-		targets := []target{{l.run.Form.Table(e.catalog), "since", "since"}}
+		targets := []target{{l.run.Form.Table(e.database), "since", "since"}}
 		begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)
 		for _, r := range rollups {
-			targets = append(targets, target{e.catalog + "." + r.table, "bucket", begin})
+			targets = append(targets, target{e.database + "." + r.table, "bucket", begin})
 		}
 		for _, t := range targets {
 			k := cmp.Or(of[t], &keys{})
@@ -93,15 +93,15 @@ func (e *eraser) deleteSeries(left []remainder) error {
 
 // rewrite writes the samples of left that are not doomed.
 func (e *eraser) rewrite(left []remainder) (err error) {
-	w := newRunWriter(e.ctx, e.conn, e.catalog)
+	w := newRunWriter(e.ctx, e.conn, e.database)
 	defer func() { _, err = w.close(err) }()
 	var sorter Sorter
-	var kept pack.Samples
+	var kept chunk.Samples
 	for _, l := range left {
 		if err := w.begin(*l.run); err != nil {
 			return err
 		}
-		err := sorter.Each(l.packs, func(s pack.Samples) error {
+		err := sorter.Each(l.packs, func(s chunk.Samples) error {
 			kept.Reset()
 			for i, at := range s.Times {
 				if !overlaps(l.doomed, Span{From: at, To: at}) {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -23,9 +23,9 @@ type Flushed struct {
 // WriteFlush writes a cut and its generations, ascending. It skips generations that the file already has. The caller
 // provides the transaction.
 func WriteFlush(
-	ctx context.Context, c *engine.Conn, catalog string, cut outbound.AppliedState, frozen []*memtable.Generation,
+	ctx context.Context, c *engine.Conn, database string, cut outbound.AppliedState, frozen []*memtable.Generation,
 ) (done Flushed, err error) {
-	if done.State, err = ReadState(ctx, c, catalog); err != nil {
+	if done.State, err = ReadState(ctx, c, database); err != nil {
 		return Flushed{}, err
 	}
 	durable := done.State.Generation
@@ -33,23 +33,23 @@ func WriteFlush(
 	done.State.AppliedState = cut
 	if len(fresh) > 0 {
 		last := fresh[len(fresh)-1]
-		if done.Erased, err = writeGenerations(ctx, c, catalog, &done.State, fresh); err != nil {
+		if done.Erased, err = writeGenerations(ctx, c, database, &done.State, fresh); err != nil {
 			return Flushed{}, err
 		}
 		done.State.Generation, done.State.Retention = last.Last(), last.Retention().Encode()
 	}
-	if done.Runs, err = LoadRuns(ctx, c, catalog); err != nil {
+	if done.Runs, err = LoadRuns(ctx, c, database); err != nil {
 		return Flushed{}, err
 	}
-	if err := writePages(ctx, c, catalog, cut.Pages); err != nil {
+	if err := writePages(ctx, c, database, cut.Pages); err != nil {
 		return Flushed{}, err
 	}
-	return done, writeState(ctx, c, catalog, done.State)
+	return done, writeState(ctx, c, database, done.State)
 }
 
 // newest is the newest sample of a series in one flush.
 type newest struct {
-	series catalogue.SeriesID
+	series catalog.SeriesID
 	Newest
 }
 
@@ -58,7 +58,7 @@ var negativeZero = math.Float64frombits(math.Float64bits(metric.NaN) + 1)
 
 // writeNewest adds rows to the table newest.
 func (e *eraser) writeNewest(all []newest) error {
-	return appendRows(e.ctx, e.conn, e.catalog, "newest", len(all), func(b engine.Batch, first, rows int) {
+	return appendRows(e.ctx, e.conn, e.database, "newest", len(all), func(b engine.Batch, first, rows int) {
 		ids, times, values, gens := b.Int64s(0), b.Int64s(1), b.Float64s(2), b.Int64s(3)
 		for row, n := range all[first : first+rows] {
 			ids[row], times[row], values[row], gens[row] = int64(n.series), n.At, n.Value, n.gen
@@ -71,14 +71,14 @@ func (e *eraser) writeNewest(all []newest) error {
 
 // writeGenerations writes generations, and reports whether it removed rows of the file. It updates the next numbers of
 // state.
-func writeGenerations(ctx context.Context, c *engine.Conn, catalog string, state *State, generations []*memtable.Generation) (erased bool, err error) {
+func writeGenerations(ctx context.Context, c *engine.Conn, database string, state *State, generations []*memtable.Generation) (erased bool, err error) {
 	last := generations[len(generations)-1]
 	list := last.Series()
-	before, err := countRows(ctx, c, catalog)
+	before, err := countRows(ctx, c, database)
 	if err != nil {
 		return false, err
 	}
-	e, err := newEraser(ctx, c, catalog)
+	e, err := newEraser(ctx, c, database)
 	if err != nil {
 		return false, err
 	}
@@ -89,17 +89,17 @@ func writeGenerations(ctx context.Context, c *engine.Conn, catalog string, state
 	}
 	runs, observed, err := writeSamples(e, generations, extent, unchanged)
 	if err == nil {
-		err = writeRuns(ctx, c, catalog, runs)
+		err = writeRuns(ctx, c, database, runs)
 	}
 	if err != nil {
 		return false, fmt.Errorf("samples: %w", err)
 	}
-	if err := writeSeries(ctx, c, catalog, list, before, state); err != nil {
+	if err := writeSeries(ctx, c, database, list, before, state); err != nil {
 		return false, fmt.Errorf("series: %w", err)
 	}
 	err = e.writeNewest(observed)
 	if err == nil && before.newest+len(observed) > newestRowsPerSeries*max(list.Stored(), engine.RowsMax()) {
-		err = compactNewest(ctx, c, catalog)
+		err = compactNewest(ctx, c, database)
 	}
 	if err != nil {
 		return false, fmt.Errorf("newest samples: %w", err)
@@ -130,11 +130,11 @@ func eraseFor(e *eraser, generations []*memtable.Generation, replacing bool) (un
 const newestRowsPerSeries = 4
 
 // compactNewest deletes all but the newest row of each series.
-func compactNewest(ctx context.Context, c *engine.Conn, catalog string) error {
-	return c.Exec(ctx, "DELETE FROM "+catalog+".newest WHERE rowid NOT IN ("+newestRows(catalog)+")")
+func compactNewest(ctx context.Context, c *engine.Conn, database string) error {
+	return c.Exec(ctx, "DELETE FROM "+database+".newest WHERE rowid NOT IN ("+newestRows(database)+")")
 }
 
 // newestRows selects the newest row of each series.
-func newestRows(catalog string) string {
-	return "SELECT arg_max(rowid, {'ts': ts, 'gen': gen}) FROM " + catalog + ".newest GROUP BY series_id"
+func newestRows(database string) string {
+	return "SELECT arg_max(rowid, {'ts': ts, 'gen': gen}) FROM " + database + ".newest GROUP BY series_id"
 }

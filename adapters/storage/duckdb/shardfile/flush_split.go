@@ -7,9 +7,9 @@ import (
 	"sort"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // writeSamples appends the samples of generations, except the unchanged ones (see eraseFor), as one run per window. It
@@ -23,7 +23,7 @@ func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable
 		Hours:   e.format < FormatPacks || isHourly(extent),
 		Minutes: int64(extent.Samples) >= minutesDensityMin*extent.SeriesMinutes,
 	}
-	w := newRunWriter(e.ctx, e.conn, e.catalog)
+	w := newRunWriter(e.ctx, e.conn, e.database)
 	o := newWindowSplitter(w, last.Series(), layoutOf(extent, last.Retention(), e.runs, time.Now().UnixMicro()))
 	o.unchanged, o.run = unchanged, Run{Gen: int64(last.Last()), Form: e.format.form(), Rollups: by}
 	o.observed = make([]newest, 0, extent.Series)
@@ -51,13 +51,13 @@ func isHourly(e memtable.Extent) bool { return int64(e.Samples)*60 >= hoursDensi
 type windowSplitter struct {
 	writer   *runWriter
 	run      Run // what all runs have in common
-	list     catalogue.List
+	list     catalog.List
 	layout   layout
 	observed []newest
 
 	unchanged []bool // of the replacing samples that are still to come
 	scratch   []memtable.Point
-	samples   pack.Samples
+	samples   chunk.Samples
 
 	current Window // the one that is being written
 	begun   bool
@@ -66,17 +66,17 @@ type windowSplitter struct {
 
 // laterWindow has the samples of a window that is written later.
 type laterWindow struct {
-	series []catalogue.SeriesID
+	series []catalog.SeriesID
 	counts []int
 	points []memtable.Point
 }
 
-func newWindowSplitter(w *runWriter, list catalogue.List, l layout) *windowSplitter {
+func newWindowSplitter(w *runWriter, list catalog.List, l layout) *windowSplitter {
 	return &windowSplitter{writer: w, list: list, layout: l, later: map[Window]*laterWindow{}}
 }
 
 // resolved adds the next series without its unchanged samples.
-func (o *windowSplitter) resolved(id catalogue.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
+func (o *windowSplitter) resolved(id catalog.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
 	if effects != nil {
 		counting := o.scratch[:0]
 		for i, p := range points {
@@ -98,7 +98,7 @@ func (o *windowSplitter) resolved(id catalogue.SeriesID, points []memtable.Point
 }
 
 // series adds the samples of the next series, at least one, sorted.
-func (o *windowSplitter) series(id catalogue.SeriesID, points []memtable.Point) error {
+func (o *windowSplitter) series(id catalog.SeriesID, points []memtable.Point) error {
 	newestPoint := points[len(points)-1]
 	o.observed = append(o.observed, newest{series: id, Newest: Newest{Point: newestPoint, gen: o.run.Gen}})
 	if !o.begun {
@@ -147,7 +147,7 @@ func (o *windowSplitter) begin(w Window) error {
 	return o.writer.begin(o.run)
 }
 
-func (o *windowSplitter) write(id catalogue.SeriesID, points []memtable.Point) error {
+func (o *windowSplitter) write(id catalog.SeriesID, points []memtable.Point) error {
 	for some := range slices.Chunk(points, waitingMax) {
 		memtable.SetSamples(&o.samples, some)
 		if err := o.writer.add(PlaceOf(o.list.MetricOf(id), id), o.samples); err != nil {
@@ -157,7 +157,7 @@ func (o *windowSplitter) write(id catalogue.SeriesID, points []memtable.Point) e
 	return nil
 }
 
-func (o *windowSplitter) keep(in Window, id catalogue.SeriesID, points []memtable.Point) {
+func (o *windowSplitter) keep(in Window, id catalog.SeriesID, points []memtable.Point) {
 	w := o.later[in]
 	if w == nil {
 		w = &laterWindow{}

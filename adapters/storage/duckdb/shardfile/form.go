@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Form is how a run has its samples. Readers get Packs of both forms.
@@ -24,8 +24,8 @@ var Forms = [...]Form{AsPoints, AsPacks}
 
 // Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since and
 // until. The last two are the first and the last instant of the run's window.
-func (f Form) Table(catalog string) string {
-	return catalog + [...]string{AsPoints: ".points", AsPacks: ".packs"}[f]
+func (f Form) Table(database string) string {
+	return database + [...]string{AsPoints: ".points", AsPacks: ".packs"}[f]
 }
 
 // Columns returns the columns that a Scanner needs behind the first one, which is Pack.Of.
@@ -53,7 +53,7 @@ type Pack struct {
 
 // SetData sets the data and what follows from it.
 func (p *Pack) SetData(data []byte) error {
-	h, err := pack.HeadOf(data)
+	h, err := chunk.HeadOf(data)
 	if err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
 	}
@@ -62,15 +62,15 @@ func (p *Pack) SetData(data []byte) error {
 }
 
 // Samples returns the samples in the pack's span, in the memory of scratch.
-func (p *Pack) Samples(scratch *pack.Samples) (pack.Samples, error) {
+func (p *Pack) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
 	if err := scratch.Unpack(p.Data); err != nil {
-		return pack.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
+		return chunk.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
 	}
 	return scratch.Between(p.From, p.To), nil
 }
 
 // appendTo appends the samples in the pack's span, without some that lie between windows.
-func (p *Pack) appendTo(samples *pack.Samples, windows rawdata.Windows) error {
+func (p *Pack) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
 	n := samples.Len()
 	if err := samples.AppendPack(p.Data, windows); err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
@@ -100,7 +100,7 @@ func (f Form) Scanner(use func(*Pack) error) func(engine.Chunk) error {
 type scanner struct {
 	use     func(*Pack) error
 	current Pack
-	encoder pack.Encoder
+	encoder chunk.Encoder
 }
 
 func (s *scanner) pass(p Pack, data []byte) error {

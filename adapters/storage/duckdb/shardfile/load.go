@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -13,18 +13,18 @@ import (
 
 // LoadSeries restores the stored series and metrics in table, under their numbers. It works in chunks, since the keys of
 // a million series take several times the memory of the series.
-func LoadSeries(ctx context.Context, c *engine.Conn, catalog string, state State, table *memtable.Table) error {
-	if err := loadMetrics(ctx, c, catalog, table); err != nil {
+func LoadSeries(ctx context.Context, c *engine.Conn, database string, state State, table *memtable.Table) error {
+	if err := loadMetrics(ctx, c, database, table); err != nil {
 		return err
 	}
 	next := int64(0)
-	var ids []catalogue.SeriesID
+	var ids []catalog.SeriesID
 	var keys []string
 	var metrics []int64
-	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+catalog+".series ORDER BY id", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+database+".series ORDER BY id", nil, func(chunk engine.Chunk) error {
 		ids, keys = ids[:0], keys[:0]
 		for row, id := range chunk.Int64s(0) {
-			ids, keys = append(ids, catalogue.SeriesID(id)), append(keys, chunk.Text(2, row))
+			ids, keys = append(ids, catalog.SeriesID(id)), append(keys, chunk.Text(2, row))
 			next = id + 1
 		}
 		metrics = chunk.Int64s(1)
@@ -42,23 +42,23 @@ func LoadSeries(ctx context.Context, c *engine.Conn, catalog string, state State
 	if err != nil {
 		return fmt.Errorf("read series: %w", err)
 	}
-	list := table.Restored(catalogue.SeriesID(state.NextSeries), catalogue.MetricID(state.NextMetric))
+	list := table.Restored(catalog.SeriesID(state.NextSeries), catalog.MetricID(state.NextMetric))
 	if state.NextSeries == 0 && int64(list.Stored()) != next || state.NextSeries > 0 && next > int64(state.NextSeries) {
 		return fmt.Errorf("%d series up to number %d, the next is %d: %w", list.Stored(), next-1, state.NextSeries, ErrContent)
 	}
 	return nil
 }
 
-func loadMetrics(ctx context.Context, c *engine.Conn, catalog string, table *memtable.Table) error {
-	err := c.Query(ctx, "SELECT id, name FROM "+catalog+".metrics ORDER BY id", nil, func(chunk engine.Chunk) error {
-		var ids []catalogue.MetricID
+func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
+	err := c.Query(ctx, "SELECT id, name FROM "+database+".metrics ORDER BY id", nil, func(chunk engine.Chunk) error {
+		var ids []catalog.MetricID
 		var names []metric.Metric
 		for row, id := range chunk.Int64s(0) {
 			name, err := metric.New(chunk.Text(1, row))
 			if err != nil {
 				return fmt.Errorf("metric %d: %w: %w", id, ErrContent, err)
 			}
-			ids, names = append(ids, catalogue.MetricID(id)), append(names, name)
+			ids, names = append(ids, catalog.MetricID(id)), append(names, name)
 		}
 		if err := table.RestoreMetrics(ids, names); err != nil {
 			return fmt.Errorf("%w: %w", ErrContent, err)
@@ -72,19 +72,19 @@ func loadMetrics(ctx context.Context, c *engine.Conn, catalog string, table *mem
 }
 
 // LoadNewest restores the newest sample of every series. Each flush has written one for each of its series.
-func LoadNewest(ctx context.Context, c *engine.Conn, catalog string, table *memtable.Table) error {
+func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
 	series := table.Series()
-	err := c.Query(ctx, "SELECT series_id, ts, value FROM "+catalog+".newest ORDER BY gen", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil, func(chunk engine.Chunk) error {
 		ids, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Float64s(2)
 		for row, id := range ids {
-			if id < 0 || id > math.MaxUint32 || !series.Has(catalogue.SeriesID(id)) {
+			if id < 0 || id > math.MaxUint32 || !series.Has(catalog.SeriesID(id)) {
 				return fmt.Errorf("newest sample of series %d: %w", id, ErrContent)
 			}
 			p := memtable.Point{At: times[row], Value: values[row]}
 			if p.Equal(memtable.Point{At: p.At, Value: negativeZero}) {
 				p.Value = math.Copysign(0, -1)
 			}
-			table.Observe(catalogue.SeriesID(id), p)
+			table.Observe(catalog.SeriesID(id), p)
 		}
 		return nil
 	})
@@ -95,15 +95,15 @@ func LoadNewest(ctx context.Context, c *engine.Conn, catalog string, table *memt
 }
 
 // ReadThrough reads every column of every table, so that DuckDB checks all blocks, and returns the state.
-func ReadThrough(ctx context.Context, c *engine.Conn, catalog string, format Format) (State, error) {
+func ReadThrough(ctx context.Context, c *engine.Conn, database string, format Format) (State, error) {
 	for _, t := range tables {
 		if !hasTable(format, t.name) {
 			continue
 		}
-		text := "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM " + catalog + "." + t.name
+		text := "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM " + database + "." + t.name
 		if err := c.Query(ctx, text, nil, nil); err != nil {
 			return State{}, fmt.Errorf("read through: %w", err)
 		}
 	}
-	return ReadState(ctx, c, catalog)
+	return ReadState(ctx, c, database)
 }

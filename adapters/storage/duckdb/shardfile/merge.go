@@ -17,15 +17,15 @@ type Expiry struct {
 
 // Merge drops expired days, and replaces the runs of each element of merges by one run. It returns all runs of the
 // file, and the number of dropped samples. The caller provides the transaction.
-func Merge(ctx context.Context, c *engine.Conn, catalog string, merges [][]Run, expired []Expiry) (runs []Run, dropped int64, err error) {
-	e, err := newEraser(ctx, c, catalog)
+func Merge(ctx context.Context, c *engine.Conn, database string, merges [][]Run, expired []Expiry) (runs []Run, dropped int64, err error) {
+	e, err := newEraser(ctx, c, database)
 	if err != nil {
 		return nil, 0, err
 	}
 	if err := e.mergeAll(merges, expired); err != nil {
 		return nil, 0, err
 	}
-	runs, err = LoadRuns(ctx, c, catalog)
+	runs, err = LoadRuns(ctx, c, database)
 	return runs, e.erased, err
 }
 
@@ -37,7 +37,7 @@ func (e *eraser) mergeAll(merges [][]Run, expired []Expiry) error {
 	}
 	lastRows := map[Form]int64{}
 	for _, f := range formsOf(slices.Concat(merges...)) {
-		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.catalog), nil, func(chunk engine.Chunk) error {
+		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.database), nil, func(chunk engine.Chunk) error {
 			lastRows[f] = chunk.Int64s(0)[0]
 			return nil
 		})

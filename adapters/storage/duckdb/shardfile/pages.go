@@ -19,8 +19,8 @@ const (
 )
 
 // SelectPage returns the statement that reads page $1. PageRows collects its result.
-func SelectPage(catalog string) string {
-	return "SELECT bytes, a, b, c, d FROM " + catalog + ".page_rows WHERE number = $1"
+func SelectPage(database string) string {
+	return "SELECT bytes, a, b, c, d FROM " + database + ".page_rows WHERE number = $1"
 }
 
 // PageRows collects the rows of one page.
@@ -53,9 +53,9 @@ func (p *PageRows) Page() ([]byte, error) {
 }
 
 // ListPages returns the numbers of the pages that a file has, ascending.
-func ListPages(ctx context.Context, c *engine.Conn, catalog string) ([]int64, error) {
+func ListPages(ctx context.Context, c *engine.Conn, database string) ([]int64, error) {
 	var numbers []int64
-	err := c.Query(ctx, "SELECT number FROM "+catalog+".pages ORDER BY number", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT number FROM "+database+".pages ORDER BY number", nil, func(chunk engine.Chunk) error {
 		numbers = append(numbers, chunk.Int64s(0)...)
 		return nil
 	})
@@ -66,8 +66,8 @@ func ListPages(ctx context.Context, c *engine.Conn, catalog string) ([]int64, er
 }
 
 // writePages adds and deletes pages so that the file has exactly those of a state, ascending.
-func writePages(ctx context.Context, c *engine.Conn, catalog string, pages []outbound.Page) error {
-	stored, err := ListPages(ctx, c, catalog)
+func writePages(ctx context.Context, c *engine.Conn, database string, pages []outbound.Page) error {
+	stored, err := ListPages(ctx, c, database)
 	if err != nil {
 		return err
 	}
@@ -87,10 +87,10 @@ func writePages(ctx context.Context, c *engine.Conn, catalog string, pages []out
 		_, found := slices.BinarySearch(kept, n)
 		return found
 	})
-	if err := dropPages(ctx, c, catalog, gone); err != nil {
+	if err := dropPages(ctx, c, database, gone); err != nil {
 		return fmt.Errorf("drop pages: %w", err)
 	}
-	err = appendRows(ctx, c, catalog, "pages", len(added), func(b engine.Batch, first, rows int) {
+	err = appendRows(ctx, c, database, "pages", len(added), func(b engine.Batch, first, rows int) {
 		numbers := b.Int64s(0)
 		for row, p := range added[first : first+rows] {
 			numbers[row] = int64(p.Number)
@@ -98,7 +98,7 @@ func writePages(ctx context.Context, c *engine.Conn, catalog string, pages []out
 	})
 	for _, p := range added {
 		if err == nil {
-			err = appendPage(ctx, c, catalog, p)
+			err = appendPage(ctx, c, database, p)
 		}
 	}
 	if err != nil {
@@ -107,22 +107,22 @@ func writePages(ctx context.Context, c *engine.Conn, catalog string, pages []out
 	return nil
 }
 
-func dropPages(ctx context.Context, c *engine.Conn, catalog string, gone []int64) error {
+func dropPages(ctx context.Context, c *engine.Conn, database string, gone []int64) error {
 	if len(gone) == 0 {
 		return nil
 	}
 	where := " WHERE number >= $1 AND number <= $2 AND number IN (SELECT unnest($3::BIGINT[]))"
 	for _, table := range []string{"pages", "page_rows"} {
-		if err := c.Query(ctx, "DELETE FROM "+catalog+"."+table+where, []any{gone[0], gone[len(gone)-1], gone}, nil); err != nil {
+		if err := c.Query(ctx, "DELETE FROM "+database+"."+table+where, []any{gone[0], gone[len(gone)-1], gone}, nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func appendPage(ctx context.Context, c *engine.Conn, catalog string, p outbound.Page) error {
+func appendPage(ctx context.Context, c *engine.Conn, database string, p outbound.Page) error {
 	rows := max(1, (len(p.Data)+pageRowBytes-1)/pageRowBytes)
-	return appendRows(ctx, c, catalog, "page_rows", rows, func(b engine.Batch, first, rows int) {
+	return appendRows(ctx, c, database, "page_rows", rows, func(b engine.Batch, first, rows int) {
 		numbers, sizes := b.Int64s(0), b.Int64s(1)
 		words := [pageRowWords][]int64{b.Int64s(2), b.Int64s(3), b.Int64s(4), b.Int64s(5)}
 		for row := range rows {

@@ -18,7 +18,7 @@ const (
 
 // LoadMetrics sets the metrics of those runs of a file that have no hours. known are earlier runs of the file, which are not
 // read again. If there are too many samples to read, the runs of the oldest generations get no list.
-func LoadMetrics(ctx context.Context, c *engine.Conn, catalog string, runs, known []Run) error {
+func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, known []Run) error {
 	missing := withoutMetrics(runs, known)
 	if len(missing) == 0 {
 		return nil
@@ -27,7 +27,7 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, catalog string, runs, know
 	for _, r := range missing {
 		of[r.key()] = r
 	}
-	text := "SELECT gen, since, metric_id FROM " + catalog + ".packs WHERE gen >= $1 AND gen <= $2"
+	text := "SELECT gen, since, metric_id FROM " + database + ".packs WHERE gen >= $1 AND gen <= $2"
 	err := c.Stream(ctx, text, []any{missing[len(missing)-1].Gen, missing[0].Gen}, func(chunk engine.Chunk) error {
 		gens, since, metrics := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range gens {

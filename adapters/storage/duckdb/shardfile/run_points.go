@@ -1,6 +1,6 @@
 package shardfile
 
-import "github.com/raftmetrics/raftmetrics/adapters/storage/pack"
+import "github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 
 // pointWriter writes runs AsPoints.
 //
@@ -13,7 +13,7 @@ type pointWriter struct {
 	common int64 // the unit of the series with regular times so far; 0 before the first
 }
 
-func (w *pointWriter) add(r *Run, at Place, s pack.Samples) error {
+func (w *pointWriter) add(r *Run, at Place, s chunk.Samples) error {
 	window := r.span()
 	unit := w.unitFor(s.Times, window.From)
 	shift := w.count.shift(s.Times, window.From, unit)

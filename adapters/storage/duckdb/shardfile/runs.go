@@ -120,9 +120,9 @@ func FloorTo(at, width int64) int64 {
 }
 
 // LoadRuns reads the runs of a file.
-func LoadRuns(ctx context.Context, c *engine.Conn, catalog string) ([]Run, error) {
+func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, error) {
 	var runs []Run
-	text := "SELECT gen, day, days, rows, min_ts, max_ts, minutes FROM " + catalog + ".runs"
+	text := "SELECT gen, day, days, rows, min_ts, max_ts, minutes FROM " + database + ".runs"
 	err := c.Query(ctx, text, nil, func(chunk engine.Chunk) error {
 		for row := range chunk.Rows() {
 			form, rolled := Form(chunk.Int64s(6)[row]/formStep), chunk.Int64s(6)[row]%formStep
@@ -141,8 +141,8 @@ func LoadRuns(ctx context.Context, c *engine.Conn, catalog string) ([]Run, error
 }
 
 // writeRuns adds runs to the table of runs.
-func writeRuns(ctx context.Context, c *engine.Conn, catalog string, runs []Run) error {
-	return appendRows(ctx, c, catalog, "runs", len(runs), func(b engine.Batch, first, rows int) {
+func writeRuns(ctx context.Context, c *engine.Conn, database string, runs []Run) error {
+	return appendRows(ctx, c, database, "runs", len(runs), func(b engine.Batch, first, rows int) {
 		for row, r := range runs[first : first+rows] {
 			for column, value := range []int64{r.Gen, r.Day, r.Days, r.Rows, r.From, r.To, int64(r.Form)*formStep + r.number()} {
 				b.Int64s(column)[row] = value

@@ -86,45 +86,45 @@ var tables = []struct{ name, columns string }{
 }
 
 // Attach attaches a file as catalog. Empty options open an existing file for writing.
-func Attach(ctx context.Context, c *engine.Conn, file, catalog, options string) error {
+func Attach(ctx context.Context, c *engine.Conn, file, database, options string) error {
 	if options == "" {
 		options = groupOption
 	}
-	return c.Exec(ctx, "ATTACH "+engine.QuoteText(file)+" AS "+catalog+" ("+options+")")
+	return c.Exec(ctx, "ATTACH "+engine.QuoteText(file)+" AS "+database+" ("+options+")")
 }
 
 // Detach detaches a file, if it is attached.
-func Detach(ctx context.Context, c *engine.Conn, catalog string) error {
-	return c.Exec(context.WithoutCancel(ctx), "DETACH DATABASE IF EXISTS "+catalog)
+func Detach(ctx context.Context, c *engine.Conn, database string) error {
+	return c.Exec(context.WithoutCancel(ctx), "DETACH DATABASE IF EXISTS "+database)
 }
 
 // Checkpoint writes all committed changes into the file itself. It is a forced one, which waits for short locks such as
 // those of pragma_database_size on all files; a plain one would fail then. Neither disturbs other transactions.
-func Checkpoint(ctx context.Context, c *engine.Conn, catalog string) error {
-	return c.Exec(ctx, "FORCE CHECKPOINT "+catalog)
+func Checkpoint(ctx context.Context, c *engine.Conn, database string) error {
+	return c.Exec(ctx, "FORCE CHECKPOINT "+database)
 }
 
 // CreateTables fills a new file.
-func CreateTables(ctx context.Context, c *engine.Conn, catalog, cluster string, id shard.ID, format Format) error {
+func CreateTables(ctx context.Context, c *engine.Conn, database, cluster string, id shard.ID, format Format) error {
 	return c.Transact(ctx, func() error {
-		if err := create(ctx, c, catalog, 0, format); err != nil {
+		if err := create(ctx, c, database, 0, format); err != nil {
 			return err
 		}
-		if err := c.Query(ctx, "INSERT INTO "+catalog+".meta VALUES ($1, $2, $3)",
+		if err := c.Query(ctx, "INSERT INTO "+database+".meta VALUES ($1, $2, $3)",
 			[]any{int64(format), cluster, int64(id)}, nil); err != nil {
 			return err
 		}
-		return writeState(ctx, c, catalog, State{})
+		return writeState(ctx, c, database, State{})
 	})
 }
 
 // create creates the tables that one format has and an earlier one, 0 for none, has not.
-func create(ctx context.Context, c *engine.Conn, catalog string, from, to Format) error {
+func create(ctx context.Context, c *engine.Conn, database string, from, to Format) error {
 	for _, t := range tables {
 		if hasTable(from, t.name) || !hasTable(to, t.name) {
 			continue
 		}
-		if err := c.Exec(ctx, "CREATE TABLE "+catalog+"."+t.name+" ("+t.columns+")"); err != nil {
+		if err := c.Exec(ctx, "CREATE TABLE "+database+"."+t.name+" ("+t.columns+")"); err != nil {
 			return err
 		}
 	}
@@ -135,8 +135,8 @@ func create(ctx context.Context, c *engine.Conn, catalog string, from, to Format
 var ErrContent = errors.New("the tables contradict each other")
 
 // CheckIdentity returns the format of a file. It refuses one of an unknown format, or of another cluster or shard.
-func CheckIdentity(ctx context.Context, c *engine.Conn, catalog, cluster string, id shard.ID) (Format, error) {
-	format, of, number, err := identity(ctx, c, catalog)
+func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string, id shard.ID) (Format, error) {
+	format, of, number, err := identity(ctx, c, database)
 	switch {
 	case err != nil:
 		return 0, err
@@ -151,9 +151,9 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, catalog, cluster string,
 }
 
 // identity returns the format of a file, and whose it is.
-func identity(ctx context.Context, c *engine.Conn, catalog string) (format Format, cluster string, id int64, err error) {
+func identity(ctx context.Context, c *engine.Conn, database string) (format Format, cluster string, id int64, err error) {
 	rows := 0
-	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+catalog+".meta", nil, func(chunk engine.Chunk) error {
+	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+database+".meta", nil, func(chunk engine.Chunk) error {
 		rows += chunk.Rows()
 		format, cluster, id = Format(chunk.Int64s(0)[0]), chunk.Text(1, 0), chunk.Int64s(2)[0]
 		return nil
@@ -166,15 +166,15 @@ func identity(ctx context.Context, c *engine.Conn, catalog string) (format Forma
 
 // ChangeCluster makes the file of a shard of cluster from the first file of that shard in cluster to. It removes the Raft
 // configuration, whose replicas the new cluster does not have.
-func ChangeCluster(ctx context.Context, c *engine.Conn, catalog string, id shard.ID, from, to string) error {
-	format, err := CheckIdentity(ctx, c, catalog, from, id)
+func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shard.ID, from, to string) error {
+	format, err := CheckIdentity(ctx, c, database, from, id)
 	if err != nil {
 		return err
 	}
-	if err := Upgrade(ctx, c, catalog, format, FormatPlain); err != nil {
+	if err := Upgrade(ctx, c, database, format, FormatPlain); err != nil {
 		return err
 	}
-	state, err := ReadState(ctx, c, catalog)
+	state, err := ReadState(ctx, c, database)
 	if err != nil {
 		return err
 	}
@@ -184,33 +184,33 @@ func ChangeCluster(ctx context.Context, c *engine.Conn, catalog string, id shard
 	}
 	state.Membership, state.Retention = nil, retention.OfNewCluster().Encode()
 	err = c.Transact(ctx, func() error {
-		if err := c.Query(ctx, "UPDATE "+catalog+".meta SET cluster = $1", []any{to}, nil); err != nil {
+		if err := c.Query(ctx, "UPDATE "+database+".meta SET cluster = $1", []any{to}, nil); err != nil {
 			return err
 		}
-		return writeState(ctx, c, catalog, state)
+		return writeState(ctx, c, database, state)
 	})
 	if err != nil {
 		return fmt.Errorf("change the cluster: %w", err)
 	}
-	return Checkpoint(context.WithoutCancel(ctx), c, catalog)
+	return Checkpoint(context.WithoutCancel(ctx), c, database)
 }
 
 // Upgrade brings a file from its format to a later one, in one transaction and a checkpoint. It only adds tables: samples stay as
 // they are until they are merged.
-func Upgrade(ctx context.Context, c *engine.Conn, catalog string, from, to Format) error {
+func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Format) error {
 	if from >= to {
 		return nil
 	}
 	err := c.Transact(ctx, func() error {
-		if err := create(ctx, c, catalog, from, to); err != nil {
+		if err := create(ctx, c, database, from, to); err != nil {
 			return err
 		}
-		return c.Query(ctx, "UPDATE "+catalog+".meta SET format = $1", []any{int64(to)}, nil)
+		return c.Query(ctx, "UPDATE "+database+".meta SET format = $1", []any{int64(to)}, nil)
 	})
 	if err != nil {
 		return fmt.Errorf("bring to format %d: %w", to, err)
 	}
-	return Checkpoint(context.WithoutCancel(ctx), c, catalog)
+	return Checkpoint(context.WithoutCancel(ctx), c, database)
 }
 
 // addedIn has the formats that have added tables.
@@ -222,20 +222,20 @@ func hasTable(format Format, table string) bool {
 }
 
 // writeState replaces the state record.
-func writeState(ctx context.Context, c *engine.Conn, catalog string, r State) error {
-	if err := c.Exec(ctx, "DELETE FROM "+catalog+".state"); err != nil {
+func writeState(ctx context.Context, c *engine.Conn, database string, r State) error {
+	if err := c.Exec(ctx, "DELETE FROM "+database+".state"); err != nil {
 		return fmt.Errorf("clear state: %w", err)
 	}
-	if err := c.Query(ctx, "INSERT INTO "+catalog+".state VALUES ($1)", []any{r.encode()}, nil); err != nil {
+	if err := c.Query(ctx, "INSERT INTO "+database+".state VALUES ($1)", []any{r.encode()}, nil); err != nil {
 		return fmt.Errorf("write state: %w", err)
 	}
 	return nil
 }
 
 // ReadState returns the state record of the last flush.
-func ReadState(ctx context.Context, c *engine.Conn, catalog string) (State, error) {
+func ReadState(ctx context.Context, c *engine.Conn, database string) (State, error) {
 	var records []string
-	err := c.Query(ctx, "SELECT record FROM "+catalog+".state", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT record FROM "+database+".state", nil, func(chunk engine.Chunk) error {
 		for row := range chunk.Rows() {
 			records = append(records, chunk.Text(0, row))
 		}
@@ -253,13 +253,13 @@ func ReadState(ctx context.Context, c *engine.Conn, catalog string) (State, erro
 // rowCounts are the numbers of rows that a flush needs.
 type rowCounts struct{ series, metrics, newest int }
 
-func countRows(ctx context.Context, c *engine.Conn, catalog string) (rowCounts, error) {
+func countRows(ctx context.Context, c *engine.Conn, database string) (rowCounts, error) {
 	var n rowCounts
 	for _, t := range []struct {
 		name string
 		rows *int
 	}{{"series", &n.series}, {"metrics", &n.metrics}, {"newest", &n.newest}} {
-		err := c.Query(ctx, "SELECT count(*) FROM "+catalog+"."+t.name, nil, func(chunk engine.Chunk) error {
+		err := c.Query(ctx, "SELECT count(*) FROM "+database+"."+t.name, nil, func(chunk engine.Chunk) error {
 			*t.rows = int(chunk.Int64s(0)[0])
 			return nil
 		})
@@ -271,11 +271,11 @@ func countRows(ctx context.Context, c *engine.Conn, catalog string) (rowCounts, 
 }
 
 // appendRows appends count rows in batches. fill sets the first rows of b to the table's new rows from first on.
-func appendRows(ctx context.Context, c *engine.Conn, catalog, table string, count int, fill func(b engine.Batch, first, rows int)) error {
+func appendRows(ctx context.Context, c *engine.Conn, database, table string, count int, fill func(b engine.Batch, first, rows int)) error {
 	if count == 0 {
 		return nil
 	}
-	a, err := c.Appender(catalog, table)
+	a, err := c.Appender(database, table)
 	if err != nil {
 		return err
 	}

@@ -4,47 +4,47 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 )
 
 // writeSeries makes the file's series and metrics those of list. before has the file's rows, state its next numbers.
-func writeSeries(ctx context.Context, c *engine.Conn, catalog string, list catalogue.List, before rowCounts, state *State) error {
-	firstSeries, firstMetric := catalogue.SeriesID(before.series), catalogue.MetricID(before.metrics)
+func writeSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List, before rowCounts, state *State) error {
+	firstSeries, firstMetric := catalog.SeriesID(before.series), catalog.MetricID(before.metrics)
 	if state.NextSeries > 0 {
-		firstSeries, firstMetric = catalogue.SeriesID(state.NextSeries), catalogue.MetricID(state.NextMetric)
+		firstSeries, firstMetric = catalog.SeriesID(state.NextSeries), catalog.MetricID(state.NextMetric)
 	}
 	nextSeries, nextMetric := list.Next()
-	var added []catalogue.SeriesID
+	var added []catalog.SeriesID
 	for id := firstSeries; id < nextSeries; id++ {
 		if list.Has(id) {
 			added = append(added, id)
 		}
 	}
-	if err := addSeries(ctx, c, catalog, list, added); err != nil {
+	if err := addSeries(ctx, c, database, list, added); err != nil {
 		return err
 	}
-	var names []catalogue.MetricID
+	var names []catalog.MetricID
 	for id := firstMetric; id < nextMetric; id++ {
 		if list.HasMetric(id) {
 			names = append(names, id)
 		}
 	}
-	if err := addMetrics(ctx, c, catalog, list, names); err != nil {
+	if err := addMetrics(ctx, c, database, list, names); err != nil {
 		return err
 	}
 	if list.Stored() < int(nextSeries) {
 		state.NextSeries, state.NextMetric = uint64(nextSeries), uint64(nextMetric)
 	}
 	if before.series+len(added) > list.Stored() {
-		return removeSeries(ctx, c, catalog, list)
+		return removeSeries(ctx, c, database, list)
 	}
 	return nil
 }
 
-func addSeries(ctx context.Context, c *engine.Conn, catalog string, list catalogue.List, added []catalogue.SeriesID) error {
+func addSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.SeriesID) error {
 	var key []byte
-	return appendRows(ctx, c, catalog, "series", len(added), func(b engine.Batch, first, rows int) {
+	return appendRows(ctx, c, database, "series", len(added), func(b engine.Batch, first, rows int) {
 		ids, metrics := b.Int64s(0), b.Int64s(1)
 		for row, id := range added[first : first+rows] {
 			ids[row], metrics[row] = int64(id), int64(list.MetricOf(id))
@@ -54,8 +54,8 @@ func addSeries(ctx context.Context, c *engine.Conn, catalog string, list catalog
 	})
 }
 
-func addMetrics(ctx context.Context, c *engine.Conn, catalog string, list catalogue.List, added []catalogue.MetricID) error {
-	return appendRows(ctx, c, catalog, "metrics", len(added), func(b engine.Batch, first, rows int) {
+func addMetrics(ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.MetricID) error {
+	return appendRows(ctx, c, database, "metrics", len(added), func(b engine.Batch, first, rows int) {
 		ids := b.Int64s(0)
 		for row, id := range added[first : first+rows] {
 			ids[row] = int64(id)
@@ -66,11 +66,11 @@ func addMetrics(ctx context.Context, c *engine.Conn, catalog string, list catalo
 
 // removeSeries deletes the series that list lacks, with their newest samples, and metrics that have no others. Their
 // samples are deleted or expired already.
-func removeSeries(ctx context.Context, c *engine.Conn, catalog string, list catalogue.List) error {
+func removeSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List) error {
 	var gone []int64
-	err := c.Query(ctx, "SELECT id FROM "+catalog+".series", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT id FROM "+database+".series", nil, func(chunk engine.Chunk) error {
 		for _, id := range chunk.Int64s(0) {
-			if !list.Has(catalogue.SeriesID(id)) {
+			if !list.Has(catalog.SeriesID(id)) {
 				gone = append(gone, id)
 			}
 		}
@@ -79,12 +79,12 @@ func removeSeries(ctx context.Context, c *engine.Conn, catalog string, list cata
 	if err != nil {
 		return fmt.Errorf("find removed series: %w", err)
 	}
-	if err := c.Query(ctx, "DELETE FROM "+catalog+".series WHERE id IN (SELECT unnest($1::BIGINT[]))", []any{gone}, nil); err != nil {
+	if err := c.Query(ctx, "DELETE FROM "+database+".series WHERE id IN (SELECT unnest($1::BIGINT[]))", []any{gone}, nil); err != nil {
 		return fmt.Errorf("remove series: %w", err)
 	}
 	for _, text := range []string{
-		"DELETE FROM " + catalog + ".newest WHERE series_id NOT IN (SELECT id FROM " + catalog + ".series)",
-		"DELETE FROM " + catalog + ".metrics WHERE id NOT IN (SELECT metric_id FROM " + catalog + ".series)",
+		"DELETE FROM " + database + ".newest WHERE series_id NOT IN (SELECT id FROM " + database + ".series)",
+		"DELETE FROM " + database + ".metrics WHERE id NOT IN (SELECT metric_id FROM " + database + ".series)",
 	} {
 		if err := c.Exec(ctx, text); err != nil {
 			return fmt.Errorf("remove what belongs to removed series: %w", err)

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
-	"github.com/raftmetrics/raftmetrics/domain/rawdata"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Sorter puts the samples of a series' packs in order. It keeps memory from call to call.
 type Sorter struct {
-	unpacked pack.Samples
-	waiting  pack.Samples // in order; the next pack may have earlier ones
-	origins  []*Pack      // of waiting
+	unpacked chunk.Samples
+	waiting  chunk.Samples // in order; the next pack may have earlier ones
+	origins  []*Pack       // of waiting
 }
 
 // Each calls use with the samples of packs, piece by piece: by time, ties in log order. A piece is not empty, and valid until
 // use returns. It sorts packs.
-func (s *Sorter) Each(packs []Pack, use func(pack.Samples) error) error {
+func (s *Sorter) Each(packs []Pack, use func(chunk.Samples) error) error {
 	SortPacks(packs)
 	s.waiting.Reset()
 	s.origins = s.origins[:0]
@@ -46,7 +46,7 @@ func (s *Sorter) Each(packs []Pack, use func(pack.Samples) error) error {
 }
 
 // Append appends to samples those of packs, as Each orders them. It may leave out samples that lie between windows.
-func (s *Sorter) Append(samples *pack.Samples, packs []Pack, windows rawdata.Windows) error {
+func (s *Sorter) Append(samples *chunk.Samples, packs []Pack, windows rawdata.Windows) error {
 	SortPacks(packs)
 	for len(packs) > 0 {
 		n, end := 1, packs[0].To
@@ -57,7 +57,7 @@ func (s *Sorter) Append(samples *pack.Samples, packs []Pack, windows rawdata.Win
 		if n == 1 {
 			err = packs[0].appendTo(samples, windows)
 		} else {
-			err = s.Each(packs[:n], func(some pack.Samples) error { samples.Append(some); return nil })
+			err = s.Each(packs[:n], func(some chunk.Samples) error { samples.Append(some); return nil })
 		}
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func SortPacks(packs []Pack) {
 }
 
 // insert merges the samples of a pack into those that wait, from the end.
-func (s *Sorter) insert(more pack.Samples, of *Pack) {
+func (s *Sorter) insert(more chunk.Samples, of *Pack) {
 	old := s.waiting.Len() - 1
 	s.waiting.Append(more)
 	times, values := s.waiting.Times, s.waiting.Values

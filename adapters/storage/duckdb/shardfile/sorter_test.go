@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // TestSorterIsAStableSort has packs in any order, narrowed to a span, whose values are their places in the log.
@@ -19,7 +19,7 @@ func TestSorterIsAStableSort(t *testing.T) {
 		var packs []Pack
 		var want, got []memtable.Point
 		for n := range rapid.Int64Range(0, 8).Draw(t, "packs") {
-			var s pack.Samples
+			var s chunk.Samples
 			at := rapid.Int64Range(0, 40).Draw(t, "first")
 			for i, step := range rapid.SliceOfN(rapid.Int64Range(0, 5), 1, 8).Draw(t, "steps") {
 				at += step
@@ -27,14 +27,14 @@ func TestSorterIsAStableSort(t *testing.T) {
 					want = append(want, memtable.Point{At: at, Value: s.Values[i]})
 				}
 			}
-			for h, data := range new(pack.Encoder).Packs(s.Times, s.Values) {
+			for h, data := range new(chunk.Encoder).Packs(s.Times, s.Values) {
 				if span, some := in.Intersect(Span{From: h.First, To: h.Last}); some {
 					packs = append(packs, Pack{Gen: n / 3, Row: n % 3, Span: span, Data: data})
 				}
 			}
 		}
 		slices.SortStableFunc(want, func(a, b memtable.Point) int { return cmp.Compare(a.At, b.At) })
-		err := sorter.Each(rapid.Permutation(packs).Draw(t, "order"), func(s pack.Samples) error {
+		err := sorter.Each(rapid.Permutation(packs).Draw(t, "order"), func(s chunk.Samples) error {
 			for i, at := range s.Times {
 				got = append(got, memtable.Point{At: at, Value: s.Values[i]})
 			}

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalogue"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/pack"
 )
 
 // Place is where a series stands in the order of a file: the number of its metric in the upper half, its own in the lower.
@@ -21,12 +21,12 @@ type Place = int64
 const placeSQL = "(metric_id << 32) + series_id"
 
 // PlaceOf returns the place of a series.
-func PlaceOf(metric catalogue.MetricID, series catalogue.SeriesID) Place {
+func PlaceOf(metric catalog.MetricID, series catalog.SeriesID) Place {
 	return int64(metric)<<32 | int64(series)
 }
 
 // SeriesAt returns the series of a place.
-func SeriesAt(p Place) catalogue.SeriesID { return catalogue.SeriesID(uint32(p)) }
+func SeriesAt(p Place) catalog.SeriesID { return catalog.SeriesID(uint32(p)) }
 
 func metricAt(p Place) int64 { return p >> 32 }
 
@@ -166,11 +166,11 @@ func (s Source) Series(ctx context.Context) (series [][]Pack, err error) {
 }
 
 // InOrder reads all packs, and then calls use with their samples by series, as Sorter.Each does.
-func (s Source) InOrder(ctx context.Context, use func(Place, pack.Samples) error) error {
+func (s Source) InOrder(ctx context.Context, use func(Place, chunk.Samples) error) error {
 	series, err := s.Series(ctx)
 	var sorter Sorter
 	for i := 0; i < len(series) && err == nil; i++ {
-		err = sorter.Each(series[i], func(some pack.Samples) error { return use(series[i][0].Of, some) })
+		err = sorter.Each(series[i], func(some chunk.Samples) error { return use(series[i][0].Of, some) })
 	}
 	return err
 }
@@ -194,9 +194,9 @@ type Newest struct {
 }
 
 // Newest returns the newest sample in spans, ascending and disjoint, of each series that has one.
-func (s Source) Newest(ctx context.Context, spans []Span) (map[catalogue.SeriesID]Newest, error) {
-	found := map[catalogue.SeriesID]Newest{}
-	var scratch pack.Samples
+func (s Source) Newest(ctx context.Context, spans []Span) (map[catalog.SeriesID]Newest, error) {
+	found := map[catalog.SeriesID]Newest{}
+	var scratch chunk.Samples
 	return found, s.Each(ctx, func(p *Pack) error {
 		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !overlaps(spans, p.Span) {
 			return nil

@@ -11,9 +11,9 @@ import (
 // tableWriter appends rows to one table, in the transaction of its connection. It costs nothing until the first row. The
 // caller must call close.
 type tableWriter struct {
-	ctx            context.Context //nolint:containedctx // lives for one flush or merge
-	conn           *engine.Conn
-	catalog, table string
+	ctx             context.Context //nolint:containedctx // lives for one flush or merge
+	conn            *engine.Conn
+	database, table string
 
 	appender *engine.Appender
 	columns  [][]int64 // of the batch
@@ -43,7 +43,7 @@ func (w *tableWriter) blob(data []byte) { w.appender.Batch().SetBytes(len(w.colu
 // next begins a batch.
 func (w *tableWriter) next(columns int) (err error) {
 	if w.appender == nil {
-		w.appender, err = w.conn.Appender(w.catalog, w.table)
+		w.appender, err = w.conn.Appender(w.database, w.table)
 	} else {
 		err = w.appender.Append(w.ctx, w.rows)
 	}

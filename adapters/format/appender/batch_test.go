@@ -1,0 +1,150 @@
+package appender_test
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// rig is a batch whose observations are kept, unless failure is set.
+type rig struct {
+	*appender.Batch
+	observations []metric.Observation
+	failure      error
+}
+
+func newRig(t *testing.T) *rig {
+	t.Helper()
+	known, err := appender.NewKnown()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &rig{Batch: appender.NewBatch(known)}
+}
+
+// begin starts a request at a time.
+func (rg *rig) begin(now time.Time) {
+	rg.Reset()
+	rg.observations = nil
+	rg.Begin(now, metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+		if rg.failure == nil {
+			rg.observations = append(rg.observations, req.Observations...)
+		}
+		return inbound.RecordReply{}, rg.failure
+	})
+}
+
+// TestMetadataIsStoredOnceAnHour: clients send it all the time.
+func TestMetadataIsStoredOnceAnHour(t *testing.T) {
+	rg := newRig(t)
+	hour := time.Unix(0, 0).Add(24 * time.Hour)
+	about := prompb.MetricMetadata{MetricFamilyName: "latency_bucket", Type: prompb.MetricMetadata_HISTOGRAM, Help: "How long."}
+	other := about
+	other.Help = "How long it took."
+	for i, c := range []struct {
+		at      time.Duration
+		about   prompb.MetricMetadata
+		failure error
+		stored  int
+	}{
+		{time.Minute, about, errors.New("no leader"), 0},
+		{time.Minute, about, nil, 1},
+		{59 * time.Minute, about, nil, 0},
+		{59 * time.Minute, other, nil, 1},
+		{61 * time.Minute, about, nil, 1},
+	} {
+		rg.failure = c.failure
+		rg.begin(hour.Add(c.at))
+		for range 3 { // as in a request with three series of the metric
+			if err := rg.Metadata(c.about); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := rg.Flush(); !errors.Is(err, c.failure) {
+			t.Errorf("%d: %v, want %v", i, err, c.failure)
+		}
+		if got := rg.Stored()[appender.Metadata]; got != c.stored {
+			t.Errorf("%d: stored %d times, want %d", i, got, c.stored)
+		}
+		if c.stored > 0 {
+			first := rg.observations[0].At(0)
+			if first.Series().Key() != `__metadata__{__metric__="latency"}` || !first.Timestamp().Time().Equal(hour.Add(c.at).Truncate(time.Hour)) {
+				t.Errorf("%d: stored as %s at %s", i, first.Series().Key(), first.Timestamp())
+			}
+		}
+	}
+}
+
+// TestExemplarsOfOneMillisecondAreKept: native histograms often have several.
+func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
+	rg := newRig(t)
+	rg.begin(time.Unix(0, 0))
+	series, err := rg.Series(appender.AppendLabel(nil, "__name__", "latency"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const many = 1000 // more than fit
+	for i := range many {
+		if err := rg.Exemplar(series, prompb.Exemplar{Value: float64(i), Timestamp: 5000}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := rg.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	var times []int64
+	var values []float64
+	for _, o := range rg.observations {
+		times, values = append(times, int64(o.At(0).Timestamp())), append(values, o.At(0).Value())
+	}
+	var found int
+	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewColumn(times, values)}}, func(e *prompb.Exemplar) bool {
+		if e.Value != float64(found) || e.Timestamp != 5000 {
+			t.Errorf("exemplar %d is %v", found, e)
+		}
+		found++
+		return true
+	})
+	refused, why := rg.Refused()
+	if found < 100 || found != rg.Stored()[appender.Exemplar] || found+refused[appender.Exemplar] != many || why == nil {
+		t.Errorf("%d exemplars are found, %d were stored, %d refused: %v", found, rg.Stored()[appender.Exemplar], refused[appender.Exemplar], why)
+	}
+}
+
+func TestLongLabelsAreRecordedInSeveralWrites(t *testing.T) {
+	const count, writeBytesMax = 600, 16 << 20
+	rg := newRig(t)
+	rg.Begin(time.Now(), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+		size := 0
+		for _, o := range req.Observations {
+			size += len(o.Series().Key())
+		}
+		if size > writeBytesMax {
+			t.Errorf("a write has %d bytes of keys", size)
+		}
+		return inbound.RecordReply{}, nil
+	})
+	long := appender.AppendLabel(nil, "note", strings.Repeat("x", 64<<10))
+	for i := range count {
+		series, err := rg.NewSeries(appender.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := rg.Number(series, 1, 1, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := rg.Flush(); err != nil || rg.Stored()[appender.Number] != count {
+		t.Errorf("stored %v, %v, want %d", rg.Stored(), err, count)
+	}
+}

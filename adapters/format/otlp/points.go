@@ -1,0 +1,269 @@
+package otlp
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/prompb"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+	common "go.opentelemetry.io/proto/otlp/common/v1"
+	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	nanosPerMilli = 1_000_000
+	// exemplarRunesMax bounds the labels of an exemplar, as OpenMetrics does. Attributes beyond it are left out.
+	exemplarRunesMax = 128
+	// zeroThreshold is how small values are that count as zero in an exponential histogram.
+	zeroThreshold = 1e-128
+)
+
+// point is what all data points have.
+type point interface {
+	GetAttributes() []*common.KeyValue
+	GetTimeUnixNano() uint64
+	GetFlags() uint32
+}
+
+// timeOf returns the time of p. SDKs always set it; where somebody else did not, p is as old as the request.
+func (d *Decoder) timeOf(p point) int64 {
+	if p.GetTimeUnixNano() == 0 {
+		return d.now
+	}
+	return int64(p.GetTimeUnixNano()) / nanosPerMilli
+}
+
+// noteTimes widens the time of the present resource to that of its data points, and returns their number.
+func noteTimes[P point](d *Decoder, points []P) int {
+	for _, p := range points {
+		d.first, d.end = min(d.first, d.timeOf(p)), max(d.end, d.timeOf(p))
+	}
+	return len(points)
+}
+
+// next begins a data point.
+func (d *Decoder) next() {
+	d.points++
+	d.batch.Of(d.points)
+}
+
+// begin reads what p has in common with others. It returns false if p cannot be stored.
+func (d *Decoder) begin(p point, kind appender.Kind) (at int64, ok bool) {
+	d.next()
+	at = d.timeOf(p)
+	if err := d.setLabels(p.GetAttributes()); err != nil {
+		d.batch.Refuse(kind, err)
+		return at, false
+	}
+	return at, true
+}
+
+// present returns number, or the stale marker if p says that there is no value any more.
+func present(p point, number float64) float64 {
+	if p.GetFlags()&uint32(metrics.DataPointFlags_DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK) != 0 {
+		return metric.StaleMarker
+	}
+	return number
+}
+
+func (d *Decoder) addPoints(name string, m *metrics.Metric) error {
+	for _, p := range append(m.GetGauge().GetDataPoints(), m.GetSum().GetDataPoints()...) {
+		if err := d.addNumber(name, p, m.GetSum() != nil); err != nil {
+			return err
+		}
+	}
+	for _, p := range m.GetHistogram().GetDataPoints() {
+		if err := d.addHistogram(name, p); err != nil {
+			return err
+		}
+	}
+	for _, p := range m.GetExponentialHistogram().GetDataPoints() {
+		if err := d.addExponential(name, p); err != nil {
+			return err
+		}
+	}
+	for _, p := range m.GetSummary().GetDataPoints() {
+		if err := d.addSummary(name, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// number adds a sample to the series of a metric with the present labels and more, and exemplars to the series.
+func (d *Decoder) number(name string, at int64, number float64, exemplars []*metrics.Exemplar, more ...label) error {
+	series, err := d.series(name, more...)
+	if err != nil {
+		d.batch.Refuse(appender.Number, err)
+		return nil
+	}
+	if err := d.batch.Number(series, at, number, 0); err != nil {
+		return err
+	}
+	return d.addExemplars(series, exemplars)
+}
+
+func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, counted bool) error {
+	at, ok := d.begin(p, appender.Number)
+	if !ok {
+		return nil
+	}
+	number := p.GetAsDouble()
+	if whole, ok := p.GetValue().(*metrics.NumberDataPoint_AsInt); ok {
+		number = float64(whole.AsInt)
+	}
+	var exemplars []*metrics.Exemplar
+	if counted { // Prometheus has none for gauges
+		exemplars = p.GetExemplars()
+	}
+	return d.number(name, at, present(p, number), exemplars)
+}
+
+// addHistogram adds the series that Prometheus has for a histogram with explicit bounds.
+func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error {
+	at, ok := d.begin(p, appender.Number)
+	if !ok {
+		return nil
+	}
+	if p.Sum != nil {
+		if err := d.number(name+"_sum", at, present(p, p.GetSum()), nil); err != nil {
+			return err
+		}
+	}
+	all := present(p, float64(p.GetCount()))
+	if err := d.number(name+"_count", at, all, nil); err != nil {
+		return err
+	}
+	exemplars := slices.Clone(p.GetExemplars())
+	slices.SortStableFunc(exemplars, func(a, b *metrics.Exemplar) int { return cmp.Compare(exemplarValue(a), exemplarValue(b)) })
+	var below uint64
+	for i, bound := range p.GetExplicitBounds()[:min(len(p.GetExplicitBounds()), len(p.GetBucketCounts()))] {
+		below += p.GetBucketCounts()[i]
+		of := 0 // exemplars of this bucket
+		for of < len(exemplars) && exemplarValue(exemplars[of]) <= bound {
+			of++
+		}
+		le := label{model.BucketLabel, strconv.FormatFloat(bound, 'f', -1, 64)}
+		if le.value == "+Inf" {
+			break
+		}
+		if err := d.number(name+"_bucket", at, present(p, float64(below)), exemplars[:of], le); err != nil {
+			return err
+		}
+		exemplars = exemplars[of:]
+	}
+	return d.number(name+"_bucket", at, all, exemplars, label{model.BucketLabel, "+Inf"})
+}
+
+func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
+	at, ok := d.begin(p, appender.Number)
+	if !ok {
+		return nil
+	}
+	if err := d.number(name+"_sum", at, present(p, p.GetSum()), nil); err != nil {
+		return err
+	}
+	if err := d.number(name+"_count", at, present(p, float64(p.GetCount())), nil); err != nil {
+		return err
+	}
+	for _, q := range p.GetQuantileValues() {
+		quantile := label{model.QuantileLabel, strconv.FormatFloat(q.GetQuantile(), 'f', -1, 64)}
+		if err := d.number(name, at, present(p, q.GetValue()), nil, quantile); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// errScale refuses histograms that are coarser than native ones can be.
+var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d", histogram.ExponentialSchemaMin)
+
+// addExponential adds an exponential histogram as a native one.
+func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDataPoint) error {
+	at, ok := d.begin(p, appender.Histogram)
+	if !ok {
+		return nil
+	}
+	series, err := d.series(name)
+	if err == nil && p.GetScale() < histogram.ExponentialSchemaMin {
+		err = errScale
+	}
+	if err != nil {
+		d.batch.Refuse(appender.Histogram, err)
+		return nil
+	}
+	h := &histogram.Histogram{
+		Schema: p.GetScale(), Count: p.GetCount(), Sum: p.GetSum(), ZeroCount: p.GetZeroCount(), ZeroThreshold: zeroThreshold,
+	}
+	h.PositiveSpans, h.PositiveBuckets = buckets(p.GetPositive())
+	h.NegativeSpans, h.NegativeBuckets = buckets(p.GetNegative())
+	if metric.IsStale(present(p, 0)) {
+		h = &histogram.Histogram{Sum: metric.StaleMarker, Count: value.StaleNaN}
+	}
+	message := writev2.FromIntHistogram(int64(p.GetStartTimeUnixNano())/nanosPerMilli, at, h.Compact(0))
+	if err := d.batch.Histogram(series, &message); err != nil {
+		return err
+	}
+	return d.addExemplars(series, p.GetExemplars())
+}
+
+// buckets returns buckets as Prometheus has them: by their upper bounds, each as the difference to the one before.
+func buckets(b *metrics.ExponentialHistogramDataPoint_Buckets) (spans []histogram.Span, deltas []int64) {
+	counts := b.GetBucketCounts()
+	if len(counts) == 0 {
+		return nil, nil
+	}
+	before := int64(0)
+	for _, count := range counts {
+		deltas = append(deltas, int64(count)-before)
+		before = int64(count)
+	}
+	return []histogram.Span{{Offset: b.GetOffset() + 1, Length: uint32(len(counts))}}, deltas
+}
+
+func exemplarValue(e *metrics.Exemplar) float64 {
+	if whole, ok := e.GetValue().(*metrics.Exemplar_AsInt); ok {
+		return float64(whole.AsInt)
+	}
+	return e.GetAsDouble()
+}
+
+func (d *Decoder) addExemplars(series metric.Series, exemplars []*metrics.Exemplar) error {
+	for _, e := range exemplars {
+		message := prompb.Exemplar{Value: exemplarValue(e), Timestamp: int64(e.GetTimeUnixNano()) / nanosPerMilli}
+		runes := 0
+		add := func(name, value string) {
+			runes += utf8.RuneCountInString(name) + utf8.RuneCountInString(value)
+			message.Labels = append(message.Labels, prompb.Label{Name: name, Value: value})
+		}
+		if id := hexOf(e.GetTraceId()); isID(id) {
+			add("trace_id", id)
+		}
+		if id := hexOf(e.GetSpanId()); isID(id) {
+			add("span_id", id)
+		}
+		ids := len(message.Labels)
+		for _, a := range e.GetFilteredAttributes() {
+			if !slices.ContainsFunc(message.Labels[:ids], func(l prompb.Label) bool { return l.Name == a.GetKey() }) {
+				add(a.GetKey(), textOf(a.GetValue()))
+			}
+		}
+		if runes > exemplarRunesMax {
+			message.Labels = message.Labels[:ids]
+		}
+		slices.SortFunc(message.Labels, func(a, b prompb.Label) int { return cmp.Compare(a.Name, b.Name) })
+		if err := d.batch.Exemplar(series, message); err != nil {
+			return err
+		}
+	}
+	return nil
+}

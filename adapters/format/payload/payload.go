@@ -1,0 +1,174 @@
+// Package payload writes and reads what clients of Prometheus store beyond numbers: native histograms, exemplars, metadata, and when
+// counters began. Each is a payload, several samples that carry its bytes, see package sample.
+package payload
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/prompb"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// Exemplars and metadata are payloads of series of their own. So they are replicated, backed up and deleted as samples are,
+// and a retention rule may name them. Only questions that ask for them read them.
+const (
+	ExemplarsMetric = metric.ExemplarsName
+	MetadataMetric  = metric.MetadataName
+	MetricTag       = metric.AboutTag
+)
+
+// BytesMax bounds an encoded native histogram, exemplar or metadata.
+const BytesMax = metric.PayloadBytesMax - 1
+
+// ErrTooLarge has the kind and code of the error for more than BytesMax.
+var ErrTooLarge = fault.New(fault.Invalid, "payload_too_large", "a histogram, exemplar or metadata is too large")
+
+// The first byte of a payload says what follows.
+const (
+	// payloadHistogram: the message Histogram of remote write 2.0, without its time.
+	payloadHistogram = 'h'
+	// payloadStart: when the counter of the value before it began, as a varint, and that value. If the value is another
+	// one it was replaced by one without start, and the payload is out of date.
+	payloadStart = 's'
+	// payloadExemplar: the message Exemplar of remote write 1.0, without its time.
+	payloadExemplar = 'e'
+	// payloadMetadata: the message MetricMetadata of remote write 1.0, without the name.
+	payloadMetadata = 'm'
+)
+
+// AppendHistogram appends the stored values of a histogram, for consecutive microseconds from its own time on. Its buckets
+// are merged where they are finer than Prometheus has them.
+func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) {
+	if metric.IsStale(h.Sum) { // As a plain marker it cannot replace the parts of another histogram.
+		return append(values, metric.StaleMarker), nil
+	}
+	timeless := *h
+	timeless.Timestamp = 0
+	var err error
+	if h.IsFloatHistogram() {
+		exact := h.ToFloatHistogram()
+		if tooFine(h.Schema) {
+			err = exact.ReduceResolution(histogram.ExponentialSchemaMax)
+			timeless = writev2.FromFloatHistogram(h.StartTimestamp, 0, exact)
+		}
+		err = errors.Join(err, exact.Validate())
+	} else {
+		exact := h.ToIntHistogram()
+		if tooFine(h.Schema) {
+			err = exact.ReduceResolution(histogram.ExponentialSchemaMax)
+			timeless = writev2.FromIntHistogram(h.StartTimestamp, 0, exact)
+		}
+		err = errors.Join(err, exact.Validate())
+	}
+	if err != nil {
+		return values, fault.Wrap(err, fault.Invalid, "invalid_histogram", "a histogram is not valid: "+err.Error())
+	}
+	return appendMessage(values, payloadHistogram, &timeless)
+}
+
+// tooFine reports whether a schema has more buckets than Prometheus' engine reads.
+func tooFine(schema int32) bool {
+	return schema > histogram.ExponentialSchemaMax && histogram.IsExponentialSchemaReserved(schema)
+}
+
+// AppendValue appends the stored values of a number whose counter began at start, in milliseconds; 0 is unknown.
+func AppendValue(values []float64, number float64, start int64) []float64 {
+	number = metric.Canonical(number)
+	values = append(values, number)
+	if start == 0 || metric.IsStale(number) {
+		return values
+	}
+	data := binary.LittleEndian.AppendUint64([]byte{payloadStart}, math.Float64bits(number))
+	return metric.AppendPayload(values, binary.AppendVarint(data, start))
+}
+
+// DecodeStart returns when the counter of value began, which the payload after it says, or false if data is another payload.
+func DecodeStart(data []byte, value float64) (start int64, ok bool) {
+	if len(data) <= 1+8 || data[0] != payloadStart || binary.LittleEndian.Uint64(data[1:]) != math.Float64bits(value) {
+		return 0, false
+	}
+	start, _ = binary.Varint(data[1+8:])
+	return start, true
+}
+
+// DecodeHistogram returns the histogram that a payload has, without its time, or false if data is another payload.
+func DecodeHistogram(data []byte) (h writev2.Histogram, ok bool) {
+	return h, len(data) > 0 && data[0] == payloadHistogram && h.Unmarshal(data[1:]) == nil
+}
+
+// marshaler is a message that a payload has.
+type marshaler interface{ Marshal() ([]byte, error) }
+
+// appendMessage appends the stored values of a message, for consecutive microseconds.
+func appendMessage(values []float64, kind byte, message marshaler) ([]float64, error) {
+	data, err := message.Marshal()
+	if err != nil {
+		return values, fault.Wrap(err, fault.Invalid, "invalid_message", "a histogram, exemplar or metadata cannot be encoded")
+	}
+	if len(data) > BytesMax {
+		return values, fault.Newf(fault.Invalid, ErrTooLarge.Code(),
+			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter texts", len(data), BytesMax)
+	}
+	return metric.AppendPayload(values, append([]byte{kind}, data...)), nil
+}
+
+// AppendExemplar appends the stored values of an exemplar, for consecutive microseconds from its own time on.
+func AppendExemplar(values []float64, e prompb.Exemplar) ([]float64, error) {
+	e.Timestamp = 0
+	return appendMessage(values, payloadExemplar, &e)
+}
+
+// AppendMetadata appends the stored values of a metric's metadata.
+func AppendMetadata(values []float64, m prompb.MetricMetadata) ([]float64, error) {
+	m.MetricFamilyName = ""
+	return appendMessage(values, payloadMetadata, &m)
+}
+
+// eachPayload calls use for each payload of a kind in columns, with its time, until use returns false.
+func eachPayload(columns []rawdata.Column, kind byte, use func(at int64, data []byte) bool) {
+	p := Position{Columns: columns}
+	var data []byte
+	for at, value, ok := p.Peek(); ok; at, value, ok = p.Peek() {
+		p.Index++
+		if _, first := metric.IsPayload(value); !first {
+			continue
+		}
+		var whole bool
+		data, whole = p.Read(data[:0], value, metric.Timestamp(at).UnixMilli())
+		if whole && len(data) > 0 && data[0] == kind && !use(metric.Timestamp(at).UnixMilli(), data[1:]) {
+			return
+		}
+	}
+}
+
+// EachExemplar calls use for each exemplar of one of the Series, until it returns false. The exemplar is valid during the call.
+func EachExemplar(s rawdata.Series, use func(*prompb.Exemplar) bool) {
+	var exemplar prompb.Exemplar
+	eachPayload(s.Columns, payloadExemplar, func(at int64, data []byte) bool {
+		exemplar.Reset()
+		if exemplar.Unmarshal(data) != nil {
+			return true
+		}
+		exemplar.Timestamp = at
+		return use(&exemplar)
+	})
+}
+
+// MetadataOf returns the newest metadata of one of the Series, and whether there is any.
+func MetadataOf(s rawdata.Series) (m prompb.MetricMetadata, found bool) {
+	eachPayload(s.Columns, payloadMetadata, func(_ int64, data []byte) bool {
+		var next prompb.MetricMetadata
+		if next.Unmarshal(data) == nil {
+			m, found = next, true
+		}
+		return true
+	})
+	return m, found
+}

@@ -1,0 +1,183 @@
+package promtsdb
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+	"github.com/prometheus/prometheus/tsdb/fileutil"
+	"github.com/prometheus/prometheus/tsdb/index"
+	"github.com/prometheus/prometheus/tsdb/tombstones"
+)
+
+const (
+	metaFile = "meta.json"
+	idLength = 26 // of a block's name
+)
+
+// block is a directory with the samples of some hours or weeks. Nobody changes it.
+type block struct {
+	path string
+	meta struct {
+		MinTime, MaxTime int64
+		Compaction       struct {
+			Hints   []string // of blocks with late samples and other parts of their time
+			Parents []struct {
+				ID string `json:"ulid"`
+			}
+		}
+	}
+	index   *fileutil.MmapFile
+	chunks  *chunks.Reader
+	deleted tombstones.Reader
+	failure error // why it could not be opened
+}
+
+// open opens the files. Each reads the index: all of them would take much memory.
+func (b *block) open() error {
+	var err error
+	if b.index, err = fileutil.OpenMmapFile(filepath.Join(b.path, "index")); err == nil {
+		if b.chunks, err = chunks.NewDirReader(filepath.Join(b.path, "chunks"), nil); err == nil {
+			b.deleted, _, err = tombstones.ReadTombstones(b.path)
+		}
+	}
+	b.failure = err
+	return err
+}
+
+// Name implements Part.
+func (b *block) Name() string { return filepath.Base(b.path) }
+
+// Begin implements Part.
+func (b *block) Begin() int64 { return b.meta.MinTime }
+
+// End implements Part.
+func (b *block) End() int64 { return b.meta.MaxTime }
+
+// Size implements Part.
+func (b *block) Size() int64 {
+	if b.failure != nil {
+		return 0
+	}
+	return b.chunks.Size()
+}
+
+// Close implements Part.
+func (b *block) Close() (err error) {
+	if b.index != nil {
+		err = b.index.Close()
+	}
+	if b.chunks != nil {
+		err = errors.Join(err, b.chunks.Close())
+	}
+	return err
+}
+
+// mapped is a file in memory, as package index reads it.
+type mapped []byte
+
+func (m mapped) Len() int                           { return len(m) }
+func (m mapped) Range(start, end int) []byte        { return m[start:end] }
+func (m mapped) Sub(start, end int) index.ByteSlice { return m[start:end] }
+
+// usedError is an error of who gets samples.
+type usedError struct{ error }
+
+// Each implements Part.
+func (b *block) Each(ctx context.Context, use func(Series) error, read func(int64)) (err error) {
+	defer func() {
+		if found := recover(); found != nil { // Prometheus' packages trust the lengths in files
+			err = damaged(b, found)
+		}
+	}()
+	err = b.each(ctx, use, read)
+	if used, ok := errors.AsType[usedError](err); ok {
+		return used.error
+	}
+	if err != nil && ctx.Err() == nil {
+		return damaged(b, err)
+	}
+	return err
+}
+
+func (b *block) each(ctx context.Context, use func(Series) error, read func(int64)) error {
+	if b.failure != nil {
+		return b.failure
+	}
+	r, err := index.NewReader(mapped(b.index.Bytes()), index.DecodePostingsRaw)
+	if err != nil {
+		return err
+	}
+	all, err := r.Postings(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	var (
+		builder labels.ScratchBuilder
+		metas   []chunks.Meta
+		values  chunkenc.Iterator
+	)
+	for all.Next() {
+		if err := r.Series(all.At(), &builder, &metas); err != nil {
+			return err
+		}
+		deleted, err := b.deleted.Get(all.At())
+		if err != nil {
+			return err
+		}
+		s := Series{Labels: builder.Labels()}
+		for i, m := range metas {
+			chunk, _, err := b.chunks.ChunkOrIterable(m)
+			if err != nil {
+				return err
+			}
+			if s.Samples == nil && chunk.Encoding() == chunkenc.EncXOR {
+				s.Samples = make([]prompb.Sample, 0, min(chunk.NumSamples()*(len(metas)-i), heldMax+chunk.NumSamples()))
+			}
+			values = chunk.Iterator(values)
+			if err := s.add(values, deleted); err != nil {
+				return err
+			}
+			read(int64(len(chunk.Bytes())))
+			if len(s.Samples)+len(s.Histograms) >= heldMax || i == len(metas)-1 {
+				if err := use(s); err != nil {
+					return usedError{err}
+				}
+				s.Samples, s.Histograms = nil, nil
+			}
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	return all.Err()
+}
+
+// add adds the samples of a chunk that were not deleted.
+func (s *Series) add(values chunkenc.Iterator, deleted tombstones.Intervals) error {
+	for {
+		kind := values.Next()
+		if kind == chunkenc.ValNone {
+			return values.Err()
+		}
+		if at := values.AtT(); len(deleted) > 0 && isDeleted(at, deleted) {
+			continue
+		}
+		switch kind {
+		case chunkenc.ValNone: // returned above
+		case chunkenc.ValFloat:
+			at, value := values.At()
+			s.Samples = append(s.Samples, prompb.Sample{Timestamp: at, Value: value})
+		case chunkenc.ValHistogram:
+			at, h := values.AtHistogram(nil)
+			s.Histograms = append(s.Histograms, prompb.FromIntHistogram(at, h))
+		case chunkenc.ValFloatHistogram:
+			at, h := values.AtFloatHistogram(nil)
+			s.Histograms = append(s.Histograms, prompb.FromFloatHistogram(at, h))
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package remotewrite_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// BenchmarkAgain decodes series that came before in the same order, as from a Prometheus: 30,000 in requests of 2,000.
+func BenchmarkAgain(b *testing.B) {
+	const requests, series = 15, 2000
+	rg := newRig(b)
+	var bodies [requests][]byte
+	for r := range bodies {
+		var w prompb.WriteRequest
+		for i := range series {
+			w.Timeseries = append(w.Timeseries, prompb.TimeSeries{
+				Labels: labels("__name__", fmt.Sprintf("container_network_receive_bytes_total_%d", i/10), "container", "app", "instance", "10.0.12.7:9100",
+					"job", "kubernetes-pods", "namespace", fmt.Sprint("team-", r), "pod", fmt.Sprintf("app%d-7d4b9c6f5-%d", r, i)),
+				Samples: []prompb.Sample{{Value: 1, Timestamp: 1000}},
+			})
+		}
+		bodies[r] = marshaled(b, &w)
+	}
+	decode := func() {
+		for _, body := range bodies {
+			rg.batch.Reset()
+			rg.decoder.Reset()
+			rg.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+				return inbound.RecordReply{Stored: len(req.Observations)}, nil
+			})
+			if err := rg.decoder.Decode(remotewrite.Version1, body); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	decode()
+	for b.Loop() {
+		decode()
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/(requests*series), "ns/series")
+}

@@ -1,0 +1,127 @@
+// Package remotewrite reads the requests with which Prometheus and others write samples: the protocol Remote Write in its
+// versions 1.0 and 2.0.
+//
+// A Decoder adds what a request has to a readings.Batch. version1.go and version2.go differ in how a series has its labels;
+// message.go reads Protocol Buffers.
+package remotewrite
+
+import (
+	"mime"
+
+	"github.com/prometheus/prometheus/prompb"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Version is a version of the protocol.
+type Version uint8
+
+// The versions.
+const (
+	Version1 Version = 1 + iota
+	Version2
+)
+
+// VersionOf returns the version of a request with this Content-Type. Without one it is Version1.
+func VersionOf(contentType string) (Version, error) {
+	if contentType == "" {
+		return Version1, nil
+	}
+	if media, params, err := mime.ParseMediaType(contentType); err == nil && media == "application/x-protobuf" {
+		switch params["proto"] {
+		case "", "prometheus.WriteRequest":
+			return Version1, nil
+		case "io.prometheus.write.v2.Request":
+			return Version2, nil
+		}
+	}
+	return 0, fault.Newf(fault.Unsupported, "unsupported_media_type",
+		"cannot read Content-Type %.100q; send application/x-protobuf, with proto=io.prometheus.write.v2.Request for version 2.0", contentType)
+}
+
+// Decoder reads requests. It is for one goroutine and can be used again.
+type Decoder struct {
+	batch   *appender.Batch
+	labels  []byte   // scratch: of the present series
+	symbols [][]byte // of a request of version 2
+	refs    []uint32 // scratch
+}
+
+// NewDecoder returns a decoder that adds to batch.
+func NewDecoder(batch *appender.Batch) *Decoder { return &Decoder{batch: batch} }
+
+// Decode adds what body has to the batch, and has the batch record it. An error of kind Invalid says that the body is
+// malformed; what stood before the fault may be stored. Others are those of Batch.Flush.
+func (d *Decoder) Decode(version Version, body []byte) error {
+	decode := d.decode1
+	if version == Version2 {
+		decode = d.decode2
+	}
+	if err := decode(body); err != nil {
+		return err
+	}
+	return d.batch.Flush()
+}
+
+// Reset drops references to what was decoded.
+func (d *Decoder) Reset() {
+	clear(d.symbols)
+	if d.symbols = d.symbols[:0]; cap(d.symbols) > symbolsKeptMax {
+		d.symbols = nil
+	}
+}
+
+// sample adds the message Sample, which both versions have.
+func (d *Decoder) sample(series metric.Series, text []byte) error {
+	m := message{rest: text}
+	var value float64
+	var at, start int64
+	for m.next() {
+		switch m.number {
+		case 1:
+			value = m.double()
+		case 2:
+			at = m.integer()
+		case 3:
+			start = m.integer()
+		}
+	}
+	if m.failed {
+		return errMalformed
+	}
+	return d.batch.Number(series, at, value, start)
+}
+
+// histogram adds the message Histogram. That of version 2 is that of version 1 with a further field.
+func (d *Decoder) histogram(series metric.Series, text []byte) error {
+	var h writev2.Histogram
+	if err := h.Unmarshal(text); err != nil {
+		return errMalformed.WithCause(err)
+	}
+	return d.batch.Histogram(series, &h)
+}
+
+// refuseSeries counts all samples of a series that cannot be stored because of why. The numbers are those of the fields
+// with its samples, histograms and exemplars.
+func (d *Decoder) refuseSeries(text []byte, numbers [3]int, why error) error {
+	m := message{rest: text}
+	for m.next() {
+		for i, kind := range []appender.Kind{appender.Number, appender.Histogram, appender.Exemplar} {
+			if m.number == numbers[i] {
+				d.batch.Refuse(kind, why)
+			}
+		}
+	}
+	return m.err()
+}
+
+// metadata adds the metadata of a metric. Without a type, help or unit there is nothing to keep.
+func (d *Decoder) metadata(m prompb.MetricMetadata) error {
+	if m.Type == prompb.MetricMetadata_UNKNOWN && m.Help == "" && m.Unit == "" {
+		return nil
+	}
+	return d.batch.Metadata(m)
+}

@@ -1,0 +1,172 @@
+package remotewrite
+
+import (
+	"strconv"
+
+	"github.com/prometheus/prometheus/prompb"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	// SymbolsMax bounds the texts of a request.
+	SymbolsMax = 1 << 20
+	// symbolsKeptMax bounds the memory that Reset keeps, in symbols.
+	symbolsKeptMax = 20_000
+	// labelsBytesMax bounds the labels of a series or an exemplar. They may refer to the same long symbol again and again.
+	labelsBytesMax = 2 * metric.SeriesKeyBytesMax
+)
+
+// ErrTooManySymbols is the error of a request of more than SymbolsMax symbols.
+var ErrTooManySymbols = fault.Newf(fault.TooLarge, "too_many_symbols", "the request has more than %d symbols; send it in parts", SymbolsMax).
+	WithDetail("limit", SymbolsMax)
+
+var (
+	errSymbols   = fault.New(fault.Invalid, "invalid_symbols", "the symbols of the request are missing or do not begin with an empty text")
+	errLabels    = fault.Field("labels", "are longer than "+strconv.Itoa(labelsBytesMax)+" bytes", "shorter names and values")
+	errReference = fault.New(fault.Invalid, "invalid_reference", "a series refers to symbols that the request does not have")
+)
+
+// decode2 reads an io.prometheus.write.v2.Request.
+func (d *Decoder) decode2(body []byte) error {
+	d.symbols = d.symbols[:0]
+	m := message{rest: body}
+	for m.next() { // symbols may stand behind the series that use them
+		if m.number == 4 {
+			if len(d.symbols) == SymbolsMax {
+				return ErrTooManySymbols
+			}
+			d.symbols = append(d.symbols, m.bytes)
+		}
+	}
+	switch {
+	case m.failed:
+		return errMalformed
+	case len(body) > 0 && (len(d.symbols) == 0 || len(d.symbols[0]) > 0):
+		return errSymbols
+	}
+	for m = (message{rest: body}); m.next(); {
+		if m.number == 5 {
+			if err := d.series2(m.bytes); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (d *Decoder) series2(text []byte) error {
+	d.refs = d.refs[:0]
+	m := message{rest: text}
+	for m.next() {
+		if m.number == 1 {
+			if err := d.references(&m); err != nil {
+				return err
+			}
+		}
+	}
+	if m.failed {
+		return errMalformed
+	}
+	series, err := d.seriesOf(d.refs)
+	if err != nil {
+		return d.refuseSeries(text, [3]int{2, 3, 4}, err)
+	}
+	for m = (message{rest: text}); m.next(); {
+		var err error
+		switch m.number {
+		case 2:
+			err = d.sample(series, m.bytes)
+		case 3:
+			err = d.histogram(series, m.bytes)
+		case 4:
+			var e writev2.Exemplar
+			if e.Unmarshal(m.bytes) != nil {
+				return errMalformed
+			}
+			err = d.exemplar2(series, e)
+		case 5:
+			err = d.metadata2(series.Name().String(), m.bytes)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// references adds the present field to d.refs: numbers in a row, or a single one.
+func (d *Decoder) references(m *message) error {
+	if m.bytes == nil {
+		d.refs = append(d.refs, uint32(m.bits))
+		return nil
+	}
+	for packed := m.bytes; len(packed) > 0; {
+		ref, n := protowire.ConsumeVarint(packed)
+		if n < 0 {
+			return errMalformed
+		}
+		d.refs, packed = append(d.refs, uint32(ref)), packed[n:]
+	}
+	return nil
+}
+
+// eachLabel calls use for each label that refs refer to.
+func (d *Decoder) eachLabel(refs []uint32, use func(name, value []byte)) error {
+	if len(refs)%2 != 0 {
+		return errReference
+	}
+	size := 0
+	for ; len(refs) > 0; refs = refs[2:] {
+		if int(max(refs[0], refs[1])) >= len(d.symbols) {
+			return errReference
+		}
+		name, value := d.symbols[refs[0]], d.symbols[refs[1]]
+		if size += len(name) + len(value) + 1; size > labelsBytesMax {
+			return errLabels
+		}
+		use(name, value)
+	}
+	return nil
+}
+
+func (d *Decoder) seriesOf(refs []uint32) (metric.Series, error) {
+	d.labels = d.labels[:0]
+	err := d.eachLabel(refs, func(name, value []byte) { d.labels = appender.AppendLabel(d.labels, name, value) })
+	if err != nil {
+		return metric.Series{}, err
+	}
+	return d.batch.Series(d.labels)
+}
+
+func (d *Decoder) exemplar2(series metric.Series, e writev2.Exemplar) error {
+	as1 := prompb.Exemplar{Value: e.Value, Timestamp: e.Timestamp}
+	err := d.eachLabel(e.LabelsRefs, func(name, value []byte) {
+		as1.Labels = append(as1.Labels, prompb.Label{Name: string(name), Value: string(value)})
+	})
+	if err != nil {
+		d.batch.Refuse(appender.Exemplar, err)
+		return nil
+	}
+	return d.batch.Exemplar(series, as1)
+}
+
+func (d *Decoder) metadata2(name string, text []byte) error {
+	var about writev2.Metadata
+	if about.Unmarshal(text) != nil {
+		return errMalformed
+	}
+	if int(max(about.HelpRef, about.UnitRef)) >= len(d.symbols) {
+		d.batch.Refuse(appender.Metadata, errReference)
+		return nil
+	}
+	help, unit := d.symbols[about.HelpRef], d.symbols[about.UnitRef]
+	return d.metadata(prompb.MetricMetadata{
+		MetricFamilyName: name, Type: prompb.MetricMetadata_MetricType(about.Type), // both versions count alike
+		Help: string(help[:min(len(help), appender.TextBytesMax)]), Unit: string(unit[:min(len(unit), appender.TextBytesMax)]),
+	})
+}

@@ -1,0 +1,92 @@
+package alertmanagers
+
+import (
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+)
+
+const (
+	// queueMax bounds the notices that wait for one Alertmanager, and batchMax those of one request, as in Prometheus.
+	queueMax = 10_000
+	batchMax = 256
+)
+
+// queue has the notices that wait for one Alertmanager, oldest first, each change of an alert once.
+type queue struct {
+	filled chan struct{}
+	mu     struct {
+		sync.Mutex
+		order   []string // keys
+		notices map[string]notification.Notice
+	}
+}
+
+func newQueue() *queue {
+	q := &queue{filled: make(chan struct{}, 1)}
+	q.mu.notices = map[string]notification.Notice{}
+	return q
+}
+
+// add adds notices, of which the newest repetition counts. If there are too many, it drops the oldest ones.
+func (q *queue) add(notices []notification.Notice) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, n := range notices {
+		key := n.Key()
+		if _, waits := q.mu.notices[key]; !waits {
+			q.mu.order = append(q.mu.order, key)
+		}
+		q.mu.notices[key] = n
+	}
+	if dropped := len(q.mu.order) - queueMax; dropped > 0 {
+		for _, key := range q.mu.order[:dropped] {
+			delete(q.mu.notices, key)
+		}
+		q.mu.order = append([]string(nil), q.mu.order[dropped:]...)
+	}
+	select {
+	case q.filled <- struct{}{}:
+	default: // known
+	}
+}
+
+// next returns the oldest notices that still say something at a time, and leaves them in the queue.
+func (q *queue) next(now time.Time) (batch []notification.Notice) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	kept := q.mu.order[:0]
+	for _, key := range q.mu.order {
+		if n := q.mu.notices[key]; n.Fires() && n.Until.Before(now) {
+			delete(q.mu.notices, key) // the Alertmanager would take it for ended
+			continue
+		}
+		kept = append(kept, key)
+	}
+	q.mu.order = kept
+	for _, key := range kept[:min(len(kept), batchMax)] {
+		batch = append(batch, q.mu.notices[key])
+	}
+	return batch
+}
+
+// done removes notices that were sent, unless they were repeated meanwhile.
+func (q *queue) done(batch []notification.Notice) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	sent := map[string]bool{}
+	for _, n := range batch {
+		if key := n.Key(); q.mu.notices[key].Until.Equal(n.Until) {
+			sent[key] = true
+			delete(q.mu.notices, key)
+		}
+	}
+	kept := q.mu.order[:0]
+	for _, key := range q.mu.order {
+		if !sent[key] {
+			kept = append(kept, key)
+		}
+	}
+	q.mu.order = kept
+}

@@ -1,0 +1,90 @@
+package finder_test
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/targetgroup"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
+)
+
+// scripted is a discovery that finds what the test sends it.
+type scripted struct {
+	discovery.StaticConfig
+	groups chan []*targetgroup.Group
+}
+
+func (d scripted) NewDiscoverer(discovery.DiscovererOptions) (discovery.Discoverer, error) {
+	return d, nil
+}
+
+func (d scripted) Run(ctx context.Context, up chan<- []*targetgroup.Group) {
+	defer close(d.groups) // panics if it ran twice
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case groups := <-d.groups:
+			up <- groups
+		}
+	}
+}
+
+func group(source string) *targetgroup.Group {
+	return &targetgroup.Group{Source: source, Targets: []model.LabelSet{{model.AddressLabel: "host:1"}}}
+}
+
+func TestSetsFollowTheirDiscoveries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, err := finder.New(slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		expect := func(want string) {
+			t.Helper()
+			<-f.News()
+			var all []string
+			for set, groups := range f.Groups() {
+				for _, g := range groups {
+					all = append(all, set+"/"+g.Source)
+				}
+			}
+			if slices.Sort(all); strings.Join(all, " ") != want {
+				t.Fatalf("found %v, want %s", all, want)
+			}
+			select {
+			case <-f.News():
+				t.Fatal("news without a change")
+			case <-time.After(time.Hour):
+			}
+		}
+		shared := scripted{groups: make(chan []*targetgroup.Group)}
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
+		select {
+		case <-f.News():
+			t.Fatal("news before a discovery has answered")
+		case <-time.After(time.Hour):
+		}
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {shared}})
+		expect("a/0")
+		shared.groups <- []*targetgroup.Group{group("x"), nil}
+		shared.groups <- []*targetgroup.Group{group("y")}
+		expect("a/0 a/x a/y b/x b/y")
+		shared.groups <- []*targetgroup.Group{{Source: "x"}}
+		expect("a/0 a/y b/y")
+		f.Use(t.Context(), map[string]discovery.Configs{"c": {shared}})
+		expect("c/y")
+		f.Use(t.Context(), nil)
+		expect("")
+		<-shared.groups // It has ended.
+	})
+}

@@ -1,0 +1,90 @@
+package finder_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/targetgroup"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
+)
+
+// polling is a discovery that acts on the words of a script each minute, as Prometheus' do: it logs "error", and
+// delivers a group for each other word. It cannot start while the script is empty.
+type polling struct {
+	discovery.StaticConfig
+	script *atomic.Value
+	starts *atomic.Int32
+	logger *slog.Logger
+}
+
+func (d polling) NewDiscoverer(o discovery.DiscovererOptions) (discovery.Discoverer, error) {
+	d.starts.Add(1)
+	if d.script.Load() == "" {
+		return nil, errors.New("no client")
+	}
+	d.logger = o.Logger
+	return d, nil
+}
+
+func (d polling) Run(ctx context.Context, up chan<- []*targetgroup.Group) {
+	for ctx.Err() == nil {
+		for word := range strings.FieldsSeq(fmt.Sprint(d.script.Load())) {
+			if word == "error" {
+				d.logger.Error("cannot refresh", "err", "500")
+				continue
+			}
+			up <- []*targetgroup.Group{group(word)}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Minute):
+		}
+	}
+}
+
+func TestFailingDiscoveryKeepsTargetsAndRecovers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, err := finder.New(slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		d := polling{script: new(atomic.Value), starts: new(atomic.Int32)}
+		d.script.Store("")
+		f.Use(t.Context(), map[string]discovery.Configs{"job": {d}})
+		step := func(script, groups, failure string) {
+			t.Helper()
+			d.script.Store(script)
+			d.starts.Store(0)
+			time.Sleep(5 * time.Minute)
+			<-f.News()
+			var found []string
+			for _, g := range f.Groups()["job"] {
+				found = append(found, g.Source)
+			}
+			slices.Sort(found)
+			got := fmt.Sprint(f.Failures()["job"])
+			if strings.Join(found, " ") != groups || !strings.HasSuffix(got, failure) {
+				t.Errorf("%q: groups %v, failure %s, want %s and %s", script, found, got, groups, failure)
+			}
+			if starts := d.starts.Load(); starts > 15 {
+				t.Errorf("%q: %d starts in five minutes", script, starts)
+			}
+		}
+		step("", "", "no client")
+		step("a b", "a b", "<nil>")
+		step("error", "a b", "cannot refresh: 500")
+		step("a error c", "a b c", "cannot refresh: 500")
+		step("c", "c", "<nil>")
+	})
+}

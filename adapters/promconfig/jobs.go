@@ -1,0 +1,106 @@
+package promconfig
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/prometheus/prometheus/config"
+	"go.yaml.in/yaml/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// addJobFile adds the jobs of one of scrape_config_files. An invalid or unreadable file keeps its previous jobs.
+func (r *reader) addJobFile(f File) {
+	before := len(r.setup.Config.ScrapeConfigs)
+	err := r.readJobFile(f)
+	if err != nil {
+		r.setup.Err = errors.Join(r.setup.Err, fmt.Errorf("%s: %w", f.Name, err))
+	}
+	if err != nil || f.Content == nil {
+		for _, job := range r.previous.included[f.Path] {
+			r.addJob(job)
+		}
+	}
+	r.setup.included[f.Path] = slices.Clone(r.setup.Config.ScrapeConfigs[before:])
+}
+
+func (r *reader) readJobFile(f File) error {
+	root, err := parseTree(f.Content)
+	if err != nil {
+		return err
+	}
+	jobs, _ := take(root, "scrape_configs")
+	for i := 0; i < len(root.Content); i += 2 {
+		key := root.Content[i]
+		if jobs == nil {
+			return fmt.Errorf("line %d: expected scrape_configs, found %s", key.Line, key.Value)
+		}
+		r.leaveOut("%s: line %d: %s is not known here", f.Name, key.Line, key.Value)
+	}
+	return r.addJobs(f.Name+": ", filepath.Dir(f.Path), jobs)
+}
+
+// addJobs adds the jobs of a list, which stands in a file that place names. Their paths are relative to folder. An
+// invalid job keeps its previous version, or is left out.
+func (r *reader) addJobs(place, folder string, list *node) error {
+	if list == nil || isNull(list) {
+		return nil
+	}
+	if !isList(list) {
+		return fmt.Errorf("line %d: scrape_configs is no list of jobs", list.Line)
+	}
+	for _, n := range list.Content {
+		name := textOf(n, "job_name")
+		of := subject{part: target.PartJob, job: name, where: fmt.Sprintf("%sjob %q, ", place, name)}
+		job, err := r.job(of, folder, n)
+		old := slices.IndexFunc(r.previous.Config.ScrapeConfigs, func(job *config.ScrapeConfig) bool {
+			return err != nil && job.JobName == name
+		})
+		switch {
+		case r.jobs[name] || err == nil && r.jobs[job.JobName]:
+			r.fail(of, "line %d: the job is left out: another one has its name", n.Line)
+		case err == nil:
+			r.addJob(job)
+		case old >= 0:
+			r.fail(of, "line %d: the job keeps its previous version: %v", n.Line, err)
+			r.addJob(r.previous.Config.ScrapeConfigs[old])
+		default:
+			r.fail(of, "line %d: the job is left out: %v", n.Line, err)
+		}
+	}
+	return nil
+}
+
+// addJob adds a job unless its name is taken.
+func (r *reader) addJob(job *config.ScrapeConfig) {
+	if !r.jobs[job.JobName] {
+		r.jobs[job.JobName] = true
+		r.setup.Config.ScrapeConfigs = append(r.setup.Config.ScrapeConfigs, job)
+	}
+}
+
+func (r *reader) job(of subject, folder string, n *node) (*config.ScrapeConfig, error) {
+	if isNull(n) {
+		return nil, errors.New("it is empty")
+	}
+	var job *config.ScrapeConfig
+	leftOut, failures := len(r.setup.LeftOut), len(r.setup.Failures)
+	err := r.decode(of, n, func(text []byte) error {
+		job = &config.ScrapeConfig{}
+		return yaml.UnmarshalStrict(text, job)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := job.Validate(r.setup.Config.GlobalConfig); err != nil {
+		return nil, err
+	}
+	if len(job.ServiceDiscoveryConfigs) == 0 && len(r.setup.LeftOut) > leftOut && len(r.setup.Failures) == failures {
+		return nil, errors.New("it has no discovery") // which is probably the field that is not known
+	}
+	job.SetDirectory(folder)
+	return job, nil
+}

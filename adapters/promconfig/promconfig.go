@@ -1,0 +1,252 @@
+// Package promconfig reads configuration files of Prometheus. What is not known here is left out and named.
+package promconfig
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/config"
+	_ "github.com/prometheus/prometheus/discovery/dns"  // for dns_sd_configs
+	_ "github.com/prometheus/prometheus/discovery/file" // for file_sd_configs
+	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// Setup is what a configuration file says, with the files that it names. Nobody changes it.
+type Setup struct {
+	// Config has the sections global, alerting and scrape_configs, the latter with the jobs of scrape_config_files. Paths in it
+	// are complete. It is never nil.
+	Config *config.Config
+	// Own is the job in Config by which the cluster scrapes itself. It is nil without one.
+	Own *config.ScrapeConfig
+	// RuleFiles are the files that match rule_files, by name, each once.
+	RuleFiles []File
+	// LeftOut are the parts that are not known here, the jobs that are wrong, and files that are missing: one line for each, which
+	// says where it stands.
+	LeftOut []string
+	// Failures are the jobs, Alertmanagers and files that are configured and cannot work as they are written.
+	Failures []target.Failure
+	// Err says which files of scrape_config_files, or which parts of alerting, are invalid. What they defined in the
+	// previous setup is still in Config.
+	Err error
+	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
+	Digest string
+
+	included map[string][]*config.ScrapeConfig // the jobs of scrape_config_files, by path
+}
+
+// File is a file that a configuration file names.
+type File struct {
+	Name    string // relative to the folder of the configuration file, if it is in there
+	Path    string
+	Content []byte // nil if it cannot be read
+}
+
+// idle are the sections of Prometheus that change nothing here.
+var idle = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
+
+// parse reads a configuration file and the files that it names, as it stands in path. A job, an included file or an
+// alerting section that has become invalid stays as it is in previous.
+func parse(path string, content []byte, named []File, previous *Setup, logger *slog.Logger) (*Setup, error) {
+	root, err := parseTree(content)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{
+		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
+		folder: filepath.Dir(path), jobs: map[string]bool{},
+	}
+	jobs, _ := take(root, "scrape_configs")
+	alerting, _ := take(root, "alerting")
+	for _, section := range idle {
+		if n, line := take(root, section); n != nil {
+			r.leaveOut("line %d: %s has no effect here", line, section)
+		}
+	}
+	c := &config.Config{}
+	err = r.decode(subject{part: target.PartFile}, root, func(text []byte) (err error) {
+		c, err = config.Load(string(text), logger)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.SetDirectory(r.folder)
+	r.setup.Config = c
+	r.addAlerting(alerting)
+	if err := r.addJobs("", r.folder, jobs); err != nil {
+		return nil, err
+	}
+	for _, f := range named {
+		if matches(c.ScrapeConfigFiles, f.Path) {
+			r.addJobFile(f)
+		}
+		if matches(c.RuleFiles, f.Path) {
+			r.addRuleFile(f)
+		}
+	}
+	r.checkFiles(slices.Concat(c.RuleFiles, c.ScrapeConfigFiles), named)
+	c.ScrapeConfigFiles = nil // their jobs are in ScrapeConfigs
+	r.leaveOutGlobals()
+	r.checkVariables(root)
+	r.setup.Digest = digest(content, named)
+	return r.setup, nil
+}
+
+// reader collects a setup.
+type reader struct {
+	setup    *Setup
+	previous *Setup
+	folder   string
+	jobs     map[string]bool // by name
+}
+
+func (r *reader) leaveOut(format string, args ...any) {
+	r.setup.LeftOut = append(r.setup.LeftOut, target.ErrorText(fmt.Sprintf(format, args...)))
+}
+
+// subject is the part of a configuration that is being read.
+type subject struct {
+	part  target.Part
+	job   string
+	where string // begins the messages about it
+}
+
+// fail leaves out something whose absence loses samples or alerts.
+func (r *reader) fail(of subject, format string, args ...any) {
+	failure := target.NewFailure(of.part, of.job, "%s%s", of.where, fmt.Sprintf(format, args...))
+	r.setup.LeftOut, r.setup.Failures = append(r.setup.LeftOut, failure.Reason), append(r.setup.Failures, failure)
+}
+
+// addRuleFile adds a file of rule_files. One that cannot be read keeps its previous content.
+func (r *reader) addRuleFile(f File) {
+	if f.Content == nil {
+		i := slices.IndexFunc(r.previous.RuleFiles, func(old File) bool { return old.Path == f.Path })
+		if i < 0 {
+			return
+		}
+		f = r.previous.RuleFiles[i]
+	}
+	r.setup.RuleFiles = append(r.setup.RuleFiles, f)
+}
+
+// checkFiles names the paths and patterns that match no file. Only a pattern may be meant to match none yet.
+func (r *reader) checkFiles(patterns []string, named []File) {
+	for _, p := range patterns {
+		switch {
+		case slices.ContainsFunc(named, func(f File) bool { return matches([]string{p}, f.Path) }):
+		case strings.ContainsAny(p, wildcards):
+			r.leaveOut("no file matches %s", r.nameOf(p))
+		default:
+			r.fail(subject{part: target.PartFile}, "there is no file %s", r.nameOf(p))
+		}
+	}
+}
+
+// leaveOutGlobals names the fields of global that Prometheus knows and that change nothing here.
+func (r *reader) leaveOutGlobals() {
+	global := r.setup.Config.GlobalConfig
+	logsFailures := func(job *config.ScrapeConfig) bool { return job.ScrapeFailureLogFile != "" }
+	const ownLimits = "queries have the node's limits"
+	for _, field := range []struct {
+		name, instead string
+		set           bool
+	}{
+		{"query_log_file", "slow queries are in the log", global.QueryLogFile != ""},
+		{"query_max_series", ownLimits, global.QueryMaxSeries != 0},
+		{"query_max_samples_read", ownLimits, global.QueryMaxSamplesRead != 0},
+		{"query_max_duration", ownLimits, global.QueryMaxDuration != 0},
+		{
+			"scrape_failure_log_file", "targets that are down say why",
+			global.ScrapeFailureLogFile != "" || slices.ContainsFunc(r.setup.Config.ScrapeConfigs, logsFailures),
+		},
+	} {
+		if field.set {
+			r.leaveOut("%s has no effect here: %s", field.name, field.instead)
+		}
+	}
+}
+
+// checkVariables names the environment variables that external_labels use and that are empty on this node.
+func (r *reader) checkVariables(root *node) {
+	labels := child(child(root, "global"), "external_labels")
+	for i := 1; labels != nil && i < len(labels.Content); i += 2 {
+		value := labels.Content[i]
+		os.Expand(value.Value, func(name string) string {
+			if name != "$" && os.Getenv(name) == "" {
+				r.leaveOut("line %d: the environment variable %s is empty", value.Line, name)
+			}
+			return ""
+		})
+	}
+}
+
+// decode decodes a part of a file. Fields that are not known are left out. If one is a kind of discovery, it fails.
+func (r *reader) decode(of subject, n *node, decode func(text []byte) error) error {
+	for {
+		text, lines, err := render(n)
+		if err != nil {
+			return err
+		}
+		err = decode(text)
+		if err == nil {
+			return nil
+		}
+		unknown := unknownFields(err, lines)
+		if len(unknown) == 0 {
+			return explain(err, lines)
+		}
+		for _, f := range unknown {
+			switch f.removeFrom(n) {
+			case removed:
+				if strings.HasSuffix(f.name, "_sd_configs") {
+					r.fail(of, "line %d: %s is not known here", f.line, f.name)
+				} else {
+					r.leaveOut("%sline %d: %s is not known here", of.where, f.line, f.name)
+				}
+			case needed:
+				return fmt.Errorf("line %d: %s is not known here", f.line, f.name)
+			case missing:
+				return explain(err, lines)
+			}
+		}
+	}
+}
+
+func (r *reader) nameOf(path string) string { return nameIn(r.folder, path) }
+
+// nameIn returns the path in folder, or the whole one if it is elsewhere.
+func nameIn(folder, path string) string {
+	if name, err := filepath.Rel(folder, path); err == nil && filepath.IsLocal(name) {
+		return filepath.ToSlash(name)
+	}
+	return path
+}
+
+func matches(patterns []string, path string) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool {
+		ok, err := filepath.Match(filepath.Clean(p), path)
+		return err == nil && ok || filepath.Clean(p) == filepath.Clean(path)
+	})
+}
+
+func digest(content []byte, named []File) string {
+	sum := sha256.New()
+	add := func(content []byte) { part := sha256.Sum256(content); sum.Write(part[:]) }
+	add(content)
+	for _, f := range named {
+		add([]byte(f.Name))
+		add(f.Content)
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}
+
+var errTooLarge = errors.New("the file repeats too much by its anchors")

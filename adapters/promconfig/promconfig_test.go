@@ -1,0 +1,244 @@
+package promconfig
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// use writes files into a folder and uses prometheus.yml, as the first of them.
+func use(t *testing.T, s *Source, folder, content string) error {
+	t.Helper()
+	write(t, folder, "prometheus.yml", content)
+	paths := s.Named([]byte(content))
+	contents := make([][]byte, len(paths))
+	for i, path := range paths {
+		var err error
+		if contents[i], err = os.ReadFile(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s.Use([]byte(content), paths, contents)
+}
+
+func write(t *testing.T, folder, name, content string) {
+	t.Helper()
+	path := filepath.Join(folder, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func open(t *testing.T) (*Source, string) {
+	t.Helper()
+	folder := t.TempDir()
+	return NewSource(filepath.Join(folder, "prometheus.yml"), slog.New(slog.DiscardHandler)), folder
+}
+
+const whole = `# An unmodified file.
+global:
+  scrape_interval: 15s
+  external_labels: {site: rome}
+  unheard_of: 1
+rule_files: ["rules/*.yml", gone.yml]
+scrape_config_files: [jobs/*.yml]
+remote_write:
+  - url: http://127.0.0.1:1/write
+alerting:
+  alertmanagers:
+    - static_configs: [{targets: ["127.0.0.1:9093"]}]
+scrape_configs:
+  - &first
+    job_name: node
+    basic_auth: {username: me, password_file: secret.txt}
+    static_configs:
+      - targets: [127.0.0.1:9100]
+  - job_name: cloud
+    moon_sd_configs:
+      - region: dark
+    file_sd_configs: [{files: [targets.json]}]
+  - job_name: wrong
+    scrape_interval: often
+  - job_name: node
+  - job_name: drops
+    relabel_configs:
+      - {source_label: [a], action: drop}
+  - <<: *first
+    job_name: like-node
+    scrape_timeout: 3s
+`
+
+func TestUnknownPartsAreLeftOut(t *testing.T) {
+	t.Parallel()
+	s, folder := open(t)
+	write(t, folder, "rules/b.yml", "groups: []")
+	write(t, folder, "jobs/more.yml", "scrape_configs:\n  - job_name: more\n    scrape_interval: 5s\n  - job_name: like-node\n")
+	before := s.Changed()
+	if err := use(t, s, folder, whole); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-before:
+	default:
+		t.Error("nobody hears of the change")
+	}
+	got := s.Current()
+	var jobs []string
+	for _, job := range got.Config.ScrapeConfigs {
+		jobs = append(jobs, job.JobName)
+	}
+	if want := []string{"node", "cloud", "like-node", "more"}; !slices.Equal(jobs, want) {
+		t.Errorf("jobs %q, want %q", jobs, want)
+	}
+	if job := got.Config.ScrapeConfigs[2]; time.Duration(job.ScrapeInterval) != 15*time.Second || time.Duration(job.ScrapeTimeout) != 3*time.Second ||
+		job.HTTPClientConfig.BasicAuth.PasswordFile != filepath.Join(folder, "secret.txt") {
+		t.Errorf("job %+v", job)
+	}
+	if all, err := got.Config.GetScrapeConfigs(); err != nil || len(all) != len(jobs) {
+		t.Errorf("Prometheus sees %d jobs (%v), want %d", len(all), err, len(jobs))
+	}
+	if len(got.RuleFiles) != 1 || got.RuleFiles[0].Name != "rules/b.yml" || string(got.RuleFiles[0].Content) != "groups: []" {
+		t.Errorf("rule files %+v", got.RuleFiles)
+	}
+	if got.Config.AlertingConfig.AlertmanagerConfigs[0].Scheme != "http" || got.Config.GlobalConfig.ExternalLabels.Get("site") != "rome" {
+		t.Errorf("config %v", got.Config)
+	}
+	want := []string{
+		"line 8: remote_write has no effect here",
+		"line 5: unheard_of is not known here",
+		`job "cloud", line 20: moon_sd_configs is not known here`,
+		`job "wrong", line 23: the job is left out: `,
+		`job "node", line 25: the job is left out: another one has its name`,
+		`job "drops", line 26: the job is left out: line 28: source_label is not known here`,
+		`jobs/more.yml: job "like-node", line 4: the job is left out: another one has its name`,
+		"there is no file gone.yml",
+	}
+	if len(got.LeftOut) != len(want) {
+		t.Errorf("left out %q, want %q", got.LeftOut, want)
+	}
+	for i, text := range got.LeftOut[:min(len(want), len(got.LeftOut))] {
+		if !strings.HasPrefix(text, want[i]) {
+			t.Errorf("left out %q, want %q", text, want[i])
+		}
+	}
+}
+
+func TestWrongFilesChangeNothing(t *testing.T) {
+	t.Parallel()
+	s, folder := open(t)
+	if err := use(t, s, folder, "scrape_configs: [{job_name: a}]"); err != nil {
+		t.Fatal(err)
+	}
+	before := s.Current()
+	for content, want := range map[string]string{
+		"a: [":                               "line 1",
+		"- a":                                "line 1: the file does not consist of sections",
+		"\nglobal: {scrape_interval: x}":     "not a valid duration",
+		"\n\nscrape_configs: {a: b}":         "line 3: scrape_configs is no list",
+		"\nglobal:\n  sample_limit: hunter2": "line 3: cannot unmarshal !!str a value into",
+		"rule_files: ['a/*/b']":              "invalid rule file path",
+	} {
+		if err := use(t, s, folder, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%q: %v, want %s", content, err, want)
+		}
+	}
+	if s.Current() != before {
+		t.Error("a wrong file has changed something")
+	}
+	if err := use(t, s, folder, ""); err != nil || len(s.Current().Config.ScrapeConfigs) != 0 || s.Current().Config.GlobalConfig.ScrapeInterval == 0 {
+		t.Errorf("an empty file: %v, %v", err, s.Current().Config)
+	}
+}
+
+// TestAnchorsAreBounded expands a few lines into billions of them.
+func TestAnchorsAreBounded(t *testing.T) {
+	t.Parallel()
+	s, folder := open(t)
+	var text strings.Builder
+	text.WriteString("a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n")
+	for i := range 9 {
+		before, now := string(rune('0'+i)), string(rune('1'+i))
+		text.WriteString("a" + now + ": &a" + now + " [" + strings.Repeat("*a"+before+",", 9) + "*a" + before + "]\n")
+	}
+	if err := use(t, s, folder, text.String()); err == nil {
+		t.Error("no error")
+	}
+}
+
+func TestDigestIsOfContents(t *testing.T) {
+	t.Parallel()
+	const text = "rule_files: [r*.yml]"
+	digests := map[string]int{}
+	for _, rules := range []string{"groups: []", "groups: []", "groups: [] # new"} {
+		s, folder := open(t)
+		write(t, folder, "r1.yml", rules)
+		if err := use(t, s, folder, text); err != nil {
+			t.Fatal(err)
+		}
+		digests[s.Current().Digest]++
+	}
+	if len(digests) != 2 {
+		t.Errorf("digests %v, want two equal ones", digests)
+	}
+}
+
+func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
+	t.Parallel()
+	f := func(entries string, want int, wantsOne, fails bool) {
+		t.Helper()
+		s, folder := open(t)
+		const before = "scrape_configs: [{job_name: a}]\nalerting:\n  alertmanagers:\n"
+		if err := use(t, s, folder, before+entries); err != nil {
+			t.Fatal(err)
+		}
+		got := s.Current()
+		if len(got.Config.ScrapeConfigs) != 1 || len(got.Config.AlertingConfig.AlertmanagerConfigs) != want ||
+			got.WantsAlertmanager() != wantsOne || (len(got.Failures) > 0) != fails {
+			t.Errorf("%s: wants an Alertmanager: %v, failures %v in\n%v",
+				entries, got.WantsAlertmanager(), got.Failures, got.Config)
+		}
+	}
+	f("  - static_configs:\n    - targets:\n      # - alertmanager:9093\n", 1, false, false) // Prometheus' stock file
+	f("  - {api_version: v1, static_configs: [{targets: ['a:1']}]}", 1, true, false)
+	f("  - {timeout: soon}\n  - {static_configs: [{targets: ['a:1']}]}", 1, true, true)
+	f("  - {kubernetes_sd_configs: [{role: pod}]}", 0, true, true)
+}
+
+func TestUnreadableDirectoryKeepsItsFiles(t *testing.T) {
+	s, folder := open(t)
+	const content = "rule_files: [d/*.rules]\nscrape_config_files: [d/jobs.yml]\n"
+	write(t, folder, "d/a.rules", "groups: []")
+	write(t, folder, "d/jobs.yml", "scrape_configs: [{job_name: j}]")
+	directory := filepath.Join(folder, "d")
+	// A link to itself cannot be read even by root.
+	if err := errors.Join(use(t, s, folder, content), os.RemoveAll(directory), os.Symlink("d", directory)); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{directory, filepath.Join(directory, "a.rules"), filepath.Join(directory, "jobs.yml")}
+	for range 2 {
+		paths := s.Named([]byte(content))
+		if !slices.Equal(paths, want) {
+			t.Fatalf("Named=%q, want %q", paths, want)
+		}
+		if err := s.Use([]byte(content), paths, make([][]byte, len(paths))); err != nil {
+			t.Fatal(err)
+		}
+		if c := s.Current(); len(c.RuleFiles) != 1 || len(c.Config.ScrapeConfigs) != 1 {
+			t.Errorf("rule files %v and jobs %v, want one of each", c.RuleFiles, c.Config.ScrapeConfigs)
+		}
+	}
+	if err := os.Remove(directory); err != nil {
+		t.Fatal(err)
+	}
+	if paths := s.Named([]byte(content)); len(paths) > 0 {
+		t.Errorf("Named=%q after the directory was removed", paths)
+	}
+}

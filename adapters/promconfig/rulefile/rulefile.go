@@ -1,0 +1,86 @@
+// Package rulefile reads rule files of Prometheus.
+package rulefile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/rulefmt"
+	"github.com/prometheus/prometheus/promql/parser"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+)
+
+// Defaults are what groups have that do not say otherwise.
+type Defaults struct {
+	Interval    time.Duration // 0: a minute, as in Prometheus
+	QueryOffset time.Duration
+	Features    promconfig.Features // that expressions may use
+}
+
+// Parse returns the groups of a rule file, in their order. name is what their File is. An error names the file and the line of each mistake.
+func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
+	return parse(name, text, d, d.Features.Parser())
+}
+
+func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]rule.Group, error) {
+	if d.Interval == 0 {
+		d.Interval = time.Minute
+	}
+	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
+	if len(errs) > 0 {
+		// The parser decodes a file twice, and then has the same mistake twice, but for the case of a type's name.
+		errs = slices.CompactFunc(errs, func(a, b error) bool { return strings.EqualFold(a.Error(), b.Error()) })
+		for i, err := range errs {
+			errs[i] = fmt.Errorf("%s: %w", name, err)
+		}
+		return nil, errors.Join(errs...)
+	}
+	groups := make([]rule.Group, 0, len(file.Groups))
+	for _, g := range file.Groups {
+		group := rule.Group{File: name, Name: g.Name, Interval: time.Duration(g.Interval), QueryOffset: d.QueryOffset, Limit: g.Limit}
+		if group.Interval == 0 {
+			group.Interval = d.Interval
+		}
+		if g.QueryOffset != nil {
+			group.QueryOffset = time.Duration(*g.QueryOffset)
+		}
+		for _, r := range g.Rules {
+			labels := maps.Clone(g.Labels)
+			if labels == nil {
+				labels = map[string]string{}
+			}
+			maps.Copy(labels, r.Labels)
+			group.Rules = append(group.Rules, rule.Rule{
+				Record: r.Record, Alert: r.Alert, Expression: r.Expr, Labels: labels, Annotations: r.Annotations,
+				For: time.Duration(r.For), KeepFiringFor: time.Duration(r.KeepFiringFor),
+			})
+		}
+		groups = append(groups, group)
+	}
+	return groups, nil
+}
+
+// ParseWhole is Parse for files that people check or set. It also refuses what Prometheus leaves out with a warning in its log: all
+// documents of YAML but the first.
+func ParseWhole(name string, text []byte, enabled promconfig.Features) ([]rule.Group, error) {
+	groups, err := Parse(name, text, Defaults{Features: enabled})
+	if err != nil {
+		return nil, err
+	}
+	var first, second yaml.Node
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	if d.Decode(&first) == nil && d.Decode(&second) == nil && second.Content[0].Tag != "!!null" {
+		return nil, fmt.Errorf("%s: line %d: only the rules before --- count; have one list of groups", name, second.Content[0].Line)
+	}
+	return groups, nil
+}

@@ -1,0 +1,134 @@
+package promconfig
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/prometheus/prometheus/config"
+	"go.yaml.in/yaml/v3"
+)
+
+// Source has the setup that is in use. It is safe for concurrent use.
+type Source struct {
+	path   string // of the configuration file
+	logger *slog.Logger
+
+	mu struct {
+		sync.Mutex
+		current *Setup
+		file    *Setup   // what the configuration file says
+		nodes   []string // that the cluster scrapes itself
+		changed chan struct{}
+		content []byte // at the last call of Named
+		names   []string
+		paths   []string // that Named returned last
+	}
+}
+
+// NewSource returns a source for the configuration file in path. Its setup is empty until Use.
+func NewSource(path string, logger *slog.Logger) *Source {
+	s := &Source{path: path, logger: logger}
+	if whole, err := filepath.Abs(path); err == nil {
+		s.path = whole
+	}
+	empty := config.DefaultConfig
+	s.mu.file, s.mu.changed = &Setup{Config: &empty}, make(chan struct{})
+	s.mu.current = s.mu.file
+	return s
+}
+
+// Current returns the setup in use, which is never nil.
+func (s *Source) Current() *Setup {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.current
+}
+
+// Changed returns a channel that is closed when another setup is in use. Call it before Current.
+func (s *Source) Changed() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.changed
+}
+
+// Named returns the paths of the files that a configuration file with this content names, also by patterns, in their order. It
+// does not read them. If a directory cannot be read, the paths include it and the files that it had, so that the
+// caller finds them unreadable and not removed.
+func (s *Source) Named(content []byte) (paths []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.content == nil || !bytes.Equal(content, s.mu.content) {
+		var names struct {
+			Rules []string `yaml:"rule_files"`
+			Jobs  []string `yaml:"scrape_config_files"`
+		}
+		_ = yaml.Unmarshal(content, &names) // Use says what is wrong
+		s.mu.content, s.mu.names = append([]byte{}, content...), slices.Concat(names.Rules, names.Jobs)
+	}
+	for _, pattern := range s.mu.names {
+		if !filepath.IsAbs(pattern) {
+			pattern = filepath.Join(filepath.Dir(s.path), pattern)
+		}
+		found, _ := filepath.Glob(pattern) // likewise
+		paths = slices.Concat(paths, found, hiddenByErrors(pattern, s.mu.paths))
+	}
+	slices.Sort(paths)
+	s.mu.paths = slices.Compact(paths)
+	return slices.Clone(s.mu.paths)
+}
+
+// hiddenByErrors returns what filepath.Glob may miss because it ignores I/O errors: the previous matches of a pattern
+// that are not known to be gone, and the directory in which its search begins if that cannot be read.
+func hiddenByErrors(pattern string, previous []string) (paths []string) {
+	for _, path := range previous {
+		if !matches([]string{pattern}, path) {
+			continue
+		}
+		if _, err := os.Lstat(path); !isAbsent(err) {
+			paths = append(paths, path)
+		}
+	}
+	if i := strings.IndexAny(pattern, wildcards); i >= 0 {
+		directory := filepath.Dir(pattern[:i])
+		if _, err := os.ReadDir(directory); err != nil && !isAbsent(err) {
+			paths = append(paths, directory)
+		}
+	}
+	return paths
+}
+
+// wildcards are the characters that make a path a pattern.
+const wildcards = `*?[\`
+
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// Use uses a configuration file with this content, and the files that Named returned for it. A nil content stands for
+// a file that cannot be read, of which the last version stays in use. An error names the line, and changes nothing.
+func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
+	named := make([]File, len(paths))
+	for i, path := range paths {
+		named[i] = File{Name: nameIn(filepath.Dir(s.path), path), Path: path, Content: contents[i]}
+	}
+	s.mu.Lock()
+	previous := s.mu.file
+	s.mu.Unlock()
+	next, err := parse(s.path, content, named, previous, s.logger)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.file = next
+	s.changeLocked()
+	return nil
+}

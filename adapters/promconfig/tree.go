@@ -1,0 +1,202 @@
+package promconfig
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	yaml2 "go.yaml.in/yaml/v2"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// node is a part of a YAML file, which knows its line.
+type node = yaml.Node
+
+// nodesMax bounds a file after its anchors were replaced by what they stand for.
+const nodesMax = 1 << 20
+
+// parseTree returns the mapping that a file holds, without anchors. An empty file holds an empty one.
+func parseTree(content []byte) (*node, error) {
+	var document node
+	if err := yaml.Unmarshal(content, &document); err != nil {
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+	}
+	if len(document.Content) == 0 || isNull(document.Content[0]) {
+		return &node{Kind: yaml.MappingNode}, nil
+	}
+	left := nodesMax
+	root, err := expand(document.Content[0], &left)
+	if err != nil {
+		return nil, err
+	}
+	if root.Kind != yaml.MappingNode {
+		return nil, fmt.Errorf("line %d: the file does not consist of sections such as scrape_configs", root.Line)
+	}
+	return root, nil
+}
+
+// expand returns a copy without anchors and comments.
+func expand(n *node, left *int) (*node, error) {
+	for n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if *left--; *left < 0 {
+		return nil, errTooLarge
+	}
+	whole := &node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line}
+	if isNull(n) && n.Value == "" { // Between braces it would be written as an empty string.
+		whole.Value = "null"
+	}
+	for _, part := range n.Content {
+		part, err := expand(part, left)
+		if err != nil {
+			return nil, err
+		}
+		whole.Content = append(whole.Content, part)
+	}
+	return whole, nil
+}
+
+func isNull(n *node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
+func isList(n *node) bool { return n.Kind == yaml.SequenceNode }
+
+// take removes a field from a mapping. It returns its value, or nil, and its line.
+func take(n *node, name string) (value *node, line int) {
+	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		if key, value := n.Content[i], n.Content[i+1]; key.Value == name {
+			n.Content = append(n.Content[:i:i], n.Content[i+2:]...)
+			return value, key.Line
+		}
+	}
+	return nil, 0
+}
+
+// child returns the value of a field of a mapping, or nil. The mapping may be nil.
+func child(n *node, name string) *node {
+	for i := 0; n != nil && n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == name {
+			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
+// textOf returns the text of a field.
+func textOf(n *node, name string) string {
+	if value := child(n, name); value != nil && !isNull(value) {
+		return value.Value
+	}
+	return ""
+}
+
+// render returns the text of a part, and for each of its lines, from 1 on, the line in the file.
+func render(n *node) (text []byte, lines map[int]int, err error) {
+	if text, err = yaml.Marshal(n); err != nil {
+		return nil, nil, err
+	}
+	var document node
+	if err := yaml.Unmarshal(text, &document); err != nil {
+		return nil, nil, err
+	}
+	lines = map[int]int{}
+	if len(document.Content) > 0 {
+		pair(document.Content[0], n, lines)
+	}
+	return text, lines, nil
+}
+
+func pair(rendered, original *node, lines map[int]int) {
+	if _, ok := lines[rendered.Line]; !ok {
+		lines[rendered.Line] = original.Line
+	}
+	for i, part := range rendered.Content {
+		if i < len(original.Content) {
+			pair(part, original.Content[i], lines)
+		}
+	}
+}
+
+// field is a field that Prometheus does not know.
+type field struct {
+	line int
+	name string
+}
+
+var (
+	unknownField = regexp.MustCompile(`^line (\d+): field (.+) not found in type `)
+	lineNumber   = regexp.MustCompile(`\bline (\d+): `)
+	// quotedValue is a value that an error repeats. It may be a secret.
+	quotedValue = regexp.MustCompile("`[^`]*`")
+)
+
+// unknownFields returns the fields because of which decoding failed, or nothing if there are other reasons.
+func unknownFields(err error, lines map[int]int) (fields []field) {
+	wrong, ok := errors.AsType[*yaml2.TypeError](err)
+	if !ok {
+		return nil
+	}
+	for _, text := range wrong.Errors {
+		m := unknownField.FindStringSubmatch(text)
+		if m == nil {
+			return nil
+		}
+		line, err := strconv.Atoi(m[1])
+		if err != nil {
+			return nil
+		}
+		fields = append(fields, field{lines[line], m[2]})
+	}
+	return fields
+}
+
+// explain returns an error with the lines of the file and without its values.
+func explain(err error, lines map[int]int) error {
+	text := err.Error()
+	if wrong, ok := errors.AsType[*yaml2.TypeError](err); ok {
+		text = strings.Join(wrong.Errors, "; ")
+	}
+	text = lineNumber.ReplaceAllStringFunc(strings.TrimPrefix(text, "yaml: "), func(found string) string {
+		line, _ := strconv.Atoi(lineNumber.FindStringSubmatch(found)[1])
+		if of, ok := lines[line]; ok {
+			line = of
+		}
+		return fmt.Sprintf("line %d: ", line)
+	})
+	return errors.New(target.ErrorText(quotedValue.ReplaceAllString(text, "a value")))
+}
+
+// removal is what became of a field.
+type removal int
+
+const (
+	missing removal = iota
+	removed
+	needed // without it the rest would mean something else
+)
+
+// removeFrom removes the field from all mappings in n. In rules of relabeling it is needed: they would match more without it.
+func (f field) removeFrom(n *node) (result removal) {
+	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		if key := n.Content[i]; key.Value == f.name && key.Line == f.line {
+			n.Content = append(n.Content[:i:i], n.Content[i+2:]...)
+			return removed
+		}
+	}
+	for i, part := range n.Content {
+		switch f.removeFrom(part) {
+		case removed:
+			if n.Kind == yaml.MappingNode && i%2 == 1 && strings.HasSuffix(n.Content[i-1].Value, "relabel_configs") {
+				return needed
+			}
+			result = removed
+		case needed:
+			return needed
+		case missing:
+		}
+	}
+	return result
+}

@@ -1,0 +1,160 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// Names lists names and values of labels, and series. Each selector is one of Selector; without any, all series count.
+// Series in which queries from Start on find nothing do not, nor do those that began after End; the zero time is no
+// bound. At most limit items are returned, or metric.ListingMax if that is 0.
+type Names struct {
+	Selectors   [][]*labels.Matcher
+	Start, End  time.Time
+	Limit       int
+	Requirement consistency.Requirement
+}
+
+// LabelNames returns the names of the labels of the selected series, ascending.
+func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error) {
+	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys, Limit: n.Limit})
+		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool { return key == payload.MetricTag })
+		selected := listed
+		if err == nil && len(listed.Items) == 0 { // The selected series may have no tags.
+			selected, err = q.metricNames(ctx, matchers)
+		}
+		if len(selected.Items) > 0 {
+			listed.Items = append(listed.Items, model.MetricNameLabel)
+		}
+		return listed, err
+	})
+}
+
+// LabelValues returns the values of a label of the selected series, ascending.
+func (e *Engine) LabelValues(ctx context.Context, name string, n Names) (inbound.Listed, error) {
+	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+		if name == model.MetricNameLabel {
+			return q.metricNames(ctx, matchers)
+		}
+		return q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name, Limit: n.Limit})
+	})
+}
+
+// Series returns the canonical keys of the selected series, ascending.
+func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
+	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListSeries, Limit: n.Limit})
+		listed.Items = slices.DeleteFunc(listed.Items, isAnnotation)
+		return listed, err
+	})
+}
+
+// each unites what list returns for each selector.
+func (e *Engine) each(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
+	q := &querier{queryable: &queryable{questions: e.questions, need: n.Requirement}}
+	if !n.Start.IsZero() {
+		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
+	}
+	if !n.End.IsZero() {
+		q.before = cmp.Or(micros(n.End.UnixMilli()+1, 0), 1) // Zero would be no bound.
+	}
+	if len(n.Selectors) == 0 {
+		n.Selectors = [][]*labels.Matcher{nil}
+	}
+	for _, matchers := range n.Selectors {
+		listed, err := list(q, matchers)
+		if err != nil {
+			return all, err
+		}
+		add(&all, listed)
+	}
+	distinct(&all)
+	if n.Limit > 0 && len(all.Items) > n.Limit {
+		all.Items, all.Truncated = all.Items[:n.Limit], true
+	}
+	return all, nil
+}
+
+// add adds what was listed to all, of which it keeps about as much as one listing may have.
+func add(all *inbound.Listed, listed inbound.Listed) {
+	all.Items, all.Truncated = append(all.Items, listed.Items...), all.Truncated || listed.Truncated
+	if len(all.Items) < 2*metric.ListingMax {
+		return
+	}
+	if distinct(all); len(all.Items) > metric.ListingMax {
+		all.Items, all.Truncated = slices.Clip(all.Items[:metric.ListingMax]), true
+	}
+}
+
+// distinct sorts what was listed, and removes what is there twice.
+func distinct(all *inbound.Listed) {
+	slices.Sort(all.Items)
+	all.Items = slices.Compact(all.Items)
+}
+
+// metricNames returns the names of the metrics that matchers select.
+func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (inbound.Listed, error) {
+	s, err := q.selectSeries(ctx, matchers)
+	if err == nil && len(s.metrics) == 1 { // A matcher may have named it, which does not mean that it has series.
+		return q.list(ctx, metric.ListingSpec{Kind: metric.ListMetrics, Metric: s.metrics[0], Matchers: s.tags})
+	}
+	listed := inbound.Listed{Items: make([]string, len(s.metrics)), Truncated: s.truncated}
+	for i, name := range s.metrics {
+		listed.Items[i] = name.String()
+	}
+	return listed, err
+}
+
+// listEach lists items of the series that matchers select. If they do not choose metrics, one listing has all.
+func (q *querier) listEach(ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec) (all inbound.Listed, err error) {
+	ofMetric := func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel }
+	if !slices.ContainsFunc(matchers, ofMetric) {
+		var tags []metric.Matcher
+		for _, m := range matchers {
+			tags = append(tags, tagMatcher(m))
+		}
+		if spec.Matchers, err = metric.NewSelection(tags); err != nil {
+			return all, err
+		}
+		return q.list(ctx, spec)
+	}
+	s, err := q.selectSeries(ctx, matchers)
+	if err != nil {
+		return all, err
+	}
+	all.Truncated = s.truncated
+	for _, spec.Metric = range s.metrics {
+		spec.Matchers = s.tags
+		listed, err := q.list(ctx, spec)
+		if err != nil {
+			return all, err
+		}
+		add(&all, listed)
+	}
+	return all, nil
+}
+
+// LabelNames implements storage.LabelQuerier. The engine does not call it.
+func (q *querier) LabelNames(ctx context.Context, _ *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys})
+	return listed.Items, nil, err
+}
+
+// LabelValues implements storage.LabelQuerier. The engine does not call it.
+func (q *querier) LabelValues(ctx context.Context, name string, _ *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name})
+	return listed.Items, nil, err
+}

@@ -1,0 +1,281 @@
+package promql
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// queryable lets Prometheus' engine read samples for one evaluation, as up to date as needed. It is for one goroutine.
+type queryable struct {
+	questions    inbound.Questions
+	need         consistency.Requirement
+	lookback     millis
+	batchSamples int // see stream.go
+	steps        int64
+	cost         cost
+	memory       *outbound.MemoryScope
+	closers      []func()
+	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
+	onGrid map[*labels.Matcher]bool
+	// swept has the results of what Sweep replaced in the statement, by the only matcher of the selector that is there now.
+	swept map[*labels.Matcher]*seriesSet
+
+	warnings    annotations.Annotations // of subqueries
+	failure     error                   // of the first iterator that could not read its samples
+	samplesRead int64                   // here and for Sweep
+}
+
+func (e *Engine) newQueryable(q Question, memory aggregate.Allowance) *queryable {
+	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
+	const batchShare, batchSamplesMax = 16, 1 << 21
+	return &queryable{
+		questions: e.questions, need: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
+		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchShare/rawdata.SampleBytes, batchSamplesMax))),
+	}
+}
+
+// Queryable returns what another instance of Prometheus' engine reads samples through, such as that of its tests. It has
+// the default lookback, and no memory limit.
+func (e *Engine) Queryable() storage.Queryable {
+	return e.newQueryable(Question{Lookback: lookbackDefault}, nil)
+}
+
+// take holds memory until the evaluation is closed.
+func (q *queryable) take(bytes float64) error {
+	return q.memory.Take(int64(min(bytes, math.MaxInt64/4)))
+}
+
+// close releases the memory of the evaluation.
+func (q *queryable) close() {
+	for _, closer := range q.closers {
+		closer()
+	}
+	q.closers = nil
+	q.memory.Release()
+}
+
+// Querier implements storage.Queryable.
+func (q *queryable) Querier(from, to millis) (storage.Querier, error) {
+	return &querier{queryable: q, from: from, to: to, batchMemory: outbound.NewMemoryScope(q.memory)}, nil
+}
+
+// querier reads for one evaluation. The engine calls Select for every selector before it reads the first series. So
+// Select only notes what is wanted, and the first read fetches all of it together.
+type querier struct {
+	*queryable
+	from, to millis
+	since    metric.Timestamp // of listings: series without newer samples are left out
+	before   metric.Timestamp // of listings: series without older samples are left out
+	wanted   []*seriesSet
+
+	batch       []*series // the deferred series whose samples are in memory
+	batchMemory *outbound.MemoryScope
+}
+
+// Select implements storage.Querier.
+func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	if len(matchers) == 0 { // the result of a subquery, which has its series already
+		return storage.EmptySeriesSet()
+	}
+	if len(matchers) == 1 && q.swept[matchers[0]] != nil {
+		return q.swept[matchers[0]]
+	}
+	s := &seriesSet{
+		querier: q, ctx: ctx, matchers: matchers, sorted: sorted, from: q.from, to: q.to, next: -1,
+		reads: reads{steps: 1}, readsAtOnce: true,
+	}
+	if hints != nil && (hints.Start != 0 || hints.End != 0) {
+		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
+		s.reads = readsOf(hints, q.lookback)
+		s.reads.steps = max(s.reads.steps, q.steps) // with @ the engine reads one window, and copies its point
+		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
+		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
+		if start := micros(hints.Start, 0); q.onGrid[matchers[0]] && start.UnixMilli() == hints.Start {
+			s.windows = rawdata.Windows{Start: int64(start), Step: hints.Step * microsPerMilli, Width: s.reads.width * microsPerMilli}
+		}
+	}
+	q.wanted = append(q.wanted, s)
+	return s
+}
+
+// Close implements storage.Querier.
+func (q *querier) Close() error {
+	q.batchMemory.Release()
+	return nil
+}
+
+// fetch reads the series of all sets that are wanted and not fetched yet.
+func (q *querier) fetch(ctx context.Context) {
+	sets := q.wanted
+	q.wanted = nil
+	err := q.fill(ctx, sets)
+	for _, s := range sets {
+		s.fetched, s.err = true, err
+		if s.sorted {
+			slices.SortFunc(s.series, func(a, b *series) int { return labels.Compare(a.labels, b.labels) })
+		}
+		for i, one := range s.series {
+			if one.deferred != nil {
+				one.deferred.index = i
+			}
+		}
+	}
+}
+
+// fill reads the series of sets, and takes the memory that the engine needs for them.
+func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
+	var requests []request
+	for _, s := range sets {
+		sources, err := q.sourcesOf(ctx, s)
+		if err != nil {
+			return err
+		}
+		for i := range sources {
+			requests = append(requests, request{source: &sources[i], span: allTime})
+		}
+	}
+	answer, err := q.read(ctx, requests, q.batchSamples, q.memory)
+	if err != nil {
+		return err
+	}
+	b := labels.NewScratchBuilder(8)
+	window := 0.0 // the engine holds one at a time
+	for i, all := range answer {
+		of := requests[i].source
+		for _, found := range all {
+			summary := found.Summary()
+			s := &series{labels: labelsOf(&b, found.Series), columns: found.Columns, source: of}
+			if found.IsDeferred() {
+				s.deferred = &deferral{Summary: summary, source: of, key: found.Series.Key()}
+			}
+			s.points, window = of.set.reads.points(summary), max(window, of.set.reads.window(summary))
+			if err := q.take(q.cost.ofSeries(s.labels, s.points, s.columns)); err != nil {
+				return err
+			}
+			if err := q.takeHistograms(s, found); err != nil {
+				return err
+			}
+			of.set.series = append(of.set.series, s)
+		}
+	}
+	return q.take(window * pointBytes)
+}
+
+// takeHistograms takes the further memory for the points of a series, once it has turned out to have histograms.
+func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
+	if s.hasHistograms || !endsInPayload(found) || s.source.set.reads.raw {
+		return nil
+	}
+	s.hasHistograms = true
+	return q.take(float64(min(s.points, int64(max(found.Len(), s.samples())))) * histogramBytes)
+}
+
+// sourcesOf returns a source for each metric that a set selects.
+func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error) {
+	selected, err := q.selectAll(ctx, s.matchers)
+	from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
+	if err != nil || from > to {
+		return nil, err
+	}
+	span, err := aggregate.NewTimeRange(&from, &to)
+	if err != nil {
+		return nil, err
+	}
+	sources := make([]source, len(selected.metrics))
+	for i, name := range selected.metrics {
+		selector := rawdata.Selector{Metric: name, Matchers: selected.tags, Range: span, Newest: s.newest, Windows: s.windows}
+		sources[i] = source{set: s, selector: selector}
+	}
+	return sources, nil
+}
+
+// micros returns the timestamp at, and beyond into, a millisecond, within what can be stored.
+func micros(ms millis, beyond int64) metric.Timestamp {
+	switch {
+	case ms <= int64(metric.TimestampMin)/microsPerMilli:
+		return metric.TimestampMin
+	case ms >= int64(metric.TimestampMax)/microsPerMilli:
+		return metric.TimestampMax
+	}
+	return metric.Timestamp(ms*microsPerMilli + beyond)
+}
+
+func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
+	b.Reset()
+	b.Add(model.MetricNameLabel, s.Name().String())
+	for _, t := range s.Tags().All() {
+		b.Add(t.Key, t.Value)
+	}
+	b.Sort()
+	return b.Labels()
+}
+
+// SeriesOf returns the series with these labels. Labels without value do not count.
+func SeriesOf(ls labels.Labels) (metric.Series, error) {
+	var tags []metric.Tag
+	ls.Range(func(l labels.Label) {
+		if l.Name != model.MetricNameLabel && l.Value != "" {
+			tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value})
+		}
+	})
+	name, err := metric.New(ls.Get(model.MetricNameLabel))
+	if err != nil {
+		return metric.Series{}, err
+	}
+	set, err := metric.NewTags(tags)
+	if err != nil {
+		return metric.Series{}, err
+	}
+	return metric.NewSeries(name, set)
+}
+
+// seriesSet implements storage.SeriesSet.
+type seriesSet struct {
+	querier  *querier
+	ctx      context.Context //nolint:containedctx // lives for one evaluation, as the interface wants it
+	matchers []*labels.Matcher
+	sorted   bool
+	from, to millis
+	reads    reads
+	windows  rawdata.Windows
+	newest   bool // only the newest sample of each series is needed: a plain selector at one step
+	// readsAtOnce is set if the reader keeps the iterators of all series, so that no batch can be dropped.
+	readsAtOnce bool
+
+	fetched  bool
+	series   []*series
+	next     int
+	err      error
+	warnings annotations.Annotations
+}
+
+// Next implements storage.SeriesSet.
+func (s *seriesSet) Next() bool {
+	if !s.fetched {
+		s.querier.fetch(s.ctx)
+	}
+	s.next++
+	return s.err == nil && s.next < len(s.series)
+}
+
+// At implements storage.SeriesSet.
+func (s *seriesSet) At() storage.Series { return s.series[s.next] }
+
+// Err implements storage.SeriesSet.
+func (s *seriesSet) Err() error { return s.err }
+
+// Warnings implements storage.SeriesSet.
+func (s *seriesSet) Warnings() annotations.Annotations { return s.warnings }

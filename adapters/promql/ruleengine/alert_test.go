@@ -1,0 +1,36 @@
+package ruleengine_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+)
+
+// TestAlertEndsInTime has a rule with many alerts, whose texts take longer than it has.
+func TestAlertEndsInTime(t *testing.T) {
+	late := errors.New("late")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	asked := 0
+	e := ruleengine.New(ruleengine.Config{
+		Query: func(ctx context.Context, text string, _ time.Time) (promql.Vector, error) {
+			if text == "up" {
+				return promql.Vector{{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")}}, nil
+			}
+			asked++
+			cancel(late)
+			return nil, context.Cause(ctx)
+		},
+		Surroundings: func() ruleengine.Surroundings { return ruleengine.Surroundings{} },
+	})
+	r := &rule.Rule{Alert: "Down", Expression: "up", Annotations: map[string]string{"load": `{{ query "load" }}`}}
+	if found, err := e.Alert(ctx, &rule.Group{}, r, time.Now()); !errors.Is(err, late) || asked != 1 {
+		t.Errorf("got %v, %v after %d texts; want the reason for which it had to end, after the first", found, err, asked)
+	}
+}

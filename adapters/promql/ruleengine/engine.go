@@ -1,0 +1,131 @@
+// Package ruleengine computes what rules of Prometheus say, with its templates and an engine for PromQL.
+package ruleengine
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/template"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var _ outbound.RuleEngine = (*Engine)(nil)
+
+// Config is what an Engine needs.
+type Config struct {
+	// Query evaluates an expression at a time.
+	Query template.QueryFunc
+	// Range evaluates an expression at each step between two times. use gets the result, which is valid until it returns.
+	Range func(ctx context.Context, text string, from, to time.Time, step time.Duration, use func(promql.Matrix) error) error
+	// Histogram appends the values that are stored of a histogram.
+	Histogram func(values []float64, h *histogram.FloatHistogram) ([]float64, error)
+	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
+	TextBytesMax int
+	// Surroundings returns what templates know of the cluster. It may change.
+	Surroundings func() Surroundings
+}
+
+// Surroundings are what templates know of the cluster.
+type Surroundings struct {
+	ExternalURL    *url.URL // nil: none
+	ExternalLabels map[string]string
+}
+
+// Engine computes what rules say.
+type Engine struct {
+	config Config
+	parser parser.Parser
+	texts  *textMemory
+}
+
+// New returns an engine. Its parser only analyses expressions that were accepted, so it allows all functions.
+func New(c Config) *Engine {
+	return &Engine{
+		config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
+		texts: &textMemory{bytesMax: max(c.TextBytesMax, textMemoryMin)},
+	}
+}
+
+// errTwice refuses results that differ only in what the rule's labels replace.
+var errTwice = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")
+
+// Record implements outbound.RuleEngine.
+func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Reading, error) {
+	found, err := e.config.Query(ctx, r.Expression, at.Add(-g.QueryOffset))
+	if err != nil {
+		return nil, err
+	}
+	name, err := r.RecordedMetric()
+	if err != nil {
+		return nil, err
+	}
+	readings := make([]rule.Reading, len(found))
+	seen := make(map[string]struct{}, len(found))
+	b := labels.NewBuilder(labels.EmptyLabels())
+	var tags []metric.Tag
+	for i, f := range found {
+		b.Reset(f.Metric)
+		b.Del(model.MetricNameLabel)
+		for key, value := range r.Labels {
+			b.Set(key, value)
+		}
+		tags = tags[:0]
+		b.Range(func(l labels.Label) { tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value}) })
+		set, err := metric.NewTags(tags)
+		if err != nil {
+			return nil, err
+		}
+		series, err := metric.NewSeries(name, set)
+		if err != nil {
+			return nil, err
+		}
+		if _, twice := seen[series.Key()]; twice {
+			return nil, errTwice
+		}
+		seen[series.Key()] = struct{}{}
+		values := []float64{metric.Canonical(f.F)}
+		if f.H != nil {
+			if values, err = e.config.Histogram(nil, f.H); err != nil {
+				return nil, err
+			}
+		}
+		readings[i] = rule.Reading{Series: series, Values: values}
+	}
+	return readings, nil
+}
+
+// Reads implements outbound.RuleEngine.
+func (e *Engine) Reads(r *rule.Rule) (metrics []string, known bool) {
+	texts := make([]string, 0, len(r.Labels)+len(r.Annotations))
+	for _, text := range r.Labels {
+		texts = append(texts, text)
+	}
+	for _, text := range r.Annotations {
+		texts = append(texts, text)
+	}
+	expression, err := e.parser.ParseExpr(r.Expression)
+	if err != nil || r.Alert != "" && slices.ContainsFunc(texts, asks) {
+		return nil, false
+	}
+	for _, selector := range parser.ExtractSelectors(expression) {
+		i := slices.IndexFunc(selector, func(m *labels.Matcher) bool {
+			return m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual
+		})
+		if i < 0 {
+			return nil, false
+		}
+		metrics = append(metrics, selector[i].Value)
+	}
+	return metrics, true
+}

@@ -1,0 +1,90 @@
+package ruleengine
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// spanning are the functions whose result is right if their range has samples on both sides of a gap.
+var spanning = []string{"rate", "irate", "increase", "delta", "idelta", "deriv", "predict_linear", "last_over_time"}
+
+// Inputs implements outbound.RuleEngine.
+func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
+	expression, err := e.parser.ParseExpr(r.Expression)
+	if err != nil {
+		return nil
+	}
+	parser.Inspect(expression, func(node parser.Node, path []parser.Node) error {
+		if selector, is := node.(*parser.VectorSelector); is {
+			if in, ok := inputOf(selector, path); ok {
+				inputs = append(inputs, in)
+			}
+		}
+		return nil
+	})
+	return inputs
+}
+
+// inputOf returns the input of a selector. path has its ancestors, outermost first.
+func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input, ok bool) {
+	if selector.Timestamp != nil || selector.StartOrEnd != 0 {
+		return in, false
+	}
+	in.Offset = selector.OriginalOffset
+	inSubquery := false
+	for i, ancestor := range path {
+		switch n := ancestor.(type) {
+		case *parser.SubqueryExpr:
+			if n.Timestamp != nil || n.StartOrEnd != 0 {
+				return in, false
+			}
+			in.Range, in.Offset, inSubquery = in.Range+n.Range, in.Offset+n.OriginalOffset, true
+		case *parser.MatrixSelector:
+			in.Range += n.Range
+			call, isCall := path[max(i-1, 0)].(*parser.Call)
+			in.SpansGaps = isCall && !inSubquery && slices.Contains(spanning, call.Func.Name)
+		}
+	}
+	return in, setMatchers(&in, selector.LabelMatchers) == nil
+}
+
+// setMatchers sets which series an input selects.
+func setMatchers(in *rule.Input, matchers []*labels.Matcher) (err error) {
+	var names, tags []metric.Matcher
+	for _, m := range matchers {
+		switch {
+		case m.Name != model.MetricNameLabel:
+			tags = append(tags, matcherOf(m))
+		case m.Type != labels.MatchEqual:
+			names = append(names, matcherOf(m))
+		default:
+			if in.Metric, err = metric.New(m.Value); err != nil {
+				return err
+			}
+		}
+	}
+	if in.Names, err = metric.NewSelection(names); err != nil {
+		return err
+	}
+	in.Tags, err = metric.NewSelection(tags)
+	return err
+}
+
+// matcherOf returns m as a pattern, which treats a missing label as empty, like PromQL.
+func matcherOf(m *labels.Matcher) metric.Matcher {
+	pattern, op := m.Value, metric.MatchPattern
+	if m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual {
+		pattern = regexp.QuoteMeta(m.Value)
+	}
+	if m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp {
+		op = metric.MatchNotPattern
+	}
+	return metric.Matcher{Key: m.Name, Op: op, Values: []string{pattern}}
+}

@@ -1,0 +1,127 @@
+package ruleengine
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var _ outbound.PastRules = (*Engine)(nil)
+
+// lookback is how old a value may be that a selector takes, as in the engine for PromQL.
+const lookback = 5 * time.Minute
+
+// errAnchored refuses expressions whose results depend on the ends of the range.
+var errAnchored = fault.New(fault.Unprocessable, "rule_anchored", "its expression has the modifier @, so its past cannot be computed")
+
+// Behind implements outbound.PastRules.
+func (e *Engine) Behind(r *rule.Rule) (time.Duration, error) {
+	expression, err := e.parser.ParseExpr(r.Expression)
+	if err != nil {
+		return 0, fault.Wrap(err, fault.Unprocessable, "rule_expression", err.Error())
+	}
+	anchored, selects := false, false
+	parser.Inspect(expression, func(n parser.Node, _ []parser.Node) error {
+		switch n := n.(type) {
+		case *parser.VectorSelector:
+			selects = true
+			anchored = anchored || n.Timestamp != nil || n.StartOrEnd != 0
+		case *parser.SubqueryExpr:
+			anchored = anchored || n.Timestamp != nil || n.StartOrEnd != 0
+		}
+		return nil
+	})
+	if anchored {
+		return 0, errAnchored
+	}
+	if !selects {
+		return 0, nil
+	}
+	const at = 1 << 50 // milliseconds
+	when := time.UnixMilli(at)
+	earliest, _ := promql.FindMinMaxTime(&parser.EvalStmt{Expr: expression, Start: when, End: when, LookbackDelta: lookback})
+	return max(0, time.Duration(at-earliest)*time.Millisecond), nil
+}
+
+// Recorded implements outbound.PastRules.
+func (e *Engine) Recorded(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.Course) error) error {
+	name, err := r.RecordedMetric()
+	if err != nil {
+		return err
+	}
+	return e.config.Range(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval, func(found promql.Matrix) error {
+		same := map[string][]int{} // series of the expression, by the one that they become
+		become := make([]metric.Series, len(found))
+		for i, f := range found {
+			series, err := seriesOf(name, f.Metric, r)
+			if err != nil {
+				return err
+			}
+			become[i] = series
+			same[series.Key()] = append(same[series.Key()], i)
+		}
+		for i, series := range become {
+			sources := same[series.Key()]
+			if sources[0] != i {
+				continue
+			}
+			c := rule.Course{Series: series}
+			for _, source := range sources {
+				if c.Points, err = e.appendPoints(c.Points, &found[source]); err != nil {
+					return err
+				}
+			}
+			slices.SortFunc(c.Points, func(a, b rule.Point) int { return int(a.At - b.At) })
+			for k := 1; k < len(c.Points); k++ {
+				if c.Points[k].At == c.Points[k-1].At {
+					return errTwice
+				}
+			}
+			if err := use(c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// seriesOf returns the series that a rule makes of one with labels.
+func seriesOf(name metric.Metric, from labels.Labels, r *rule.Rule) (metric.Series, error) {
+	b := labels.NewBuilder(from)
+	b.Del(model.MetricNameLabel)
+	for key, value := range r.Labels {
+		b.Set(key, value)
+	}
+	var tags []metric.Tag
+	b.Range(func(l labels.Label) { tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value}) })
+	set, err := metric.NewTags(tags)
+	if err != nil {
+		return metric.Series{}, err
+	}
+	return metric.NewSeries(name, set)
+}
+
+func (e *Engine) appendPoints(points []rule.Point, s *promql.Series) ([]rule.Point, error) {
+	points = slices.Grow(points, len(s.Floats)+len(s.Histograms))
+	for _, f := range s.Floats {
+		points = append(points, rule.Point{At: metric.Timestamp(f.T * 1000), Value: metric.Canonical(f.F)})
+	}
+	for _, h := range s.Histograms {
+		values, err := e.config.Histogram(nil, h.H)
+		if err != nil {
+			return nil, err
+		}
+		points = append(points, rule.Point{At: metric.Timestamp(h.T * 1000), Value: values[0], More: values[1:]})
+	}
+	return points, nil
+}

@@ -1,0 +1,147 @@
+package ruleengine
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/timestamp"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/template"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+)
+
+const (
+	// variables are what Prometheus defines in front of each template.
+	variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}" +
+		"{{$externalURL := .ExternalURL}}{{$value := .Value}}"
+	// errorBytesMax bounds the error that takes the place of a template's output.
+	errorBytesMax = 1 << 10
+	// alertBytesFree is how much expanded text each alert may have whatever other alerts have.
+	alertBytesFree = 2 << 10
+	// textMemoryMin is the least memory for what exceeds that, of all rules together.
+	textMemoryMin = 64 << 20
+	// textsKept is how long the texts of a rule count after its next evaluation was due: it may have been removed.
+	textsKept = time.Minute
+)
+
+var errTextMemory = errors.New("the labels and annotations of all alerts take too much memory; shorten them")
+
+// templates expands the templates of one evaluation of an alerting rule.
+type templates struct {
+	engine       *Engine
+	rule         *rule.Rule
+	at           time.Time
+	around       Surroundings
+	instrumented map[string]string // by the template
+}
+
+// expander returns what expands the templates of one alert. As in Prometheus, the error of a template becomes its
+// output.
+func (t *templates) expander(ctx context.Context, f promql.Sample) func(string) string {
+	address := ""
+	if t.around.ExternalURL != nil {
+		address = t.around.ExternalURL.String()
+	}
+	data := template.AlertTemplateData(f.Metric.Map(), t.around.ExternalLabels, address, f)
+	free := alertBytesFree
+	return func(text string) string {
+		if !strings.Contains(text, "{{") {
+			return text
+		}
+		expanded, err := t.expand(ctx, text, data)
+		if err == nil && len(expanded) > free {
+			err = t.engine.texts.take(t.rule, len(expanded)-free)
+		}
+		if err != nil {
+			reason := err.Error()
+			return "<error expanding template: " + strings.ToValidUTF8(reason[:min(len(reason), errorBytesMax)], "") + ">"
+		}
+		free = max(0, free-len(expanded))
+		return expanded
+	}
+}
+
+// expand expands a template within a budget.
+func (t *templates) expand(ctx context.Context, text string, data any) (string, error) {
+	name := "__alert_" + t.rule.Alert
+	run := func(source string) (string, error) {
+		b := &budget{ctx: ctx, actions: strings.Count(text, "{{")}
+		expander := template.NewTemplateExpander(ctx, source, name, data, model.Time(timestamp.FromTime(t.at)),
+			b.query(t.engine.config.Query), t.around.ExternalURL, nil)
+		expander.Funcs(b.funcs())
+		return expander.Expand()
+	}
+	source, known := t.instrumented[text]
+	if !known {
+		var err error
+		if source, err = instrument(name, variables+text); err != nil {
+			return "", err
+		}
+		t.instrumented[text] = source
+	}
+	expanded, err := run(source)
+	switch {
+	case errors.Is(err, errBudget):
+		return "", errBudget
+	case err != nil && ctx.Err() == nil && !asks(text):
+		// The original fails at the same point, and its error has the position that the author knows.
+		return run(variables + text)
+	}
+	return expanded, err
+}
+
+// textMemory bounds the expanded templates of the alerts of all rules. It is safe for concurrent use.
+type textMemory struct {
+	bytesMax int
+	mu       struct {
+		sync.Mutex
+		used   int
+		byRule map[*rule.Rule]textUsage
+	}
+}
+
+type textUsage struct {
+	bytes   int
+	expires time.Time
+}
+
+// begin releases what the last evaluation of a rule has taken, and what has expired. The returned function ends the
+// evaluation.
+func (m *textMemory) begin(r *rule.Rule, interval time.Duration) (end func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	for other, usage := range m.mu.byRule {
+		if other == r || !usage.expires.IsZero() && now.After(usage.expires) {
+			m.mu.used -= usage.bytes
+			delete(m.mu.byRule, other)
+		}
+	}
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if usage, ok := m.mu.byRule[r]; ok {
+			m.mu.byRule[r] = textUsage{bytes: usage.bytes, expires: time.Now().Add(interval + textsKept)}
+		}
+	}
+}
+
+// take counts bytes for a rule, or returns errTextMemory.
+func (m *textMemory) take(r *rule.Rule, bytes int) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.used+bytes > m.bytesMax {
+		return errTextMemory
+	}
+	if m.mu.byRule == nil {
+		m.mu.byRule = map[*rule.Rule]textUsage{}
+	}
+	m.mu.used += bytes
+	m.mu.byRule[r] = textUsage{bytes: m.mu.byRule[r].bytes + bytes}
+	return nil
+}

@@ -1,0 +1,225 @@
+package promql
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// The engine needs the labels of all series first, and then reads one series after the other. So the first read returns
+// all series, but the samples of only one batch; the others are deferred. Their samples are read when the engine gets to
+// them, a batch at a time, and a series that is longer than a batch is read in pages of time.
+
+// source is the series of one metric that a set selects.
+type source struct {
+	set      *seriesSet
+	selector rawdata.Selector
+}
+
+// histogramLead is how many microseconds earlier the samples of histograms are read: whether a histogram's counters were
+// reset can only be seen by the one before it.
+const histogramLead = 5 * 60 * 1000 * microsPerMilli
+
+// widen makes the source read what histograms need. It returns false if it did so already.
+func (s *source) widen() bool {
+	from, to := max(metric.TimestampMin, micros(s.set.from, 0)-histogramLead), s.selector.Range.To()
+	span, err := aggregate.NewTimeRange(&from, &to)
+	if err != nil || span == s.selector.Range && !s.selector.Newest {
+		return false
+	}
+	s.selector.Range, s.selector.Newest = span, false
+	if w := &s.selector.Windows; w.HaveGaps() {
+		w.Start, w.Width = w.Start-histogramLead, w.Width+histogramLead
+	}
+	return true
+}
+
+// span is a range of microseconds, both ends included.
+type span struct{ from, to metric.Timestamp }
+
+var allTime = span{from: metric.TimestampMin, to: metric.TimestampMax}
+
+// request is a read of the samples of a source in a span: of the series with keys, or of all.
+type request struct {
+	source *source
+	keys   []string
+	span
+}
+
+// read returns the series of each request, of which those beyond inlineMax samples are deferred. It reads histograms a
+// second time if their source has to be widened.
+func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (rawdata.Answer, error) {
+	answer, err := q.readOnce(ctx, requests, inlineMax, memory)
+	if err != nil {
+		return nil, err
+	}
+	var again []request
+	var of []int
+	for i, r := range requests {
+		if slices.ContainsFunc(answer[i], endsInPayload) && r.source.widen() {
+			again, of = append(again, r), append(of, i)
+		}
+	}
+	widened, err := q.readOnce(ctx, again, inlineMax, memory)
+	for k, found := range widened {
+		answer[of[k]] = found
+	}
+	return answer, err
+}
+
+// readOnce reads requests, as many at a time as a query may have selectors.
+func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (answer rawdata.Answer, err error) {
+	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
+		selectors := make([]rawdata.Selector, len(some))
+		for i, r := range some {
+			s := r.source.selector
+			from, to := max(r.from, s.Range.From()), min(r.to, s.Range.To())
+			if s.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+				return nil, err
+			}
+			s.Keys = r.keys
+			selectors[i] = s
+		}
+		query, err := rawdata.NewQuery(selectors...)
+		if err != nil {
+			return nil, err
+		}
+		query = query.Deferring(inlineMax).Within(memory)
+		found, release, err := q.questions.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.need})
+		if err != nil {
+			return nil, err
+		}
+		release() // memory accounts for the answer
+		q.samplesRead += int64(found.Len())
+		answer = append(answer, found...)
+		if inlineMax > 0 {
+			inlineMax = max(1, inlineMax-found.Len())
+		}
+	}
+	return answer, nil
+}
+
+// endsInPayload reports whether the last sample of a series is part of a histogram, as it then mostly is for all.
+func endsInPayload(s rawdata.Series) bool {
+	if len(s.Columns) == 0 {
+		return false
+	}
+	values := s.Columns[len(s.Columns)-1].Values()
+	part, _ := metric.IsPayload(values[len(values)-1])
+	return part
+}
+
+// deferral says where the samples of a deferred series are.
+type deferral struct {
+	rawdata.Summary
+	source *source
+	key    string
+	index  int  // in the set
+	loaded bool // the series has its columns
+}
+
+// open returns the samples of a deferred series: all of them, or else its pages.
+func (s *series) open() (columns []rawdata.Column, pages []span, err error) {
+	d := s.deferred
+	q := d.source.set.querier
+	if !d.loaded && d.Samples <= q.batchSamples {
+		err = q.loadBatch(d.source.set, d.index)
+	}
+	if d.loaded || err != nil {
+		return s.columns, nil, err
+	}
+	return nil, q.pagesOf(allTime, d.Summary), nil
+}
+
+// nextBatch returns the memory for the next batch or page of a set, after it has dropped the last one.
+func (q *querier) nextBatch(of *seriesSet) aggregate.Allowance {
+	if of.readsAtOnce {
+		return q.memory
+	}
+	for _, s := range q.batch {
+		s.columns, s.deferred.loaded = nil, false
+	}
+	q.batch = q.batch[:0]
+	q.batchMemory.Release()
+	return q.batchMemory
+}
+
+// loadBatch reads the samples of the deferred series of a set from an index on, as many as fit into a batch.
+func (q *querier) loadBatch(set *seriesSet, first int) error {
+	memory := q.nextBatch(set)
+	var requests []request
+	wanted, room := map[string]*series{}, q.batchSamples
+	for _, s := range set.series[first:] {
+		d := s.deferred
+		if d == nil || d.loaded || d.Samples > q.batchSamples {
+			continue
+		}
+		room -= d.Samples
+		if room < 0 || len(wanted) == batchSeriesMax {
+			break
+		}
+		i := slices.IndexFunc(requests, func(r request) bool { return r.source == d.source })
+		if i < 0 {
+			i, requests = len(requests), append(requests, request{source: d.source, span: allTime})
+		}
+		requests[i].keys, wanted[d.key] = append(requests[i].keys, d.key), s
+		d.loaded = true // stays without samples if they were deleted meanwhile
+		if !set.readsAtOnce {
+			q.batch = append(q.batch, s)
+		}
+	}
+	// Nodes share the samples of a read by their shards, but a batch mostly is in one. So this read defers nothing: the
+	// summaries have bounded it.
+	answer, err := q.read(set.ctx, requests, 0, memory)
+	for _, found := range slices.Concat(answer...) {
+		if s := wanted[found.Series.Key()]; s != nil && err == nil {
+			s.columns, err = found.Columns, q.takeHistograms(s, found)
+		}
+	}
+	return err
+}
+
+// batchSeriesMax bounds the series of a batch, and so the keys in its request.
+const batchSeriesMax = 1000
+
+// pagesOf divides a span into pages that would have a batch each if the samples were evenly spread. A page has whole
+// milliseconds, since the values of a histogram are in one.
+func (q *querier) pagesOf(all span, of rawdata.Summary) (pages []span) {
+	first, last := metric.Timestamp(of.First).UnixMilli(), metric.Timestamp(of.Last).UnixMilli()
+	width := max(1, (last-first+1)/int64(of.Samples/q.batchSamples+1))
+	for end := first + width; end <= last; end += width {
+		pages = append(pages, span{from: all.from, to: micros(end, 0) - 1})
+		all.from = micros(end, 0)
+	}
+	return append(pages, all)
+}
+
+// readPage returns the samples of a deferred series in a page, or else the smaller pages that it has to be read in.
+func (s *series) readPage(page span) (columns []rawdata.Column, pages []span, err error) {
+	d := s.deferred
+	set, q := d.source.set, d.source.set.querier
+	inlineMax := 2 * q.batchSamples
+	for {
+		requests := []request{{source: d.source, keys: []string{d.key}, span: page}}
+		answer, err := q.read(set.ctx, requests, inlineMax, q.nextBatch(set))
+		if err != nil {
+			return nil, nil, err
+		}
+		i := slices.IndexFunc(answer[0], func(found rawdata.Series) bool { return found.Series.Key() == d.key })
+		if i < 0 {
+			return nil, nil, nil
+		}
+		found := answer[0][i]
+		if !found.IsDeferred() {
+			return found.Columns, nil, q.takeHistograms(s, found)
+		}
+		if pages := q.pagesOf(page, found.Deferred); len(pages) > 1 {
+			return nil, pages, nil
+		}
+		inlineMax = 0 // it cannot be divided
+	}
+}

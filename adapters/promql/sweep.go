@@ -1,0 +1,125 @@
+package promql
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// Sweep has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
+// without one. It derives from the results of a range of steps, too (derived.go). It makes from, which comes from
+// Engine.Queryable, answer with the results where the statement had them. Call it once, before the statement is
+// evaluated. The engine evaluates the rest.
+func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
+	q, ok := from.(*queryable)
+	if !ok || s.Interval != 0 && s.Interval < time.Millisecond {
+		return nil
+	}
+	f := sweepFinder{statement: s}
+	if s.Interval == 0 {
+		f.visit(&s.Expr)
+	} else {
+		f.operand(&s.Expr)
+	}
+	results, err := q.sweepAll(ctx, &f)
+	if f.steps() == 1 && isTooLarge(err) {
+		return nil // One step cannot be split, but the engine may need less: it streams a long series.
+	}
+	if err != nil {
+		return err
+	}
+	var places []*parser.Expr
+	for _, found := range f.found {
+		places = append(places, found.at)
+		if set := results[*found.at]; set != nil {
+			if err := q.take(float64(len(set.series) * f.steps() * valueBytes)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, at := range f.derived {
+		if err := q.derive(*at, f.steps(), results); err != nil {
+			return err
+		}
+	}
+	for _, at := range append(places, f.derived...) {
+		if set := results[*at]; set != nil {
+			if err := q.replace(at, set, s.Interval != 0 && *at == unwrapParentheses(s.Expr)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sweepAll returns the results of what was found, as far as the nodes can compute them. The caller accounts for them.
+func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Expr]*seriesSet, error) {
+	parts, of, err := q.partsOf(ctx, f.found)
+	if err != nil {
+		return nil, err
+	}
+	memory := outbound.NewMemoryScope(q.memory)
+	defer memory.Release()
+	step := f.statement.Interval.Milliseconds()
+	builders := make([]*rangefunc.Builder, len(f.found))
+	for some := range slices.Chunk(parts, rangefunc.PartsMax) {
+		query, err := rangefunc.NewQuery(step, f.steps(), some...)
+		if err != nil {
+			return nil, nil //nolint:nilnil // the engine has the words for what is wrong
+		}
+		answer, err := q.questions.Sweep(ctx, inbound.SweepRequest{Query: query.Within(memory), Requirement: q.need})
+		if err != nil {
+			return nil, err
+		}
+		for k, table := range answer {
+			i := of[k]
+			q.samplesRead += table.SamplesRead
+			if f.found[i].byName {
+				for _, g := range table.Groups {
+					g.Tags = append(g.Tags, metric.Tag{Key: model.MetricNameLabel, Value: some[k].Metric.String()})
+				}
+			}
+			if builders[i] == nil {
+				builders[i] = rangefunc.NewBuilder(query.OnlyPart(k))
+			}
+			builders[i].Merge(rangefunc.Answer{table})
+		}
+		of = of[len(some):]
+	}
+	results := map[parser.Expr]*seriesSet{}
+	for i, b := range builders {
+		if b == nil { // no metric matches
+			continue
+		}
+		if set, ok := f.result(f.found[i], b.Answer()[0]); ok {
+			results[*f.found[i].at] = set
+		}
+	}
+	return results, nil
+}
+
+// partsOf returns a part for each metric of all that was found, and which of these each part belongs to.
+func (q *queryable) partsOf(ctx context.Context, all []swept) (parts []rangefunc.Part, of []int, err error) {
+	for i, found := range all {
+		selected := selection{metrics: []metric.Metric{found.part.Metric}}
+		if found.matchers != nil {
+			if selected, err = (&querier{queryable: q}).selectAll(ctx, found.matchers); err != nil {
+				return nil, nil, err
+			}
+		}
+		for _, name := range selected.metrics {
+			found.part.Metric = name
+			parts, of = append(parts, found.part), append(of, i)
+		}
+	}
+	return parts, of, nil
+}

@@ -1,0 +1,123 @@
+package promql
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+)
+
+// result returns the series of a table, with a stale marker at each step without value. It returns false if the engine must
+// compute them.
+func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, ok bool) {
+	if table.Refused {
+		return nil, false
+	}
+	set = &seriesSet{fetched: true, next: -1}
+	b := labels.NewScratchBuilder(8)
+	first, step := f.statement.Start.UnixMilli()*microsPerMilli, f.statement.Interval.Milliseconds()*microsPerMilli
+	for _, g := range table.Groups {
+		values, ok := g.Values(of.part.Aggregation)
+		if !ok || of.alone && slices.Max(g.Counts) > 1 { // the engine refuses equal series
+			return nil, false
+		}
+		b.Reset()
+		if of.alone && of.part.Function.KeepsName() {
+			b.Add(model.MetricNameLabel, of.part.Metric.String())
+		}
+		for _, t := range g.Tags {
+			b.Add(t.Key, t.Value)
+		}
+		b.Sort()
+		set.series = append(set.series, &series{
+			labels: b.Labels(), columns: []rawdata.Column{rawdata.NewRegularColumn(first, step, values)},
+		})
+	}
+	if of.warn != nil && len(set.series) > 0 {
+		set.warnings = *of.warn
+	}
+	return set, true
+}
+
+// valueBytes is the memory of a step in a result.
+const valueBytes = 8
+
+// replace puts a selector in the place of an expression, for which Select returns set. isResult says that the expression
+// is all of a range query.
+func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) error {
+	bytes := 0.0
+	for _, s := range set.series {
+		if points := int64(s.columns[0].Len()); isResult {
+			bytes += float64(points) * pointBytes
+		} else {
+			bytes += q.cost.ofSeries(s.labels, points, s.columns)
+		}
+	}
+	if err := q.take(bytes); err != nil {
+		return err
+	}
+	marker := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "")
+	if q.swept == nil {
+		q.swept = map[*labels.Matcher]*seriesSet{}
+	}
+	q.swept[marker] = set
+	*at = &parser.VectorSelector{LabelMatchers: []*labels.Matcher{marker}, PosRange: (*at).PositionRange()}
+	return nil
+}
+
+// computed returns the result of a range query if Sweep has replaced all of it, so that the engine has nothing to evaluate.
+func (q *queryable) computed(query promql.Query) (*promql.Result, bool) {
+	s, ok := query.Statement().(*parser.EvalStmt)
+	if !ok || s.Interval == 0 {
+		return nil, false
+	}
+	selector, ok := unwrapParentheses(s.Expr).(*parser.VectorSelector)
+	if !ok || len(selector.LabelMatchers) != 1 || q.swept[selector.LabelMatchers[0]] == nil {
+		return nil, false
+	}
+	set := q.swept[selector.LabelMatchers[0]]
+	matrix := make(promql.Matrix, 0, len(set.series))
+	free := q.points(set)
+	for _, one := range set.series {
+		column := &one.columns[0]
+		points := free[:0:column.Len()]
+		free = free[column.Len():]
+		for i, v := range column.Values() {
+			if !metric.IsStale(v) {
+				points = append(points, promql.FPoint{T: metric.Timestamp(column.At(i)).UnixMilli(), F: v})
+			}
+		}
+		if len(points) > 0 {
+			matrix = append(matrix, promql.Series{Metric: one.labels, Floats: points})
+		}
+	}
+	slices.SortFunc(matrix, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return &promql.Result{Value: matrix, Warnings: set.warnings}, true
+}
+
+// pointsKeptMax bounds the memory for points that is used again.
+const pointsKeptMax = 1 << 16
+
+var pointBuffers = sync.Pool{New: func() any { return new([]promql.FPoint) }}
+
+// points returns room for a point at each step of a result's series, until the question ends.
+func (q *queryable) points(set *seriesSet) []promql.FPoint {
+	if len(set.series) == 0 {
+		return nil
+	}
+	count := len(set.series) * set.series[0].columns[0].Len()
+	if count > pointsKeptMax {
+		return make([]promql.FPoint, count)
+	}
+	buffer, _ := pointBuffers.Get().(*[]promql.FPoint)
+	*buffer = slices.Grow((*buffer)[:0], count)[:count]
+	q.closers = append(q.closers, func() { pointBuffers.Put(buffer) })
+	return *buffer
+}

@@ -1,0 +1,54 @@
+package replicas
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// StoppedLogs are a copy of the logs of all replicas of a node.
+type StoppedLogs struct{ store *raftlog.Store }
+
+// OpenStoppedLogs copies the logs in folder to scratch, which must not exist, and opens the copy: opening logs writes to them. It
+// returns Corrupt if there are none. Close the result.
+func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
+	if _, err := os.Stat(folder); err != nil {
+		return nil, fault.Wrap(err, fault.Corrupt, "log_lost", "it has no Raft log")
+	}
+	if err := os.CopyFS(scratch, os.DirFS(folder)); err != nil {
+		return nil, fmt.Errorf("copy the Raft log: %w", err)
+	}
+	store, err := raftlog.Open(raftlog.Options{Dir: scratch, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(error) {}})
+	if err != nil {
+		return nil, err
+	}
+	return &StoppedLogs{store}, nil
+}
+
+// Close closes the copy.
+func (l *StoppedLogs) Close() error { return l.store.Close() }
+
+// Extent returns which entries the log of a shard has, and whether the node had a replica of the shard.
+func (l *StoppedLogs) Extent(id shard.ID) (extent outbound.LogExtent, has bool, err error) {
+	group := multiraft.GroupOf(id)
+	stored, err := l.store.Load(group)
+	if err != nil || stored.Identity.ReplicaID == 0 {
+		return extent, false, err
+	}
+	term, err := l.store.Term(group, stored.Last)
+	return outbound.LogExtent{Start: stored.Truncated.Index, Last: stored.Last, Term: term}, err == nil, err
+}
+
+// Replay passes the entries of a shard's log to apply, see multiraft.Replay.
+func (l *StoppedLogs) Replay(id shard.ID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error) error {
+	return multiraft.Replay(l.store, multiraft.GroupOf(id), after, logTime, apply)
+}

@@ -1,0 +1,57 @@
+package rpc
+
+import (
+	"errors"
+
+	"connectrpc.com/connect"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// codes maps every kind of fault to what the protocol calls it; a client goes by the detail instead.
+var codes = map[fault.Kind]connect.Code{
+	fault.Internal:        connect.CodeInternal,
+	fault.Invalid:         connect.CodeInvalidArgument,
+	fault.Unauthenticated: connect.CodeUnauthenticated,
+	fault.Forbidden:       connect.CodePermissionDenied,
+	fault.NotFound:        connect.CodeNotFound,
+	fault.Conflict:        connect.CodeAborted,
+	fault.TooLarge:        connect.CodeResourceExhausted,
+	fault.Unsupported:     connect.CodeUnimplemented,
+	fault.Unprocessable:   connect.CodeFailedPrecondition,
+	fault.Exhausted:       connect.CodeResourceExhausted,
+	fault.Unavailable:     connect.CodeUnavailable,
+	fault.Timeout:         connect.CodeDeadlineExceeded,
+	fault.DiskFull:        connect.CodeResourceExhausted,
+	fault.Corrupt:         connect.CodeDataLoss,
+	fault.Canceled:        connect.CodeCanceled,
+}
+
+// encodeFault returns err as connect sends it: a code, and a workerpb.Fault as its detail.
+func encodeFault(err error) error {
+	message := workerpb.NewFault(err)
+	failed := connect.NewError(codes[fault.Kind(message.GetKind())], errors.New(message.GetMessage()))
+	if detail, err := connect.NewErrorDetail(message); err == nil {
+		failed.AddDetail(detail)
+	}
+	return failed
+}
+
+// decodeFault returns the fault that another node answered with; nil when err is not such an answer.
+func decodeFault(err error) *fault.Error {
+	var failed *connect.Error
+	if !errors.As(err, &failed) {
+		return nil
+	}
+	for _, detail := range failed.Details() {
+		value, err := detail.Value()
+		if err != nil {
+			continue
+		}
+		if message, ok := value.(*workerpb.Fault); ok {
+			return message.Restore()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// Ownership implements workerpb.WorkerHandler.
+func (s *Server) Ownership(ctx context.Context, req *workerpb.OwnershipRequest) (*workerpb.OwnershipResponse, error) {
+	reports, err := s.own.Ownership(ctx, req.GetKnown())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	m := &workerpb.OwnershipResponse{}
+	for _, r := range reports {
+		m.Reports = append(m.Reports, encodeOwnership(r))
+	}
+	return m, nil
+}
+
+// Ownership implements outbound.Node.
+func (c *Client) Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error) {
+	response, _, err := call(ctx, c, c.rpc.Ownership, &workerpb.OwnershipRequest{Known: known})
+	if isUnknownCall(err) {
+		return []ownership.Relayed{{Report: ownership.Report{Node: c.node, Legacy: true}, Current: true}}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ownership reports of node %s: %w", c.node, err)
+	}
+	reports := make([]ownership.Relayed, len(response.GetReports()))
+	for i, m := range response.GetReports() {
+		reports[i], err = decodeOwnership(m)
+		if err != nil {
+			return nil, fmt.Errorf("decode ownership report: %w: %w", errMessage, err)
+		}
+	}
+	return reports, nil
+}
+
+func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
+	m := &workerpb.OwnershipReport{
+		Node: r.Node.String(), Current: r.Current, Legacy: r.Legacy, Settings: r.Settings, Rejected: r.Rejected,
+		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
+		DiskFull: r.DiskFull, Jobs: r.Jobs,
+	}
+	for _, ids := range r.Inventory.IDs {
+		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
+	}
+	for _, delivery := range r.Delivery {
+		m.Delivery = append(m.Delivery, uint32(delivery))
+	}
+	for id, term := range r.Leads {
+		m.Leads[uint32(id)] = term
+	}
+	for _, id := range r.Cut {
+		m.Cut = append(m.Cut, id.String())
+	}
+	for _, f := range r.Failures {
+		m.Failures = append(m.Failures, &workerpb.ConfigFailure{Part: string(f.Part), Name: f.Name, Reason: f.Reason})
+	}
+	return m
+}
+
+// decodeOwnership ignores the kinds of tasks and receivers that only a later version knows.
+func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err error) {
+	r.Node, err = cluster.NewNodeID(m.GetNode())
+	r.Current, r.Legacy, r.Settings, r.Rejected = m.GetCurrent(), m.GetLegacy(), m.GetSettings(), m.GetRejected()
+	r.Files, r.Inventory.Digest, r.DiskFull = int(m.GetFiles()), m.GetInventoryDigest(), m.GetDiskFull()
+	r.Jobs = m.GetJobs()
+	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
+		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
+	}
+	for receiver := range min(len(m.GetDelivery()), len(r.Delivery)) {
+		r.Delivery[receiver] = ownership.Delivery(m.GetDelivery()[receiver])
+	}
+	r.Leads = make(map[shard.ID]uint64, len(m.GetLeads()))
+	for id, term := range m.GetLeads() {
+		r.Leads[shard.ID(id)] = term
+	}
+	for _, f := range m.GetFailures() {
+		failure := target.Failure{Part: target.Part(f.GetPart()), Name: f.GetName(), Reason: f.GetReason()}
+		r.Failures = append(r.Failures, failure)
+	}
+	for _, name := range m.GetCut() {
+		id, invalid := cluster.NewNodeID(name)
+		r.Cut, err = append(r.Cut, id), errors.Join(err, invalid)
+	}
+	return r, err
+}
+
+// TestAlert implements workerpb.WorkerHandler. The timeouts of the receivers bound it.
+func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*workerpb.TestAlertResponse, error) {
+	answers, err := s.own.TestAlert(ctx)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	m := &workerpb.TestAlertResponse{}
+	for _, a := range answers {
+		result := &workerpb.TestAlertResult{Receiver: a.Receiver}
+		if a.Err != nil {
+			result.Failure = workerpb.NewFault(a.Err)
+		}
+		m.Results = append(m.Results, result)
+	}
+	return m, nil
+}
+
+// TestAlert implements outbound.Node.
+func (c *Client) TestAlert(ctx context.Context) (answers []notification.Answer, err error) {
+	response, _, err := call(ctx, c, c.rpc.TestAlert, &workerpb.TestAlertRequest{})
+	if err != nil {
+		return nil, fmt.Errorf("test alert from node %s: %w", c.node, err)
+	}
+	for _, result := range response.GetResults() {
+		a := notification.Answer{Receiver: result.GetReceiver()}
+		if failure := result.GetFailure(); failure != nil {
+			a.Err = failure.Restore()
+		}
+		answers = append(answers, a)
+	}
+	return answers, nil
+}

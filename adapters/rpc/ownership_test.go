@@ -1,0 +1,47 @@
+package rpc_test
+
+import (
+	"reflect"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+func TestOwnershipOfAnotherNode(t *testing.T) {
+	r := newRemote(t)
+	want := []ownership.Relayed{{Current: true, Report: ownership.Report{
+		Node: r.id, Legacy: true, Leads: map[shard.ID]uint64{3: 9}, Cut: []cluster.NodeID{newNode(t, "other", 1).ID()},
+		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
+		Status: ownership.Status{
+			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
+			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
+			Jobs:     []string{"job"},
+			Failures: []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
+		},
+	}}}
+	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)
+	got, err := r.peers(t).Client(r.id).Ownership(t.Context(), []uint64{5})
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("Ownership = %+v, %v, want %+v", got, err, want)
+	}
+}
+
+func TestTestAlertOfAnotherNode(t *testing.T) {
+	r := newRemote(t)
+	refused := fault.New(fault.Unprocessable, "webhook_refused", "it answered 404")
+	r.EXPECT().TestAlert(gomock.Any()).Return([]notification.Answer{{Receiver: "a"}, {Receiver: "b", Err: refused}}, nil)
+	got, err := r.peers(t).Client(r.id).TestAlert(t.Context())
+	if err != nil || len(got) != 2 || got[0] != (notification.Answer{Receiver: "a"}) {
+		t.Fatalf("TestAlert = %v, %v, want two results of which the first is a success", got, err)
+	}
+	if message := fault.From(got[1].Err).Message(); message != refused.Message() {
+		t.Errorf("the second result is %q, want %q", message, refused.Message())
+	}
+}

@@ -1,0 +1,174 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var (
+	_ outbound.MemberProber = (*Peers)(nil)
+	_ outbound.Recruiter    = (*Recruiter)(nil)
+)
+
+// Peers has a client for each other node of the cluster. It is safe for concurrent use.
+type Peers struct {
+	dialer    *link.Dialer
+	address   func(cluster.NodeID) (string, bool)
+	failed    func(cluster.NodeID)
+	newClaims func() bool
+	mu        struct {
+		sync.Mutex
+		clients map[cluster.NodeID]*Client
+	}
+}
+
+// NewPeers returns the clients of all other nodes; each connects when it is first used. address returns a node's present
+// address. failed is called after a link to a node could not be opened. newClaims reports whether all members know frames of
+// kind frame.Claim, which release 03c388b does not. None of them may block.
+func NewPeers(
+	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID), newClaims func() bool,
+) *Peers {
+	p := &Peers{dialer: dialer, address: address, failed: failed, newClaims: newClaims}
+	p.mu.clients = map[cluster.NodeID]*Client{}
+	return p
+}
+
+var errUnknownNode = fault.New(fault.Unavailable, "node_unknown", "this node does not know the other's address yet; try again")
+
+// Dial opens a link to a node at its present address.
+func (p *Peers) Dial(ctx context.Context, node cluster.NodeID, purpose link.Purpose) (net.Conn, error) {
+	address, known := p.address(node)
+	if !known {
+		return nil, errUnknownNode.WithDetail("node", node.String())
+	}
+	conn, err := p.dialer.Dial(ctx, address, node, purpose)
+	if err != nil {
+		if ctx.Err() == nil {
+			p.failed(node)
+		}
+		return nil, err
+	}
+	return conn, nil
+}
+
+// Probe implements outbound.MemberProber: it opens a link and closes it.
+func (p *Peers) Probe(ctx context.Context, node cluster.NodeID, address string) error {
+	conn, err := p.dialer.Dial(ctx, address, node, link.RPC)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// Client returns the client of a node, which Peers owns.
+func (p *Peers) Client(node cluster.NodeID) *Client {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.mu.clients[node]
+	if c == nil {
+		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) { return p.Dial(ctx, node, purpose) }, p.newClaims)
+		p.mu.clients[node] = c
+	}
+	return c
+}
+
+// Retain closes the clients of nodes for which keep returns false: they left the cluster.
+func (p *Peers) Retain(keep func(cluster.NodeID) bool) {
+	p.mu.Lock()
+	var gone []*Client
+	for id, c := range p.mu.clients {
+		if !keep(id) {
+			gone = append(gone, c)
+			delete(p.mu.clients, id)
+		}
+	}
+	p.mu.Unlock()
+	for _, c := range gone {
+		c.Close()
+	}
+}
+
+// Close closes every client.
+func (p *Peers) Close() { p.Retain(func(cluster.NodeID) bool { return false }) }
+
+// Recruiter calls nodes that are not members of the cluster yet.
+type Recruiter struct {
+	dialer *link.Dialer
+	key    []byte
+}
+
+// NewRecruiter returns a recruiter; key is a link.AdoptionKey.
+func NewRecruiter(dialer *link.Dialer, key []byte) *Recruiter {
+	return &Recruiter{dialer: dialer, key: key}
+}
+
+// Introduce implements outbound.Recruiter.
+func (r *Recruiter) Introduce(ctx context.Context, address string) (outbound.Introduction, error) {
+	s, err := r.dialer.Probe(ctx, address, r.key)
+	if err != nil {
+		return outbound.Introduction{}, recruitFault(err)
+	}
+	return outbound.Introduction{
+		Node: s.Node.ID(), Role: s.Node.Role(), Incarnation: s.Node.Incarnation(), Key: s.Node.Key(), ClusterID: s.ClusterID,
+		Settings: s.Settings,
+	}, nil
+}
+
+// Adopt implements outbound.Recruiter.
+func (r *Recruiter) Adopt(ctx context.Context, address string, adoption outbound.Adoption) error {
+	_, err := r.dialer.Adopt(ctx, address, r.key, link.Offer{
+		Node: adoption.Node.String(), Incarnation: uint64(adoption.Incarnation), Address: address,
+		Founding: adoption.Founding, State: adoption.State,
+	})
+	return recruitFault(err)
+}
+
+// Refuse implements outbound.Recruiter.
+func (r *Recruiter) Refuse(ctx context.Context, address, reason string) error {
+	return recruitFault(r.dialer.Reject(ctx, address, r.key, reason))
+}
+
+// rootOf returns the innermost error, such as "no such host": the most useful one to a person.
+func rootOf(err error) error {
+	for {
+		inner := errors.Unwrap(err)
+		if inner == nil {
+			return err
+		}
+		err = inner
+	}
+}
+
+// recruitFault returns err with the kind that the port promises; Unavailable for a host that does not answer.
+func recruitFault(err error) error {
+	if err == nil {
+		return nil
+	}
+	var refusal *link.RefusalError
+	if !errors.As(err, &refusal) {
+		return noNode(err, "no answer: "+rootOf(err).Error())
+	}
+	kind := fault.Conflict
+	switch refusal.Reason {
+	case link.WrongKey, link.NoAdoption:
+		kind = fault.Unauthenticated
+	case link.NotANode, link.Malformed:
+		return noNode(err, refusal.Message)
+	case link.Busy, link.Stopping:
+		kind = fault.Unavailable
+	default:
+	}
+	return fault.Wrap(err, kind, string(refusal.Reason), refusal.Message)
+}
+
+// noNode returns an outbound.ErrNoNode that says what happened.
+func noNode(err error, message string) error {
+	return fault.Wrap(err, outbound.ErrNoNode.Kind(), outbound.ErrNoNode.Code(), message)
+}

@@ -1,0 +1,188 @@
+package rpc_test
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// TestAStoppedPeerLeavesProposalsInDoubt proposes at a node whose kernel accepts the bytes and whose process is stopped.
+func TestAStoppedPeerLeavesProposalsInDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, end := newStoppedPeer(t)
+		begin := time.Now()
+		_, err := c.Propose(t.Context(), 1, []byte("x"))
+		if took := time.Since(begin); !errors.Is(err, outbound.ErrAmbiguous) || took > stream.ProposerSilenceMax {
+			t.Errorf("after %v: %v, want in doubt within %v", took, err, stream.ProposerSilenceMax)
+		}
+		end()
+	})
+}
+
+// TestALongProposalIsNoSilence waits for an answer longer than ProposerSilenceMax.
+func TestALongProposalIsNoSilence(t *testing.T) {
+	r := newRemote(t)
+	const long = stream.ProposerSilenceMax + stream.ProposerSilenceMax/4
+	r.EXPECT().Propose(gomock.Any(), shard.ID(1), gomock.Any()).DoAndReturn(
+		func(ctx context.Context, _ shard.ID, _ []byte) ([]byte, error) {
+			select {
+			case <-time.After(long):
+				return []byte("late"), nil
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		})
+	if got, err := r.peers(t).Client(r.id).Propose(t.Context(), 1, []byte("x")); err != nil || string(got) != "late" {
+		t.Errorf("outcome %q, %v", got, err)
+	}
+}
+
+// TestAStoppingServerAnswersProposalsInFlight: a server that stops returns the outcomes of the commands that it accepted.
+func TestAStoppingServerAnswersProposalsInFlight(t *testing.T) {
+	r := newRemote(t)
+	arrived := make(chan struct{})
+	release := make(chan struct{})
+	r.EXPECT().Propose(gomock.Any(), shard.ID(1), gomock.Any()).DoAndReturn(
+		func(context.Context, shard.ID, []byte) ([]byte, error) {
+			close(arrived)
+			<-release
+			return []byte("done"), nil
+		})
+	p := r.peers(t)
+	answer := make(chan string, 1)
+	go func() {
+		got, err := p.Client(r.id).Propose(t.Context(), 1, []byte("x"))
+		if err != nil {
+			answer <- err.Error()
+			return
+		}
+		answer <- string(got)
+	}()
+	<-arrived
+	r.quit()
+	close(release)
+	if got := <-answer; got != "done" {
+		t.Errorf("answered %q, want the outcome", got)
+	}
+}
+
+// TestAPanicIsOneProposalsError: other proposals go on.
+func TestAPanicIsOneProposalsError(t *testing.T) {
+	r := newRemote(t)
+	p := r.peers(t)
+	r.EXPECT().Propose(gomock.Any(), shard.ID(1), gomock.Any()).DoAndReturn(
+		func(context.Context, shard.ID, []byte) ([]byte, error) { panic("a defect") })
+	r.EXPECT().Propose(gomock.Any(), shard.ID(2), gomock.Any()).Return([]byte("ok"), nil)
+	if _, err := p.Client(r.id).Propose(t.Context(), 1, nil); !errors.Is(err, outbound.ErrAmbiguous) {
+		t.Errorf("a panic was answered %v, want in doubt", err)
+	}
+	if got, err := p.Client(r.id).Propose(t.Context(), 2, nil); err != nil || string(got) != "ok" {
+		t.Errorf("outcome %q, %v", got, err)
+	}
+}
+
+// TestClaims sends claims in both forms, and what release 03c388b sends.
+func TestClaims(t *testing.T) {
+	r := newRemote(t)
+	client := r.peers(t).Client(r.id)
+	claim := []byte("a key and a digest")
+	r.EXPECT().Claim(gomock.Any(), shard.ID(3), claim).Return([]byte("free"), nil).Times(3)
+	r.EXPECT().Claim(gomock.Any(), shard.ID(3), claim).Return(nil, outbound.ErrNotProposed)
+	for range 2 {
+		if got, err := client.Claim(t.Context(), 3, claim); err != nil || string(got) != "free" {
+			t.Errorf("by new frames %v: %q, %v", r.newClaims.Load(), got, err)
+		}
+		r.newClaims.Store(true)
+	}
+	command, _ := hex.DecodeString("0408000000") // as it stands in the golden file of that release, before the key
+	if got, err := client.Propose(t.Context(), 3, append(command, claim...)); err != nil || string(got) != "free" {
+		t.Errorf("as release 03c388b: %q, %v", got, err)
+	}
+	if _, err := client.Claim(t.Context(), 3, claim); !errors.Is(err, outbound.ErrNotProposed) {
+		t.Errorf("at a node that does not lead the shard: %v", err)
+	}
+}
+
+// TestGoldenClaims pins what nodes of this and of the last release get.
+func TestGoldenClaims(t *testing.T) {
+	f := func(newClaims bool, want string) {
+		t.Helper()
+		near, far := net.Pipe()
+		client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) { return near, nil },
+			func() bool { return newClaims })
+		defer client.Close()
+		got := make(chan string, 1)
+		go func() {
+			kind, payload, err := frame.NewReader(far, frame.Limits{frame.Claim: 100, frame.Propose: 100}).Next()
+			got <- fmt.Sprintf("%d %x %v", kind, payload, err)
+			_, _ = far.Write(framed(frame.ProposalOutcome, 1, 'o', 'k'))
+		}()
+		outcome, err := client.Claim(t.Context(), 3, []byte("claim"))
+		if sent := <-got; sent != want || err != nil || string(outcome) != "ok" {
+			t.Errorf("sent %s, want %s; outcome %q, %v", sent, want, outcome, err)
+		}
+	}
+	// number 1, shard 3, 30 s
+	f(true, "16 0103b0ea01636c61696d <nil>")
+	f(false, "8 0103b0ea010408000000636c61696d <nil>")
+}
+
+func framed(kind frame.Kind, payload ...byte) []byte {
+	b := append(frame.Begin(nil, kind), payload...)
+	frame.Seal(b)
+	return b
+}
+
+// TestBadFramesEndTheirConnection sends what no client does. Proposals on other connections go on.
+func TestBadFramesEndTheirConnection(t *testing.T) {
+	r := newRemote(t)
+	p := r.peers(t)
+	r.EXPECT().Propose(gomock.Any(), shard.ID(2), gomock.Any()).Return([]byte("ok"), nil).AnyTimes()
+	flipped := framed(frame.Propose, append([]byte{1, 1, 100}, "command"...)...)
+	flipped[len(flipped)-1] ^= 1 // the proposer must not get it
+	for what, sent := range map[string][]byte{
+		"no frame":         []byte("GET / HTTP/1.1\r\n\r\n"),
+		"an answer":        framed(frame.ProposalOutcome, 1),
+		"no number":        framed(frame.Propose, 0x80),
+		"no shard":         framed(frame.Propose, 1),
+		"an unknown shard": framed(frame.Propose, 1, 0xff, 0x7f, 1),
+		"no time":          framed(frame.Propose, 1, 1),
+		"a long claim":     framed(frame.Claim, make([]byte, 300)...),
+		"a flipped bit":    flipped,
+	} {
+		conn, err := p.Dial(t.Context(), r.id, link.Proposals)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := conn.Write(sent); err != nil {
+			t.Fatal(err)
+		}
+		if err := conn.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		// Frames of kind Alive may come before the end.
+		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%s did not end the connection", what)
+		}
+		_ = conn.Close()
+		if got, err := p.Client(r.id).Propose(t.Context(), 2, nil); err != nil || string(got) != "ok" {
+			t.Errorf("after %s on another connection: outcome %q, %v", what, got, err)
+		}
+	}
+}

@@ -1,0 +1,237 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"connectrpc.com/connect"
+	"github.com/klauspost/compress/s2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+const (
+	// partSamplesMax bounds the samples in one part of an answer, which so has at most about 1 MiB.
+	partSamplesMax = 1 << 16
+	// partSeriesMax bounds the series in one part.
+	partSeriesMax = 1 << 11
+)
+
+// Samples implements outbound.ShardQuerier at the node, over the replicas there.
+func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error) {
+	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
+	// The call ends when the last part has arrived, and holds its connection until then.
+	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Answer, error) {
+		parts, err := c.rpc.Samples(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		answer := newSamplesAnswer(q)
+		for parts.Receive() {
+			if err := answer.add(parts.Msg()); err != nil {
+				_ = parts.Close()
+				return nil, err
+			}
+		}
+		if err := parts.Err(); err != nil {
+			return nil, err
+		}
+		return &answer.all, parts.Close()
+	}
+	answer, _, err := call(ctx, c, receive, request)
+	if err != nil {
+		return nil, fmt.Errorf("samples of node %s: %w", c.node, err)
+	}
+	return *answer, nil
+}
+
+// Samples implements workerpb.WorkerHandler.
+func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse]) error {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	read, err := decodeRead(req.GetRead())
+	if err != nil {
+		return encodeFault(err)
+	}
+	q, err := decodeSelectors(req.GetSelectors())
+	if err != nil {
+		return encodeFault(err)
+	}
+	answer, err := s.own.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
+	if err != nil {
+		return encodeFault(err)
+	}
+	return sendSamples(answer, to.Send)
+}
+
+func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
+	list := make([]*workerpb.Selector, len(q.Selectors()))
+	for i, s := range q.Selectors() {
+		list[i] = &workerpb.Selector{
+			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()), To: int64(s.Range.To()),
+			Newest: s.Newest, Keys: s.Keys,
+			WindowStart: s.Windows.Start, WindowStep: s.Windows.Step, WindowWidth: s.Windows.Width,
+		}
+	}
+	return list
+}
+
+func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
+	selectors := make([]rawdata.Selector, len(list))
+	for i, m := range list {
+		selectors[i].Newest, selectors[i].Keys = m.GetNewest(), m.GetKeys()
+		selectors[i].Windows = rawdata.Windows{Start: m.GetWindowStart(), Step: m.GetWindowStep(), Width: m.GetWindowWidth()}
+		var err error
+		if selectors[i].Metric, err = metric.New(m.GetMetric()); err != nil {
+			return rawdata.Query{}, err
+		}
+		if selectors[i].Matchers, err = decodeMatchers(m.GetMatchers()); err != nil {
+			return rawdata.Query{}, err
+		}
+		from, to := metric.Timestamp(m.GetFrom()), metric.Timestamp(m.GetTo())
+		if selectors[i].Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+			return rawdata.Query{}, err
+		}
+	}
+	return rawdata.NewQuery(selectors...)
+}
+
+// sendSamples sends an answer in parts.
+func sendSamples(answer rawdata.Answer, send func(*workerpb.SamplesResponse) error) error {
+	part, samples := &workerpb.SamplesResponse{}, 0
+	flush := func() error {
+		err := send(part)
+		part, samples = &workerpb.SamplesResponse{}, 0
+		return err
+	}
+	for i := range answer {
+		for k := range answer[i] {
+			deferred := answer[i][k].Deferred
+			series := &workerpb.SampleSeries{
+				Selector: uint32(i), Key: answer[i][k].Series.Key(),
+				DeferredSamples: uint64(deferred.Samples), DeferredFirst: deferred.First, DeferredLast: deferred.Last,
+			}
+			part.Series = append(part.Series, series)
+			for _, column := range answer[i][k].Columns {
+				for first := 0; first < column.Len(); {
+					n := min(column.Len()-first, partSamplesMax-samples)
+					piece := column.Slice(first, first+n)
+					series.Columns = append(series.Columns, encodeColumn(&piece))
+					first += n
+					if samples += n; samples < partSamplesMax {
+						continue
+					}
+					if err := flush(); err != nil {
+						return err
+					}
+					series = &workerpb.SampleSeries{Selector: uint32(i)}
+					part.Series = append(part.Series, series)
+				}
+			}
+			if len(part.GetSeries()) >= partSeriesMax {
+				if err := flush(); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return flush()
+}
+
+func encodeColumn(c *rawdata.Column) *workerpb.SampleColumn {
+	m := &workerpb.SampleColumn{First: c.At(0)}
+	if step, regular := c.Step(); regular {
+		m.Step = step
+	} else {
+		times, last := make([]int64, c.Len()), c.At(0)
+		for i := range times {
+			at := c.At(i)
+			times[i], last = at-last, at
+		}
+		m.Times = times
+	}
+	raw := make([]byte, 0, 8*c.Len())
+	for _, v := range c.Values() {
+		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(v))
+	}
+	m.Values = s2.Encode(nil, raw)
+	return m
+}
+
+// samplesAnswer puts an answer together from its parts.
+type samplesAnswer struct {
+	all    rawdata.Answer
+	budget *rawdata.Budget
+	raw    []byte
+	last   *rawdata.Series
+}
+
+func newSamplesAnswer(q rawdata.Query) *samplesAnswer {
+	return &samplesAnswer{all: make(rawdata.Answer, len(q.Selectors())), budget: q.Budget()}
+}
+
+func (a *samplesAnswer) add(part *workerpb.SamplesResponse) error {
+	for _, m := range part.GetSeries() {
+		if m.GetKey() != "" {
+			series, err := metric.ParseSeriesKey(m.GetKey())
+			if err != nil || int(m.GetSelector()) >= len(a.all) {
+				return errMessage.WithCause(err)
+			}
+			if err := a.budget.TakeSeries(series); err != nil {
+				return err
+			}
+			of := &a.all[m.GetSelector()]
+			*of = append(*of, rawdata.Series{Series: series, Deferred: rawdata.Summary{
+				Samples: int(min(m.GetDeferredSamples(), aggregate.SamplesMax)), First: m.GetDeferredFirst(), Last: m.GetDeferredLast(),
+			}})
+			a.last = &(*of)[len(*of)-1]
+		}
+		if a.last == nil {
+			return errMessage
+		}
+		for _, c := range m.GetColumns() {
+			column, err := a.column(c)
+			if err != nil {
+				return err
+			}
+			a.last.Columns = append(a.last.Columns, column)
+		}
+	}
+	return nil
+}
+
+func (a *samplesAnswer) column(m *workerpb.SampleColumn) (rawdata.Column, error) {
+	size, err := s2.DecodedLen(m.GetValues())
+	n := size / 8
+	if err != nil || n == 0 || n > partSamplesMax || size%8 != 0 || len(m.GetTimes()) != 0 && len(m.GetTimes()) != n {
+		return rawdata.Column{}, errMessage.WithCause(err)
+	}
+	if err := a.budget.Take(n); err != nil {
+		return rawdata.Column{}, err
+	}
+	if a.raw, err = s2.Decode(a.raw[:cap(a.raw)], m.GetValues()); err != nil {
+		return rawdata.Column{}, errMessage.WithCause(err)
+	}
+	values := make([]float64, n)
+	for i := range values {
+		values[i] = math.Float64frombits(binary.LittleEndian.Uint64(a.raw[8*i:]))
+	}
+	if len(m.GetTimes()) == 0 {
+		return rawdata.NewRegularColumn(m.GetFirst(), m.GetStep(), values), nil
+	}
+	times, at := make([]int64, n), m.GetFirst()
+	for i, step := range m.GetTimes() {
+		if step < 0 {
+			return rawdata.Column{}, errMessage
+		}
+		at += step
+		times[i] = at
+	}
+	return rawdata.NewColumn(times, values), nil
+}

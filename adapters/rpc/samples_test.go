@@ -1,0 +1,89 @@
+package rpc_test
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// pointsOf lists the samples of a series without their division into columns, which may change on the way.
+func pointsOf(s rawdata.Series) (times []int64, bits []uint64) {
+	for _, c := range s.Columns {
+		times = append(times, c.Times(0, c.Len(), nil)...)
+		for _, v := range c.Values() {
+			bits = append(bits, math.Float64bits(v))
+		}
+	}
+	return times, bits
+}
+
+// TestSamplesTravelInParts sends series that are longer than a part, and more series than a part holds.
+func TestSamplesTravelInParts(t *testing.T) {
+	r := newRemote(t)
+	seriesOf := func(key string, columns ...rawdata.Column) rawdata.Series {
+		series, err := metric.ParseSeriesKey(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return rawdata.Series{Series: series, Columns: columns}
+	}
+	long := make([]float64, 200_000)
+	times := make([]int64, len(long))
+	for i := range long {
+		long[i], times[i] = float64(i)/100, int64(i*i)
+	}
+	short := []float64{math.Copysign(0, -1), 1e308}
+	want := rawdata.Answer{
+		{
+			seriesOf(`cpu{host="a"}`, rawdata.NewRegularColumn(-5, 10, long), rawdata.NewRegularColumn(1<<40, 0, short)),
+			seriesOf(`cpu{host="b"}`, rawdata.NewColumn(times, long)),
+		},
+		nil,
+		{seriesOf("mem", rawdata.NewRegularColumn(7, 0, short[:1]))},
+	}
+	for range 3000 {
+		want[2] = append(want[2], seriesOf("mem", rawdata.NewRegularColumn(7, 0, short[:1])))
+	}
+	cpu := rawdata.Selector{Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Range: testQuery(t).Range()}
+	q, err := rawdata.NewQuery(cpu, cpu, cpu)
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := consistency.Read{Shards: []shard.ID{3, 1}}
+	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).DoAndReturn(
+		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Answer, error) {
+			if len(got.Selectors()) != 3 || got.Selectors()[1].Metric != cpu.Metric || got.Selectors()[1].Range != cpu.Range {
+				t.Errorf("selectors=%+v, want three times %+v", got.Selectors(), cpu)
+			}
+			return want, nil
+		})
+	got, err := r.peers(t).Client(r.id).Samples(t.Context(), read, q)
+	if err != nil || len(got) != len(want) {
+		t.Fatalf("%d selectors, %v, want %d", len(got), err, len(want))
+	}
+	for i := range want {
+		if len(got[i]) != len(want[i]) {
+			t.Fatalf("selector %d has %d series, want %d", i, len(got[i]), len(want[i]))
+		}
+		for k := range want[i] {
+			gotTimes, gotBits := pointsOf(got[i][k])
+			wantTimes, wantBits := pointsOf(want[i][k])
+			if got[i][k].Series.Key() != want[i][k].Series.Key() || !slices.Equal(gotTimes, wantTimes) || !slices.Equal(gotBits, wantBits) {
+				t.Errorf("selector %d: series %d %s differs", i, k, want[i][k].Series.Key())
+			}
+		}
+	}
+	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).Return(nil, rawdata.ErrTooMany)
+	if _, err := r.peers(t).Client(r.id).Samples(t.Context(), read, q); fault.From(err).Code() != "too_many_samples" {
+		t.Errorf("error=%v, want too_many_samples", err)
+	}
+}

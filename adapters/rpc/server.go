@@ -1,0 +1,204 @@
+// Package rpc is how nodes of a cluster call each other: protobuf over HTTP/2, on the authenticated connections of
+// package link. worker.proto lists the calls.
+//
+// The calling end is Peers, which has a Client for each other node; it implements the ports that reach other nodes.
+// Its proposals to shards are too many for HTTP/2 and go through package stream. A Recruiter calls nodes that are
+// no members yet. The answering end is a Server: pass it connections by Accept, and run it.
+//
+// Ports are encoded and decoded in codec.go, details.go and report.go, errors in fault.go. DESIGN.md has the reasons.
+package rpc
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log" //nolint:depguard // net/http takes its error log in no other form
+	"net"
+	"net/http"
+	"time"
+
+	"connectrpc.com/connect"
+	"github.com/rs/zerolog"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// Bounds of calls. HTTP/2 pings notice a stopped node within PeerSilenceMax.
+const (
+	PeerSilenceMax = pingAfter + pingMax
+
+	pingAfter = time.Second
+	pingMax   = 1500 * time.Millisecond
+	// callMax bounds a call that came without a deadline.
+	callMax = 30 * time.Second
+	// requestBytesMax bounds a request: mostly a command.
+	requestBytesMax = 48 << 20
+	// responseBytesMax bounds a response: mostly a table of aggregate.CellsMax cells.
+	responseBytesMax = 128 << 20
+	// streamsMax bounds the calls that one connection has in flight at the server.
+	streamsMax = 512
+	// stopMax bounds the wait for calls in flight when a server stops.
+	stopMax = 3 * time.Second
+)
+
+func http2Config() *http.HTTP2Config {
+	return &http.HTTP2Config{
+		MaxConcurrentStreams: streamsMax, SendPingTimeout: pingAfter, PingTimeout: pingMax, WriteByteTimeout: PeerSilenceMax,
+		MaxReadFrameSize: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1, MaxReceiveBufferPerStream: 4<<20 - 1,
+	}
+}
+
+func unencryptedHTTP2() *http.Protocols {
+	p := &http.Protocols{}
+	p.SetUnencryptedHTTP2(true)
+	return p
+}
+
+// Server answers the calls of other nodes.
+type Server struct {
+	own      outbound.Node // this node
+	logger   zerolog.Logger
+	listener *link.Listener
+	http     *http.Server
+}
+
+var _ workerpb.WorkerHandler = (*Server)(nil)
+
+// peerKey is the key of the calling node in a request's context.
+type peerKey struct{}
+
+// NewServer returns a server that answers for own, this node; Run serves.
+func NewServer(own outbound.Node, logger zerolog.Logger) *Server {
+	s := &Server{own: own, logger: logger, listener: link.NewListener()}
+	mux := http.NewServeMux()
+	mux.Handle(workerpb.NewWorkerHandler(s,
+		connect.WithReadMaxBytes(requestBytesMax), connect.WithSendMaxBytes(responseBytesMax),
+		connect.WithCompression("gzip", nil, nil), connect.WithRecover(s.recovered)))
+	s.http = &http.Server{
+		Handler: mux, Protocols: unencryptedHTTP2(), HTTP2: http2Config(), ReadHeaderTimeout: PeerSilenceMax,
+		ErrorLog: log.New(serverLog{logger}, "", 0),
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			if c, ok := c.(*link.Conn); ok {
+				ctx = context.WithValue(ctx, peerKey{}, c.Peer())
+			}
+			return ctx
+		},
+	}
+	return s
+}
+
+// Accept is the link acceptor for link.RPC.
+func (s *Server) Accept(ctx context.Context, conn *link.Conn) { s.listener.Serve(ctx, conn) }
+
+// Run serves until ctx ends. Then it gives calls in flight stopMax to finish, and returns after the last.
+func (s *Server) Run(ctx context.Context) error {
+	ended := make(chan error, 1)
+	go func() { ended <- s.http.Serve(s.listener) }()
+	select {
+	case err := <-ended:
+		return fmt.Errorf("serve calls of nodes: %w", err)
+	case <-ctx.Done():
+	}
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopMax)
+	defer cancel()
+	if err := s.http.Shutdown(stopping); err != nil {
+		_ = s.http.Close() // ends the calls that are still in flight
+	}
+	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("serve calls of nodes: %w", err)
+	}
+	return nil
+}
+
+var errPanic = errors.New("panic")
+
+func (s *Server) recovered(_ context.Context, spec connect.Spec, _ http.Header, what any) error {
+	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().Msg("a call of another node panicked; this is a defect")
+	return encodeFault(errPanic)
+}
+
+// serverLog receives the log of net/http: broken connections, mostly.
+type serverLog struct{ to zerolog.Logger }
+
+// Write implements io.Writer.
+func (l serverLog) Write(line []byte) (int, error) {
+	l.to.Debug().Str("error", string(bytes.TrimSpace(line))).Msg("a connection of another node broke")
+	return len(line), nil
+}
+
+// bounded adds a deadline to a call that came without one.
+func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, callMax)
+}
+
+// Partials implements workerpb.WorkerHandler.
+func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*workerpb.PartialsResponse, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	read, err := decodeRead(req.GetRead())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	q, err := decodeQuery(req.GetQuery())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	table, err := s.own.Partials(ctx, read, q)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	return &workerpb.PartialsResponse{Table: encodeTable(table, q.Detail())}, nil
+}
+
+// Latest implements workerpb.WorkerHandler.
+func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*workerpb.LatestResponse, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	read, err := decodeRead(req.GetRead())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	name, err := metric.New(req.GetMetric())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	matchers, err := decodeMatchers(req.GetMatchers())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	sample, found, err := s.own.Latest(ctx, read, name, matchers)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	response := &workerpb.LatestResponse{}
+	if found {
+		response.Sample = encodeSample(sample)
+	}
+	return response, nil
+}
+
+// ListSeries implements workerpb.WorkerHandler.
+func (s *Server) ListSeries(ctx context.Context, req *workerpb.ListSeriesRequest) (*workerpb.ListSeriesResponse, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	read, err := decodeRead(req.GetRead())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	listing, err := decodeListing(req)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	items, err := s.own.ListSeries(ctx, read, listing)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	return &workerpb.ListSeriesResponse{Items: items}, nil
+}

@@ -1,0 +1,227 @@
+package stream
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// A snapshot's data has a connection of its own. Its receiver asks for it:
+//
+//	receiver                           sender
+//	request{shard, manifest}  →
+//	                          ←  chunk …
+//	                          ←  end
+//
+// A backup asks for a snapshot that the sender makes first. Until it is ready, empty chunks show that the sender works:
+//
+//	request{shard, new}       →
+//	                          ←  empty chunk …
+//	                          ←  offer{index, size, …}
+//	                          ←  chunk …
+//	                          ←  end
+//
+// The sender may send a failure instead of any of these. Every chunk has its frame's checksum; the receiver checks the
+// whole against the manifest or the offer.
+const (
+	// SnapshotStallMax is how long either end waits for the other to make progress.
+	SnapshotStallMax = 30 * time.Second
+	// SnapshotsSentMax bounds the snapshots that a node sends at a time to other replicas, and again those that it sends
+	// to backups: a client that reads a backup slowly must not stop repairs. A node receives one at a time.
+	SnapshotsSentMax = 4
+	// SnapshotRateDefault is how many bytes a second a node sends in all its transfers.
+	SnapshotRateDefault = 64 << 20
+
+	// failureMax bounds reporting a failure to the receiver.
+	failureMax = time.Second
+
+	chunkBytes       = pieceBytes - frame.HeadBytes // a frame goes in one write
+	manifestBytesMax = 1 << 20
+	failureBytesMax  = 4 << 10
+	offerBytesMax    = 4 << 10
+)
+
+var snapshotLimits = frame.Limits{
+	frame.SnapshotRequest: manifestBytesMax + 16, frame.SnapshotOffer: offerBytesMax, frame.SnapshotChunk: chunkBytes,
+	frame.SnapshotEnd: 0, frame.SnapshotFailure: failureBytesMax,
+}
+
+// SnapshotSource opens the snapshots that this node offered. An outbound.Snapshots is one.
+type SnapshotSource interface {
+	// OpenSnapshot returns the data of the shard's snapshot that manifest describes. The data stays until it is
+	// closed. The error is of kind NotFound when the snapshot was deleted; raft then offers a newer one.
+	OpenSnapshot(ctx context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error)
+}
+
+// SnapshotSender sends this node's snapshots to nodes that ask for them.
+type SnapshotSender struct {
+	source  SnapshotSource
+	own     outbound.Node
+	sending chan struct{} // to replicas
+	backups chan struct{}
+	pace    pace
+}
+
+// NewSnapshotSender returns a sender of the snapshots of source, and of new ones that this node makes. All its transfers
+// together send at most bytesPerSecond, 0 for SnapshotRateDefault.
+func NewSnapshotSender(source SnapshotSource, own outbound.Node, bytesPerSecond int64) *SnapshotSender {
+	if bytesPerSecond == 0 {
+		bytesPerSecond = SnapshotRateDefault
+	}
+	return &SnapshotSender{
+		source: source, own: own, pace: pace{bytesPerSecond: bytesPerSecond},
+		sending: make(chan struct{}, SnapshotsSentMax), backups: make(chan struct{}, SnapshotsSentMax),
+	}
+}
+
+var errSending = fault.New(fault.Exhausted, "snapshots_sent", "the node sends too many snapshots at this time; try again")
+
+// Serve answers the one request that comes over conn, then closes conn. It fails when the other end makes no
+// progress for SnapshotStallMax, or ctx ends.
+func (s *SnapshotSender) Serve(ctx context.Context, conn net.Conn) error {
+	unhook := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer unhook()
+	w := &snapshotWriter{conn: timedConn{conn, SnapshotStallMax}}
+	err := s.serve(ctx, w)
+	if err != nil {
+		w.fail(err)
+	}
+	_ = conn.Close() // nothing more is sent
+	return err
+}
+
+func (s *SnapshotSender) serve(ctx context.Context, w *snapshotWriter) error {
+	kind, payload, err := frame.NewReader(w.conn, snapshotLimits).Next()
+	if err != nil {
+		return fmt.Errorf("send snapshot: %w", err)
+	}
+	if kind != frame.SnapshotRequest {
+		return fmt.Errorf("send snapshot: kind %d: %w", kind, frame.ErrInvalid)
+	}
+	var request snapshotRequest
+	if err := json.Unmarshal(payload, &request); err != nil {
+		return fmt.Errorf("send snapshot: request: %w", frame.ErrInvalid)
+	}
+	slots := s.sending
+	if request.New {
+		slots = s.backups
+	}
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	default:
+		return errSending
+	}
+	if request.New {
+		return s.sendNew(ctx, w, request.Shard)
+	}
+	data, err := s.source.OpenSnapshot(ctx, request.Shard, request.Manifest)
+	if err != nil {
+		return fmt.Errorf("open snapshot of shard %s: %w", request.Shard, err)
+	}
+	defer func() { _ = data.Close() }() // it was only read
+	if err := s.send(ctx, w, data); err != nil {
+		return fmt.Errorf("send snapshot of shard %s: %w", request.Shard, err)
+	}
+	return w.write(frame.SnapshotEnd, nil)
+}
+
+func (s *SnapshotSender) send(ctx context.Context, w *snapshotWriter, data io.Reader) error {
+	buf := make([]byte, chunkBytes)
+	for {
+		n, err := io.ReadFull(data, buf)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+			return err
+		}
+		if err := s.pace.wait(ctx, int64(n)); err != nil {
+			return err
+		}
+		if err := w.write(frame.SnapshotChunk, buf[:n]); err != nil {
+			return err
+		}
+	}
+}
+
+// snapshotRequest is JSON: it is small and rare.
+type snapshotRequest struct {
+	Shard    shard.ID `json:"shard"`
+	Manifest []byte   `json:"manifest,omitempty"`
+	New      bool     `json:"new,omitempty"` // make a snapshot; there is no manifest
+}
+
+type snapshotWriter struct {
+	conn timedConn
+	buf  []byte
+}
+
+func (w *snapshotWriter) write(kind frame.Kind, payload []byte) error {
+	if uint64(len(payload)) > uint64(snapshotLimits[kind]) {
+		return fmt.Errorf("write frame: kind %d of %d bytes: %w", kind, len(payload), frame.ErrInvalid)
+	}
+	w.buf = append(frame.Begin(w.buf[:0], kind), payload...)
+	frame.Seal(w.buf)
+	_, err := w.conn.Write(w.buf)
+	return err
+}
+
+// fail reports to the receiver why nothing more comes.
+func (w *snapshotWriter) fail(cause error) {
+	f := fault.From(cause)
+	text, err := json.Marshal(snapshotFailure{Kind: f.Kind(), Code: f.Code(), Message: f.Message()})
+	if err != nil {
+		return // the receiver sees the end of the connection
+	}
+	w.conn.silenceMax = failureMax
+	_ = w.write(frame.SnapshotFailure, text) // the connection itself may have failed
+}
+
+type snapshotFailure struct {
+	Kind    fault.Kind `json:"kind"`
+	Code    string     `json:"code"`
+	Message string     `json:"message"`
+}
+
+// pace limits the rate of all transfers together.
+type pace struct {
+	bytesPerSecond int64
+	mu             struct {
+		sync.Mutex
+		free time.Time // when the next bytes may be sent
+	}
+}
+
+// wait returns when n bytes more may be sent.
+func (p *pace) wait(ctx context.Context, n int64) error {
+	p.mu.Lock()
+	now := time.Now()
+	if p.mu.free.Before(now) {
+		p.mu.free = now
+	}
+	delay := p.mu.free.Sub(now)
+	p.mu.free = p.mu.free.Add(time.Duration(n * int64(time.Second) / p.bytesPerSecond))
+	p.mu.Unlock()
+	if delay == 0 {
+		return ctx.Err()
+	}
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,178 @@
+package stream
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// makingShownEvery is the time between two signs of a sender that is making a snapshot.
+const makingShownEvery = SnapshotStallMax / 3
+
+// snapshotOffer describes a new snapshot. It is JSON: it is small and rare.
+type snapshotOffer struct {
+	Index   uint64 `json:"index"`
+	Term    uint64 `json:"term"`
+	Bytes   int64  `json:"bytes"`
+	SHA256  []byte `json:"sha256"`
+	Samples int64  `json:"samples"`
+}
+
+// sendNew makes a snapshot and sends it.
+func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shard.ID) error {
+	stopShowing := w.showMaking()
+	defer stopShowing()
+	return s.own.TakeSnapshot(ctx, id, func(made outbound.ShardSnapshot, data io.Reader) error {
+		stopShowing()
+		offer, err := json.Marshal(snapshotOffer{
+			Index: made.State.Index, Term: made.State.Term, Bytes: made.Bytes, SHA256: made.SHA256[:], Samples: made.Samples,
+		})
+		if err != nil {
+			return fmt.Errorf("encode offer: %w", err)
+		}
+		if err := w.write(frame.SnapshotOffer, offer); err != nil {
+			return err
+		}
+		if err := s.send(ctx, w, data); err != nil {
+			return fmt.Errorf("send snapshot of shard %s: %w", id, err)
+		}
+		return w.write(frame.SnapshotEnd, nil)
+	})
+}
+
+// showMaking sends empty chunks until stop is called, which waits for the last one. Nothing else may be written
+// meanwhile.
+func (w *snapshotWriter) showMaking() (stop func()) {
+	ending, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		ticker := time.NewTicker(makingShownEvery)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ending:
+				return
+			case <-ticker.C:
+				if w.write(frame.SnapshotChunk, nil) != nil {
+					return // the next write fails, too
+				}
+			}
+		}
+	}()
+	stopped := false
+	return func() {
+		if !stopped {
+			stopped = true
+			close(ending)
+			<-ended
+		}
+	}
+}
+
+// TakeSnapshot passes use a new snapshot of a shard, as outbound.Node does. dial opens an authenticated connection to
+// the SnapshotSender of the node that makes it.
+func TakeSnapshot(
+	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
+	conn, done, err := connect(ctx, dial)
+	if err != nil {
+		return err
+	}
+	defer done()
+	err = receiveNew(conn, id, use)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func receiveNew(conn timedConn, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+	body, err := json.Marshal(snapshotRequest{Shard: id, New: true})
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	w := snapshotWriter{conn: conn}
+	if err := w.write(frame.SnapshotRequest, body); err != nil {
+		return err
+	}
+	r := &snapshotReader{frames: frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), snapshotLimits)}
+	made, err := r.offer()
+	if err != nil {
+		return err
+	}
+	return use(made, r)
+}
+
+// snapshotReader reads the data of a snapshot from its frames.
+type snapshotReader struct {
+	frames *frame.Reader
+	rest   []byte
+	ended  bool
+}
+
+// offer skips empty chunks and returns the offer behind them.
+func (r *snapshotReader) offer() (made outbound.ShardSnapshot, err error) {
+	for {
+		kind, payload, err := r.next()
+		switch {
+		case err != nil:
+			return made, err
+		case kind == frame.SnapshotChunk && len(payload) == 0:
+			continue
+		case kind != frame.SnapshotOffer:
+			return made, fmt.Errorf("kind %d: %w", kind, frame.ErrInvalid)
+		}
+		var o snapshotOffer
+		if err := json.Unmarshal(payload, &o); err != nil || len(o.SHA256) != len(made.SHA256) || o.Bytes < 0 {
+			return made, fmt.Errorf("offer: %w", frame.ErrInvalid)
+		}
+		made = outbound.ShardSnapshot{
+			State: outbound.AppliedState{Index: o.Index, Term: o.Term}, Bytes: o.Bytes, Samples: o.Samples,
+		}
+		copy(made.SHA256[:], o.SHA256)
+		return made, nil
+	}
+}
+
+// next returns the next frame, and the sender's failure as an error.
+func (r *snapshotReader) next() (frame.Kind, []byte, error) {
+	kind, payload, err := r.frames.Next()
+	if err == nil && kind == frame.SnapshotFailure {
+		err = failureOf(payload)
+	}
+	return kind, payload, err
+}
+
+// Read implements io.Reader.
+func (r *snapshotReader) Read(b []byte) (int, error) {
+	for len(r.rest) == 0 {
+		if r.ended {
+			return 0, io.EOF
+		}
+		kind, payload, err := r.next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return 0, io.ErrUnexpectedEOF // the connection ended before the data did
+		case err != nil:
+			return 0, err
+		case kind == frame.SnapshotEnd:
+			r.ended = true
+		case kind == frame.SnapshotChunk:
+			r.rest = payload
+		default:
+			return 0, fmt.Errorf("kind %d: %w", kind, frame.ErrInvalid)
+		}
+	}
+	n := copy(b, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
+}

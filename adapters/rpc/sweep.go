@@ -1,0 +1,225 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+const (
+	// sweepBytesMax bounds the columns in a response, and sweepCellsMax groups × steps of each of its tables. Tables
+	// beyond them are too large: the gateway then evaluates fewer steps at a time.
+	sweepBytesMax = responseBytesMax / 2
+	sweepCellsMax = 4_000_000
+)
+
+// Sweep implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
+// the query, as one of an earlier release may, sends the samples, and the answer is computed here.
+func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+	response, _, err := call(ctx, c, c.rpc.Sweep, encodeSweep(read, q))
+	if err != nil && fault.KindOf(err) == fault.Unsupported {
+		return c.sweepUnknown(ctx, read, q)
+	}
+	var answer rangefunc.Answer
+	if err == nil {
+		answer, err = decodeSweepTables(response.GetTables(), q)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
+	}
+	return answer, nil
+}
+
+// sweepUnknown is Sweep for a query with a function that the node does not know. The node still computes the other parts.
+func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (answer rangefunc.Answer, _ error) {
+	if len(q.Parts()) == 1 {
+		memory := outbound.NewMemoryScope(q.Allowance())
+		defer memory.Release()
+		samples, err := c.Samples(ctx, read, q.Samples().Within(memory))
+		if err != nil {
+			return nil, err
+		}
+		return rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
+	}
+	for i := range q.Parts() {
+		table, err := c.Sweep(ctx, read, q.OnlyPart(i))
+		if err != nil {
+			return nil, err
+		}
+		answer = append(answer, table...)
+	}
+	return answer, nil
+}
+
+// Sweep implements workerpb.WorkerHandler.
+func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	read, err := decodeRead(req.GetRead())
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	q, err := decodeSweep(req)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	answer, err := s.own.Sweep(ctx, read, q)
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	return &workerpb.SweepResponse{Tables: encodeSweepTables(answer, q.Steps())}, nil
+}
+
+func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
+	m := &workerpb.SweepRequest{Read: encodeRead(read), Step: q.Step(), Steps: uint32(q.Steps())}
+	for _, p := range q.Parts() {
+		m.Parts = append(m.Parts, &workerpb.SweepPart{
+			Metric: p.Metric.String(), Matchers: encodeMatchers(p.Matchers), Function: uint32(p.Function), RangeNanos: int64(p.Range),
+			First: p.First, Aggregation: uint32(p.Aggregation), Tags: p.Tags, Without: p.Without, Parameter: p.Parameter,
+		})
+	}
+	return m
+}
+
+func decodeSweep(m *workerpb.SweepRequest) (rangefunc.Query, error) {
+	parts := make([]rangefunc.Part, len(m.GetParts()))
+	for i, of := range m.GetParts() {
+		name, err := metric.New(of.GetMetric())
+		if err != nil {
+			return rangefunc.Query{}, err
+		}
+		matchers, err := decodeMatchers(of.GetMatchers())
+		if err != nil {
+			return rangefunc.Query{}, err
+		}
+		parts[i] = rangefunc.Part{
+			Metric: name, Matchers: matchers, Function: rangefunc.Function(min(of.GetFunction(), math.MaxUint8)), Range: time.Duration(of.GetRangeNanos()),
+			First: of.GetFirst(), Aggregation: rangefunc.Aggregation(min(of.GetAggregation(), math.MaxUint8)), Tags: of.GetTags(), Without: of.GetWithout(),
+			Parameter: of.GetParameter(),
+		}
+	}
+	return rangefunc.NewQuery(m.GetStep(), int(m.GetSteps()), parts...)
+}
+
+func encodeSweepTables(answer rangefunc.Answer, steps int) []*workerpb.SweepTable {
+	tables, bytes := make([]*workerpb.SweepTable, len(answer)), 0
+	var raw []byte
+	for i := range answer {
+		read := uint64(max(answer[i].SamplesRead, 0))
+		table := &workerpb.SweepTable{Refused: answer[i].Refused, SamplesRead: read, Metadata: answer[i].Metadata}
+		for _, g := range answer[i].Groups {
+			group := &workerpb.SweepGroup{}
+			for _, t := range g.Tags {
+				group.Tags = append(group.Tags, t.Key, t.Value)
+			}
+			raw = appendColumns(raw[:0], g)
+			group.Columns = s2.Encode(nil, raw)
+			bytes += len(group.GetColumns())
+			if bytes > sweepBytesMax || len(answer[i].Groups)*steps > sweepCellsMax {
+				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
+				break
+			}
+			table.Groups = append(table.Groups, group)
+		}
+		tables[i] = table
+	}
+	return tables
+}
+
+func appendColumns(raw []byte, g *rangefunc.Group) []byte {
+	for _, n := range g.Counts {
+		raw = binary.LittleEndian.AppendUint32(raw, n)
+	}
+	for _, s := range g.Sums {
+		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(s.High))
+	}
+	for _, s := range g.Sums { // what rounding lost needs few digits
+		raw = binary.LittleEndian.AppendUint32(raw, math.Float32bits(float32(s.Low)))
+	}
+	for _, v := range g.Extremes {
+		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(v))
+	}
+	return raw
+}
+
+func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangefunc.Answer, error) {
+	if len(tables) != len(q.Parts()) {
+		return nil, errMessage
+	}
+	answer := make(rangefunc.Answer, len(tables))
+	for i, table := range tables {
+		answer[i].Refused, answer[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		answer[i].Metadata = table.GetMetadata()
+		if table.GetTooLarge() {
+			return nil, rawdata.ErrTooMany
+		}
+		groups := len(table.GetGroups())
+		if groups*q.Steps() > sweepCellsMax {
+			return nil, errMessage
+		}
+		if err := q.TakeGroups(i, groups); err != nil {
+			return nil, err
+		}
+		for _, m := range table.GetGroups() {
+			g, err := decodeSweepGroup(m, &q.Parts()[i], q.Steps())
+			if err != nil {
+				return nil, err
+			}
+			answer[i].Groups = append(answer[i].Groups, g)
+		}
+	}
+	return answer, nil
+}
+
+func decodeSweepGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {
+	pairs := m.GetTags()
+	if len(pairs)%2 != 0 {
+		return nil, errMessage
+	}
+	tags := make([]metric.Tag, len(pairs)/2)
+	for i := range tags {
+		tags[i] = metric.Tag{Key: pairs[2*i], Value: pairs[2*i+1]}
+	}
+	g := part.NewGroup(tags, steps)
+	size, err := s2.DecodedLen(m.GetColumns())
+	if err != nil || size != 4*len(g.Counts)+12*len(g.Sums)+8*len(g.Extremes) {
+		return nil, errMessage.WithCause(err)
+	}
+	raw, err := s2.Decode(nil, m.GetColumns())
+	if err != nil {
+		return nil, errMessage.WithCause(err)
+	}
+	readColumns(raw, g)
+	return g, nil
+}
+
+// readColumns fills a group from columns of the right length.
+func readColumns(raw []byte, g *rangefunc.Group) {
+	for i := range g.Counts {
+		g.Counts[i] = binary.LittleEndian.Uint32(raw[4*i:])
+	}
+	raw = raw[4*len(g.Counts):]
+	lows := raw[8*len(g.Sums):]
+	for i := range g.Sums {
+		g.Sums[i] = aggregate.Compensated{
+			High: math.Float64frombits(binary.LittleEndian.Uint64(raw[8*i:])),
+			Low:  float64(math.Float32frombits(binary.LittleEndian.Uint32(lows[4*i:]))),
+		}
+	}
+	for i := range g.Extremes {
+		g.Extremes[i] = math.Float64frombits(binary.LittleEndian.Uint64(raw[8*i:]))
+	}
+}

@@ -1,0 +1,128 @@
+package rpc_test
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+var sweepRead = consistency.Read{Shards: []shard.ID{3, 1}}
+
+func sweepQuery(t *testing.T) rangefunc.Query {
+	t.Helper()
+	part := rangefunc.Part{
+		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Function: rangefunc.SumOverTime, Range: time.Minute, First: -7,
+		Parameter:   0.5,
+		Aggregation: rangefunc.Sum, Tags: []string{"dc", "host"}, Without: true,
+	}
+	extreme, count := part, part
+	extreme.Aggregation, count.Aggregation, count.Without = rangefunc.Max, rangefunc.Count, false
+	q, err := rangefunc.NewQuery(15_000, 3, part, extreme, count)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return q
+}
+
+func TestSweptGroupsTravel(t *testing.T) {
+	r := newRemote(t)
+	q := sweepQuery(t)
+	tags := []metric.Tag{{Key: "rack", Value: "7"}}
+	want := rangefunc.Answer{
+		{SamplesRead: 5, Metadata: "m", Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{{High: 0.1}, {}, {High: 1e300, Low: 0.5}}}}},
+		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0}}}},
+		{Refused: true, SamplesRead: 7},
+	}
+	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
+		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Answer, error) {
+			same := cmp.Comparer(func(a, b metric.Matchers) bool { return cmp.Equal(a.List(), b.List()) })
+			name := cmp.Comparer(func(a, b metric.Metric) bool { return a == b })
+			if diff := cmp.Diff(q.Parts(), got.Parts(), same, name); diff != "" || got.Step() != 15_000 || got.Steps() != 3 {
+				t.Errorf("%d steps of %d ms, parts %s", got.Steps(), got.Step(), diff)
+			}
+			return want, nil
+		})
+	got, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("error %v, %s", err, diff)
+	}
+	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(nil, rawdata.ErrTooMany)
+	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
+		t.Errorf("error=%v, want too_many_samples", err)
+	}
+	many := rangefunc.Answer{{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)}}
+	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(many, nil)
+	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
+		t.Errorf("more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps", err)
+	}
+	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(want[:1], nil)
+	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); err == nil {
+		t.Error("an answer to another query passed")
+	}
+}
+
+// TestSweepFromAnOlderNode has a node that does not know a function of the query: it sends the samples of that
+// part, and computes the others.
+func TestSweepFromAnOlderNode(t *testing.T) {
+	q := sweepQuery(t)
+	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := []rawdata.Series{{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}}}
+	r := newRemote(t)
+	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Times(4).DoAndReturn(
+		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+			if q.Parts()[0].Aggregation == rangefunc.Sum {
+				return nil, fault.New(fault.Unsupported, "unknown_function", "new")
+			}
+			return rangefunc.Answer{{}}, nil
+		})
+	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).Return(rawdata.Answer{found}, nil)
+	got, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q)
+	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
+		t.Fatalf("answer %+v, error %v", got, err)
+	}
+	if values, ok := got[0].Groups[0].Values(rangefunc.Sum); !ok || !cmp.Equal(values, []float64{1, 3, 7}) {
+		t.Errorf("values %v, want 1, 3 and 7", values)
+	}
+}
+
+// TestDeferredSeriesTravel sends what a streamed read adds to a request, and to its answer.
+func TestDeferredSeriesTravel(t *testing.T) {
+	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	selector := rawdata.Selector{Metric: series.Name(), Keys: []string{series.Key()}, Windows: rawdata.Windows{Start: -5, Step: 9, Width: 2}}
+	q, err := rawdata.NewQuery(selector)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := rawdata.Summary{Samples: 5000, First: -3, Last: 1 << 50}
+	r := newRemote(t)
+	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
+		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Answer, error) {
+			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows || !slices.Equal(s.Keys, selector.Keys) {
+				t.Errorf("%+v with %d samples inline, want %+v with 100", s, got.InlineMax(), selector)
+			}
+			return rawdata.Answer{{{Series: series, Deferred: want}}}, nil
+		})
+	got, err := r.peers(t).Client(r.id).Samples(t.Context(), sweepRead, q.Deferring(100))
+	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {
+		t.Errorf("answer %+v, %v, want one series deferred as %+v", got, err, want)
+	}
+}

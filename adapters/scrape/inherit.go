@@ -1,0 +1,165 @@
+package scrape
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+const (
+	// lookbackFloor is how far back a node looks for the last scrapes of targets with short intervals.
+	lookbackFloor = 5 * time.Minute
+	// heirsMax bounds the targets whose series one query reads.
+	heirsMax = 64
+	// Queries for inherited series are tried inheritAttempts times, for inheritTimeout each.
+	inheritAttempts = 5
+	inheritTimeout  = 10 * time.Second
+	inheritPause    = time.Second
+)
+
+// History reads what the cluster has stored of earlier scrapes. Its methods may be called concurrently.
+type History interface {
+	// LastScrapes returns the targets that any node has scraped within lookback before a time, by the labels of their
+	// health: with the time of the last scrape, or 1970 if that failed. It may lack the newest scrapes.
+	LastScrapes(ctx context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error)
+	// SamplesAt returns the samples of a PromQL selector at exactly this millisecond, without the results of rules.
+	SamplesAt(ctx context.Context, selector string, at time.Time) (promql.Vector, error)
+}
+
+// lookbackOf returns how long ago the last scrape of one of the targets may be if one was missed.
+func lookbackOf(targets []*found) time.Duration {
+	lookback := lookbackFloor
+	for _, f := range targets {
+		lookback = max(lookback, 3*f.interval)
+	}
+	return lookback
+}
+
+// inherit gives loops that have taken targets over the series of the last scrapes before a time, so that they can mark
+// those stale that have ended since. No scrape waits for it, and it runs one query at a time.
+func (s *Scraper) inherit(ctx context.Context, heirs []*loop, before time.Time, lookback time.Duration) {
+	var last map[string]time.Time
+	err := retry(ctx, func(ctx context.Context) (err error) {
+		last, err = s.c.History.LastScrapes(ctx, before, lookback)
+		return err
+	})
+	byTime := map[int64][]*loop{}
+	for _, l := range heirs {
+		if at := last[l.health].UnixMilli(); at > 0 { // A scrape that failed has marked all series.
+			byTime[at] = append(byTime[at], l)
+		}
+	}
+	for _, at := range slices.Sorted(maps.Keys(byTime)) {
+		for some := range slices.Chunk(byTime[at], heirsMax) {
+			if err == nil {
+				err = retry(ctx, func(ctx context.Context) error { return s.inheritAt(ctx, some, time.UnixMilli(at)) })
+			}
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		s.c.Logger.Warn("series that ended during a takeover get no stale marker", "err", err)
+	}
+}
+
+func retry(ctx context.Context, query func(context.Context) error) (err error) {
+	for range inheritAttempts {
+		attempt, cancel := context.WithTimeout(ctx, inheritTimeout)
+		err = query(attempt)
+		cancel()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(inheritPause):
+		}
+	}
+	return err
+}
+
+// inheritAt is inherit for targets whose last scrapes have the same timestamp.
+func (s *Scraper) inheritAt(ctx context.Context, heirs []*loop, at time.Time) error {
+	var jobs, instances []string
+	for _, l := range heirs {
+		jobs = append(jobs, regexp.QuoteMeta(l.target.GetValue(model.JobLabel)))
+		instances = append(instances, regexp.QuoteMeta(l.target.GetValue(model.InstanceLabel)))
+	}
+	selector := fmt.Sprintf("{job=~%q,instance=~%q}", strings.Join(jobs, "|"), strings.Join(instances, "|"))
+	all, err := s.c.History.SamplesAt(ctx, selector, at)
+	if err != nil {
+		return err
+	}
+	byInstance := map[string]promql.Vector{}
+	for _, sample := range all {
+		instance := sample.Metric.Get(model.InstanceLabel)
+		byInstance[instance] = append(byInstance[instance], sample)
+	}
+	for _, l := range heirs {
+		l.inherited <- l.ownSeries(byInstance[l.target.GetValue(model.InstanceLabel)])
+	}
+	return nil
+}
+
+// ownSeries returns the series that a scrape has stored, given the samples with its timestamp: those that have all
+// labels of the target. If they are more than the scrape has reported, another writer shares labels and timestamp.
+// Then it returns none, since a missing stale marker does less harm than a false one.
+func (f *found) ownSeries(samples promql.Vector) (own []labels.Labels) {
+	unreported := 0
+	self := newReport(f).series
+	for _, sample := range samples {
+		matches := true
+		f.target.LabelsRange(func(l labels.Label) { matches = matches && sample.Metric.Get(l.Name) == l.Value })
+		if !matches {
+			continue
+		}
+		own = append(own, sample.Metric)
+		switch i := slices.IndexFunc(self, func(k known) bool { return labels.Equal(k.labels, sample.Metric) }); {
+		case i < 0:
+			unreported++
+		case reports[i].name == reportKept:
+			unreported -= int(sample.F)
+		}
+	}
+	if unreported > 0 {
+		return nil
+	}
+	return own
+}
+
+// markInherited stores stale markers for the inherited series that this loop does not scrape, before its first scrape.
+func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
+	live := make(map[uint64]bool, len(l.cache.series))
+	for _, k := range l.cache.series {
+		live[k.hash] = live[k.hash] || k.tracked
+	}
+	for i := range l.report.series {
+		live[l.report.series[i].hash] = true
+	}
+	var gone []*known
+	for _, ls := range series {
+		if !live[ls.Hash()] {
+			gone = append(gone, &known{labels: ls})
+		}
+	}
+	if len(gone) == 0 {
+		return
+	}
+	to := l.s.c.Appender(ctx, target.Slot{})
+	markEnded(to, gone, l.firstAt)
+	l.s.running.Go(func() {
+		if err := to.Commit(); err != nil && ctx.Err() == nil {
+			l.s.c.Logger.Warn("the end of a target's series could not be stored", "target", l.url, "err", err)
+		}
+	})
+}

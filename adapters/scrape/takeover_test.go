@@ -1,0 +1,128 @@
+package scrape_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/scrape"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// history is what was stored before a test.
+type history struct {
+	last    map[string]time.Time
+	samples promql.Vector
+	err     error
+}
+
+func (h history) LastScrapes(_ context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error) {
+	last := maps.Clone(h.last)
+	maps.DeleteFunc(last, func(_ string, t time.Time) bool { return t.Unix() > 0 && at.Sub(t) > lookback })
+	return last, h.err
+}
+
+func (h history) SamplesAt(context.Context, string, time.Time) (promql.Vector, error) {
+	return h.samples, h.err
+}
+
+// TestTakeover begins to scrape a target in the middle of a slot, with what is known of its last scrape.
+func TestTakeover(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 24, 12, 0, 0, 500e6, time.UTC) // no target is due then
+	for name, c := range map[string]struct {
+		last                    time.Time // zero: the target is new
+		unknown, alone, noSlots bool
+		scrapes                 bool
+	}{
+		"a new target waits":         {},
+		"the slot is scraped":        {last: now},
+		"the slot is not scraped":    {last: now.Add(-time.Hour), scrapes: true},
+		"the scrape failed":          {last: time.Unix(0, 0), scrapes: true},
+		"the slot before is scraped": {last: now.Add(-61 * time.Minute), scrapes: true},
+		"nobody knows":               {unknown: true, scrapes: true},
+		"it may be stored in part":   {last: now, alone: true, scrapes: true},
+		"old nodes are still there":  {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewServer(exporter(t, plain, "a 1\n"))
+			defer server.Close()
+			source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
+			// The second target is always due, and shows when the first one would have been scraped.
+			text := "scrape_configs: [{job_name: a, scrape_interval: 1h, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}," +
+				" {job_name: due, scrape_interval: 1m, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}]"
+			if err := source.Use(fmt.Appendf(nil, text, server.Listener.Addr()), nil, nil); err != nil {
+				t.Fatal(err)
+			}
+			past := history{last: map[string]time.Time{`{instance="b", job="due"}`: time.Unix(0, 0)}}
+			if !c.last.IsZero() {
+				past.last[`{instance="b", job="a"}`] = c.last
+			}
+			if c.unknown {
+				past.err = errors.New("no answer")
+			}
+			to, slots := newShelf(), make(chan target.Slot, 10)
+			s := scrape.New(scrape.Config{
+				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return room{}, true },
+				Now:   func() (time.Time, bool) { return now, true },
+				Alone: func() bool { return c.alone }, Slots: func() bool { return !c.noSlots },
+				Appender: func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
+					slots <- slot
+					return to.AppenderV2(ctx)
+				},
+				History: past,
+			})
+			want := 1
+			if c.scrapes {
+				want++
+			}
+			if found := scrapeUntil(t, s, want); len(found) != want || (found["a"].Health == target.Up) != c.scrapes {
+				t.Errorf("scraped %v", found)
+			}
+			close(slots)
+			for slot := range slots {
+				if slot.IsZero() != c.noSlots || !c.noSlots && (!slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro()) {
+					t.Errorf("a scrape at %d has the slot %+v", now.UnixMicro(), slot)
+				}
+			}
+		})
+	}
+}
+
+// TestTakeoverMarksEndedSeries takes over a target that has lost one of its two series since its last scrape.
+func TestTakeoverMarksEndedSeries(t *testing.T) {
+	t.Parallel()
+	sample := func(name, job string, v float64) promql.Sample {
+		return promql.Sample{Metric: labels.FromStrings("__name__", name, "instance", "i", "job", job), F: v}
+	}
+	r := start(t, jobOf(t, "", exporter(t, plain, "stays 1\n")), func(c *scrape.Config) {
+		c.History = history{
+			last: map[string]time.Time{`{instance="i", job="j"}`: time.Now().Add(-time.Minute)},
+			samples: promql.Vector{
+				sample("up", "j", 1), sample("scrape_samples_post_metric_relabeling", "j", 2),
+				sample("stays", "j", 1), sample("gone", "j", 1), sample("gone", "other", 1),
+			},
+		}
+	})
+	r.await("the stale marker", func() bool { return len(r.values("gone")) > 0 })
+	r.to.mu.Lock()
+	defer r.to.mu.Unlock()
+	for series, values := range r.to.values {
+		if want := series == sample("gone", "j", 0).Metric.String(); slices.Contains(values, "ended") != want {
+			t.Errorf("%s is %q", series, values)
+		}
+	}
+}

@@ -1,0 +1,439 @@
+// Package catalog numbers the series and metrics of one shard, and keeps the newest sample of each series.
+//
+// The main type is Catalogue. New series are added in two steps: Prepare looks keys up and checks the limits without
+// changing anything, Define adds them. Series without samples are removed in two steps, too: WithoutEmpty and Replace.
+// Observe updates newest samples. Queries use Series, which returns an immutable List, and Index, which selects the
+// series of a metric by their tags.
+//
+// The package is built for a million series in 200 MB, so equal names, tags and sets of tags are stored once: start
+// reading at content.go. ../memtable/DESIGN.md explains the reasons.
+package catalog
+
+import (
+	"hash/maphash"
+	"math"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// SeriesID numbers a shard's series from 0, in the order of their first appearance in the log. No number is used twice,
+// so a series that was removed and comes back gets another one.
+type SeriesID uint32
+
+// MetricID numbers a shard's metrics from 0, in the order of their first series. No number is used twice.
+type MetricID uint32
+
+// The memory of items without their texts, as measured by BenchmarkBytes.
+const (
+	// seriesBytes: entry 8, newest sample 16, slot of the key 11 to 21, number in the metric's list 5, and 8 for a
+	// value in an index, which each series may be the first to have; rounded up.
+	seriesBytes = 58
+	// seriesTagBytes: the entry of a series in the index, for each of its tags.
+	seriesTagBytes = 4
+	// setBytes: the slot of a set of tags, and the number of tags.
+	setBytes = 20
+	// setTagBytes: a tag's number in a set.
+	setTagBytes = 4
+	// tagBytes: the two string headers of a tag, and its slot.
+	tagBytes = 56
+	// metricBytes: a metric without its series.
+	metricBytes = 120
+)
+
+// Catalogue is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
+// WithoutEmpty and Replace. The owner provides the lock. Results of Series and Metric stay valid and unchanged while the
+// catalogue changes.
+type Catalogue struct {
+	seriesMax int
+	content   content // all series
+	list      List    // a copy of content
+	seed      maphash.Seed
+	ids       numbers // of series, by key
+	metrics   numbers // by name
+	tags      numbers
+	sets      numbers // offsets in content.sets, by the numbers of tags
+	tagKeys   map[string]*tagKey
+	texts     texts
+	scratch   struct {
+		run  []uint32
+		text []byte
+	}
+	newest   StableList[newest]
+	byMetric StableList[metricEntry]
+	largest  largest
+	live     int // number of series with samples
+	unswept  int // number of series removed since tags without series were
+	bytes    int64
+	cutoffOf func(metric.Metric) int64 // nil: none
+}
+
+// tagKey is a key of tags. They share its text.
+type tagKey struct {
+	text   string
+	values int // number of different ones
+}
+
+// largest is the metric with most series.
+type largest struct {
+	metric MetricID
+	series int // 0: there is no metric
+}
+
+// offer replaces the metric if another one has more series.
+func (l *largest) offer(id MetricID, series int) {
+	if series > l.series {
+		*l = largest{id, series}
+	}
+}
+
+type metricEntry struct {
+	series []SeriesID
+	index  *Index
+	live   int   // number of series with samples
+	cutoff int64 // samples before it are ignored
+}
+
+// newest is a series' newest sample. at is notKnown if there is none.
+type newest struct {
+	at    int64
+	value float64
+}
+
+const notKnown = math.MinInt64
+
+func (n *newest) known() bool { return n.at != notKnown }
+
+// New returns an empty catalogue for up to seriesMax series; 0 means metric.SeriesPerShardMax.
+func New(seriesMax int) *Catalogue {
+	if seriesMax <= 0 {
+		seriesMax = metric.SeriesPerShardMax
+	}
+	return &Catalogue{seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}}
+}
+
+// Plan is the result of Prepare. It refers to the memory of the keys until Define.
+type Plan struct {
+	ids     []SeriesID
+	unknown []int // indexes in ids of new series
+	created []metric.Series
+	perName map[string]int // number of new series by metric, if that is limited
+}
+
+var (
+	// errNumber means that the log refers to a series by a number that no series ever had.
+	errNumber = fault.New(fault.Corrupt, "series_unknown", "the log names a series that this replica does not have")
+	// errLimit and errRemoved are errors of outbound.ShardWriter.
+	errLimit   = fault.New(fault.Unprocessable, "series_limit", "new series exceed a limit of the shard")
+	errRemoved = fault.New(fault.Conflict, "series_removed", "a series was removed; name it by its key")
+)
+
+// Prepare finds or assigns the numbers of keys, without changing the catalogue. keys has no duplicates; numbers, which
+// may be nil, are those of outbound.Columns. The catalogue never refers to the memory of keys. scratch is a plan to
+// reuse, or nil.
+//
+// Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RefusedSeriesError if some new
+// series exceed a limit, Conflict (series_removed) for the number of a removed series, Corrupt for a number that no
+// series ever had. A key that is not canonical is Invalid.
+func (c *Catalogue) Prepare(keys []string, numbers []uint32, limits outbound.SeriesLimits, scratch *Plan) (*Plan, error) {
+	p := scratch
+	if p == nil {
+		p = &Plan{}
+	}
+	p.ids, p.unknown, p.created = p.ids[:0], p.unknown[:0], p.created[:0]
+	for i, key := range keys {
+		if numbers != nil && numbers[i] > 0 {
+			id := SeriesID(numbers[i] - 1)
+			if !c.content.series.Has(uint32(id)) {
+				return nil, c.missing(id)
+			}
+			p.ids = append(p.ids, id)
+			continue
+		}
+		id, ok := c.find(key)
+		if !ok {
+			p.unknown = append(p.unknown, i)
+		}
+		p.ids = append(p.ids, id)
+	}
+	if len(p.unknown) == 0 {
+		return p, nil
+	}
+	return p, c.plan(p, keys, limits)
+}
+
+// missing returns the error for a number that no series has.
+func (c *Catalogue) missing(id SeriesID) error {
+	if int64(id) < int64(c.Len()) {
+		return errRemoved
+	}
+	return errNumber
+}
+
+// plan numbers the new series of a plan.
+func (c *Catalogue) plan(p *Plan, keys []string, limits outbound.SeriesLimits) error {
+	if limits.Shard == 0 {
+		limits.Shard = c.seriesMax
+	}
+	var refused []uint32
+	clear(p.perName)
+	for _, i := range p.unknown {
+		series, err := metric.ParseSeriesKey(keys[i])
+		if err != nil {
+			return err
+		}
+		if c.content.stored+len(p.created) >= limits.Shard || limits.Metric > 0 && !c.fits(p, series.Name(), limits.Metric) {
+			refused = append(refused, uint32(i))
+			continue
+		}
+		p.ids[i] = SeriesID(c.Len() + len(p.created))
+		p.created = append(p.created, series)
+	}
+	if int64(c.Len())+int64(len(p.created)) > math.MaxUint32 {
+		refused = nil
+		for _, i := range p.unknown {
+			refused = append(refused, uint32(i))
+		}
+	}
+	if len(refused) > 0 {
+		return errLimit.WithCause(&outbound.RefusedSeriesError{Keys: refused})
+	}
+	return nil
+}
+
+// fits counts another new series of a metric, and reports whether it is within the limit.
+func (c *Catalogue) fits(p *Plan, name metric.Metric, limit int) bool {
+	_, known, _ := c.Metric(name)
+	if len(known)+p.perName[name.String()] >= limit {
+		return false
+	}
+	if p.perName == nil {
+		p.perName = map[string]int{}
+	}
+	p.perName[name.String()]++
+	return true
+}
+
+// Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none.
+func (c *Catalogue) Number(keys []string, numbers []uint32) {
+	for i, key := range keys {
+		numbers[i] = 0
+		if id, ok := c.find(key); ok {
+			numbers[i] = uint32(id) + 1
+		}
+	}
+}
+
+// IDs returns the numbers of the keys, in the order given to Prepare.
+func (p *Plan) IDs() []SeriesID { return p.ids }
+
+// Define adds the plan's new series. The catalogue must not have changed since Prepare.
+func (c *Catalogue) Define(p *Plan) {
+	if len(p.created) == 0 {
+		return
+	}
+	for _, series := range p.created {
+		c.add(series)
+	}
+	clear(p.created)
+	clear(p.perName)
+	c.refreshList()
+}
+
+// refreshList makes Series return all current series.
+func (c *Catalogue) refreshList() {
+	now := c.content
+	c.list = List{content: &now}
+}
+
+// Observe records a sample of id, which is later in the log than all earlier ones. It becomes the newest unless another
+// one has a later timestamp, or it lies before the cut-off.
+func (c *Catalogue) Observe(id SeriesID, at int64, value float64) {
+	n := c.newest.At(uint32(id))
+	if at < n.at {
+		return
+	}
+	if !n.known() {
+		m := c.metric(c.metricOf(id))
+		if at < m.cutoff {
+			return
+		}
+		m.live++
+		c.live++
+	}
+	*n = newest{at: at, value: value}
+}
+
+// Forget removes the newest sample of id: the series then has no samples.
+func (c *Catalogue) Forget(id SeriesID) {
+	if n := c.newest.At(uint32(id)); n.known() {
+		c.metric(c.metricOf(id)).live--
+		c.live--
+		*n = newest{at: notKnown}
+	}
+}
+
+// SetCutoffs sets the cut-offs of all metrics, future ones included, and forgets series that have only older samples.
+// If cut-offs fall it returns the old ones by metric, with TimestampMin for metrics whose cut-off did not fall;
+// otherwise nil.
+func (c *Catalogue) SetCutoffs(of func(metric.Metric) int64) (fallen []int64) {
+	c.cutoffOf = of
+	c.byMetric.Each(func(i uint32, m *metricEntry) {
+		before := m.cutoff
+		m.cutoff = of(c.content.name(MetricID(i)))
+		if m.cutoff < before {
+			if fallen == nil {
+				fallen = slices.Repeat([]int64{int64(metric.TimestampMin)}, c.byMetric.Len())
+			}
+			fallen[i] = before
+		}
+		if m.cutoff <= before {
+			return
+		}
+		for _, id := range m.series {
+			if n := c.newest.At(uint32(id)); n.known() && n.at < m.cutoff {
+				c.Forget(id)
+			}
+		}
+	})
+	return fallen
+}
+
+func (c *Catalogue) newCutoff(name metric.Metric) int64 {
+	if c.cutoffOf == nil {
+		return int64(metric.TimestampMin)
+	}
+	return c.cutoffOf(name)
+}
+
+// Cutoff returns a metric's cut-off: samples before it are ignored.
+func (c *Catalogue) Cutoff(id MetricID) int64 { return c.metric(id).cutoff }
+
+// Cutoffs returns the cut-offs of all metrics, by metric number. Removed metrics have TimestampMax: what is left of
+// their samples is hidden.
+func (c *Catalogue) Cutoffs() []int64 {
+	cutoffs := slices.Repeat([]int64{int64(metric.TimestampMax)}, c.byMetric.Len())
+	c.byMetric.Each(func(i uint32, m *metricEntry) { cutoffs[i] = m.cutoff })
+	return cutoffs
+}
+
+// PlannedCutoff returns the cut-off for a key of a plan that is not yet defined. key is its index in the keys given to
+// Prepare.
+func (c *Catalogue) PlannedCutoff(p *Plan, key uint32) int64 {
+	id := p.ids[key]
+	if int(id) < c.Len() {
+		return c.metric(c.metricOf(id)).cutoff
+	}
+	name := p.created[int(id)-c.Len()].Name()
+	if known, _, ok := c.Metric(name); ok {
+		return c.metric(known).cutoff
+	}
+	return c.newCutoff(name)
+}
+
+// Index returns the index of a metric's series.
+func (c *Catalogue) Index(id MetricID) *Index { return c.metric(id).index }
+
+// WantedIndexes returns the metrics whose index is Wanted.
+func (c *Catalogue) WantedIndexes() (names []metric.Metric) {
+	c.byMetric.Each(func(i uint32, m *metricEntry) {
+		if m.index.Wanted() {
+			names = append(names, c.content.name(MetricID(i)))
+		}
+	})
+	return names
+}
+
+// LargestMetric returns the metric with most series, and their number.
+func (c *Catalogue) LargestMetric() (name metric.Metric, series int) {
+	if c.largest.series == 0 {
+		return metric.Metric{}, 0
+	}
+	return c.content.name(c.largest.metric), c.largest.series
+}
+
+// RankMetrics returns every metric with its number of series.
+func (c *Catalogue) RankMetrics() []metric.Ranked {
+	all := make([]metric.Ranked, 0, c.byMetric.Len())
+	c.byMetric.Each(func(i uint32, m *metricEntry) {
+		all = append(all, metric.Ranked{Name: c.content.name(MetricID(i)).String(), Count: len(m.series)})
+	})
+	return all
+}
+
+// RankTags returns every tag key with the number of its different values.
+func (c *Catalogue) RankTags() []metric.Ranked {
+	all := make([]metric.Ranked, 0, len(c.tagKeys))
+	for _, key := range c.tagKeys {
+		all = append(all, metric.Ranked{Name: key.text, Count: key.values})
+	}
+	return all
+}
+
+// EachLive calls use for every metric that has live series, with all its series, ascending, which must not be changed.
+func (c *Catalogue) EachLive(use func(id MetricID, series []SeriesID)) {
+	c.byMetric.Each(func(i uint32, m *metricEntry) {
+		if m.live > 0 {
+			use(MetricID(i), m.series)
+		}
+	})
+}
+
+// MetricsAfter returns the names of the metrics with a series whose newest sample is after a time.
+func (c *Catalogue) MetricsAfter(at int64) (names []metric.Metric) {
+	found := make([]bool, c.byMetric.Len())
+	c.newest.Each(func(i uint32, n *newest) {
+		if n.at <= at {
+			return
+		}
+		if id := c.metricOf(SeriesID(i)); !found[id] {
+			found[id] = true
+			names = append(names, c.content.name(id))
+		}
+	})
+	return names
+}
+
+// Live returns the number of a metric's series with samples.
+func (c *Catalogue) Live(id MetricID) int { return c.metric(id).live }
+
+// LiveSeries returns the number of all series with samples.
+func (c *Catalogue) LiveSeries() int { return c.live }
+
+// Newest returns the newest sample of id, and whether there is one. The series may have been removed. Of several with one timestamp it is the last in the
+// log.
+func (c *Catalogue) Newest(id SeriesID) (at int64, value float64, ok bool) {
+	if !c.newest.Has(uint32(id)) {
+		return 0, 0, false
+	}
+	n := c.newest.At(uint32(id))
+	return n.at, n.value, n.known()
+}
+
+// Len returns the number of the next new series.
+func (c *Catalogue) Len() int { return c.content.series.Len() }
+
+// Stored returns the number of series.
+func (c *Catalogue) Stored() int { return c.content.stored }
+
+// Bytes estimates the memory in use.
+func (c *Catalogue) Bytes() int64 { return c.bytes }
+
+// Metric returns a metric's number and its series, ascending, including those without samples. Callers must not change
+// them. ok is false if the metric never had a series.
+func (c *Catalogue) Metric(name metric.Metric) (id MetricID, series []SeriesID, ok bool) {
+	n, ok := c.metrics.find(maphash.String(c.seed, name.String()), func(n uint32) bool { return *c.content.names.At(n) == name })
+	if !ok {
+		return 0, nil, false
+	}
+	return MetricID(n), c.metric(MetricID(n)).series, true
+}
+
+// Series returns the list of all series so far.
+func (c *Catalogue) Series() List { return c.list }
+
+func (c *Catalogue) metric(id MetricID) *metricEntry { return c.byMetric.At(uint32(id)) }
+
+func (c *Catalogue) metricOf(id SeriesID) MetricID { return c.content.series.At(uint32(id)).metric }

@@ -1,0 +1,292 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	// indexedMin is the number of series from which an index is built. Fewer are matched one by one.
+	indexedMin = 64
+	// An index is rebuilt when more than staleMin series, and more than 1/staleShare of the indexed ones, were added or
+	// removed since. Added ones are matched one by one up to then. So the cost of rebuilding is bounded per series.
+	staleMin   = 1024
+	staleShare = 8
+	// If one matcher selects less than 1/fewShare of the series, the others are applied to these one by one.
+	fewShare = 16
+)
+
+// Index finds a metric's series by their tags: it has the distinct values of each tag key, ascending, and the positions
+// of the series with each value. Queries never wait for it: they use what Build has built, and match the other series
+// one by one. It is safe for concurrent use.
+type Index struct {
+	built  atomic.Pointer[built]
+	wanted atomic.Bool // a query would have used a newer one
+}
+
+// built is an index of some series of a metric. It is immutable.
+type built struct {
+	ids  []SeriesID // ascending; some may be removed since
+	keys []keyIndex // ascending by key
+}
+
+// keyIndex is the inverted index of one tag key: the series with values[i] are at the positions
+// places[starts[i]:starts[i+1]], ascending, in the list of series. Values are stored as numbers of tags.
+type keyIndex struct {
+	key    string
+	tags   StableList[metric.CheckedTag]
+	values []uint32 // ascending by text
+	starts []uint32
+	places []uint32
+}
+
+// Select returns those of ids that matchers select, ascending. ids are all series of the metric in list. Those that were
+// removed since may be missing. It returns the cause of ctx when that ends.
+func (x *Index) Select(ctx context.Context, list List, ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, err error) {
+	rest := ids
+	if len(ids) >= indexedMin {
+		b := x.built.Load()
+		if b.isStale(ids) {
+			x.wanted.Store(true)
+		}
+		if b != nil {
+			if matched, err = b.selectFrom(ctx, list, matchers); err != nil {
+				return nil, err
+			}
+			rest = b.others(ids)
+		}
+	}
+	return list.AppendMatching(ctx, matched, rest, matchers)
+}
+
+// others returns the series of ids that are newer than the index.
+func (b *built) others(ids []SeriesID) []SeriesID {
+	after, _ := slices.BinarySearch(ids, b.ids[len(b.ids)-1]+1)
+	return ids[after:]
+}
+
+// isStale reports whether an index for ids is worth building, where b, which may be nil, is the present one.
+func (b *built) isStale(ids []SeriesID) bool {
+	if len(ids) < indexedMin {
+		return false
+	}
+	if b == nil {
+		return true
+	}
+	added := len(b.others(ids))
+	removed := len(b.ids) + added - len(ids)
+	return max(added, removed) > max(staleMin, len(b.ids)/staleShare)
+}
+
+// Wanted reports whether a query would have used a newer index.
+func (x *Index) Wanted() bool { return x.wanted.Load() }
+
+// Build builds an index of ids, which are all series of the metric in list.
+func (x *Index) Build(list List, ids []SeriesID) {
+	x.wanted.Store(false)
+	if x.built.Load().isStale(ids) {
+		x.built.Store(build(list, ids))
+	}
+}
+
+// keyBuilder numbers the values of one key in the order of their appearance.
+type keyBuilder struct {
+	values []uint32 // their tags
+	counts []uint32
+	of     []uint32 // by entry: number of the value
+	places []uint32 // by entry: position of the series, ascending
+}
+
+// known says which builder a tag belongs to, and the number of its value there.
+type known struct {
+	builder *keyBuilder
+	value   uint32
+}
+
+func build(list List, ids []SeriesID) *built {
+	content := list.content
+	builders := map[string]*keyBuilder{}
+	byTag := map[uint32]known{} // so that the texts of a tag are read once
+	for place, id := range ids {
+		for _, tag := range content.set(content.series.At(uint32(id)).set) {
+			k, seen := byTag[tag]
+			if !seen {
+				key := content.tags.At(tag).Tag().Key
+				if k.builder = builders[key]; k.builder == nil {
+					k.builder = &keyBuilder{}
+					builders[key] = k.builder
+				}
+				k.value = uint32(len(k.builder.values))
+				k.builder.values, k.builder.counts = append(k.builder.values, tag), append(k.builder.counts, 0)
+				byTag[tag] = k
+			}
+			k.builder.counts[k.value]++
+			k.builder.of, k.builder.places = append(k.builder.of, k.value), append(k.builder.places, uint32(place))
+		}
+	}
+	b := &built{ids: ids}
+	for key, k := range builders {
+		b.keys = append(b.keys, k.finish(key, content.tags))
+	}
+	slices.SortFunc(b.keys, func(a, b keyIndex) int { return cmp.Compare(a.key, b.key) })
+	return b
+}
+
+// finish returns the index, with sorted values.
+func (k *keyBuilder) finish(key string, tags StableList[metric.CheckedTag]) keyIndex {
+	order := make([]uint32, len(k.values))
+	for i := range order {
+		order[i] = uint32(i)
+	}
+	x := keyIndex{
+		key: key, tags: tags,
+		values: make([]uint32, len(order)), starts: make([]uint32, len(order)+1), places: make([]uint32, len(k.places)),
+	}
+	slices.SortFunc(order, func(a, b uint32) int { return cmp.Compare(x.text(k.values[a]), x.text(k.values[b])) })
+	next := make([]uint32, len(order)) // by number of the value: index in places of its next series
+	at := uint32(0)
+	for i, n := range order {
+		x.values[i], x.starts[i], next[n] = k.values[n], at, at
+		at += k.counts[n]
+	}
+	x.starts[len(order)] = at
+	for i, n := range k.of {
+		x.places[next[n]] = k.places[i]
+		next[n]++
+	}
+	return x
+}
+
+// text returns the value of a tag.
+func (x *keyIndex) text(tag uint32) string { return x.tags.At(tag).Tag().Value }
+
+// of returns the positions of the series with a value.
+func (x *keyIndex) of(value string) []uint32 {
+	i, ok := slices.BinarySearchFunc(x.values, value, func(tag uint32, value string) int { return cmp.Compare(x.text(tag), value) })
+	if !ok {
+		return nil
+	}
+	return x.at(i)
+}
+
+// at returns the positions of the series with the i-th value.
+func (x *keyIndex) at(i int) []uint32 { return x.places[x.starts[i]:x.starts[i+1]] }
+
+// noKey is the index of a key that no series has.
+var noKey = &keyIndex{}
+
+func (b *built) key(key string) *keyIndex {
+	i, ok := slices.BinarySearchFunc(b.keys, key, func(x keyIndex, key string) int { return cmp.Compare(x.key, key) })
+	if !ok {
+		return noKey
+	}
+	return &b.keys[i]
+}
+
+// selectFrom returns the indexed series that list has and matchers select.
+func (b *built) selectFrom(ctx context.Context, list List, matchers metric.Matchers) ([]SeriesID, error) {
+	conditions := matchers.List()
+	few, found := b.fewest(conditions)
+	if found && len(few) <= len(b.ids)/fewShare {
+		candidates := make([]SeriesID, 0, len(few))
+		for _, place := range few {
+			if list.Has(b.ids[place]) {
+				candidates = append(candidates, b.ids[place])
+			}
+		}
+		return list.AppendMatching(ctx, candidates[:0], candidates, matchers) // candidates is read ahead of what is written
+	}
+	chosen := newSet(len(b.ids), true)
+	for i, c := range conditions {
+		x := b.key(c.Key)
+		switch c.Op {
+		case metric.MatchAnyOf:
+			some := newSet(len(b.ids), false)
+			for _, value := range c.Values {
+				some.add(x.of(value))
+			}
+			chosen.intersect(some)
+		case metric.MatchNoneOf:
+			for _, value := range c.Values {
+				chosen.remove(x.of(value))
+			}
+		case metric.MatchPattern, metric.MatchNotPattern:
+			some, err := x.matching(ctx, len(b.ids), matchers, i)
+			if err != nil {
+				return nil, err
+			}
+			chosen.intersect(some)
+		}
+	}
+	return chosen.pick(list, b.ids), nil
+}
+
+// fewest returns the positions that the most selective condition with values selects, ascending, and whether there is
+// such a condition.
+func (b *built) fewest(conditions []metric.Matcher) (places []uint32, found bool) {
+	least := 0
+	var best metric.Matcher
+	for _, c := range conditions {
+		if c.Op != metric.MatchAnyOf {
+			continue
+		}
+		n := 0
+		for _, value := range c.Values {
+			n += len(b.key(c.Key).of(value))
+		}
+		if !found || n < least {
+			best, least, found = c, n, true
+		}
+	}
+	if len(best.Values) == 1 {
+		return b.key(best.Key).of(best.Values[0]), true
+	}
+	for _, value := range best.Values {
+		places = append(places, b.key(best.Key).of(value)...)
+	}
+	slices.Sort(places)
+	return places, found
+}
+
+// matching returns the positions that the i-th of matchers, a pattern, selects. It tries each value once.
+func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Matchers, i int) (set, error) {
+	unset := matchers.MatchValue(i, "", false)
+	s := newSet(covers, unset)
+	for n, tag := range x.values {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		switch matches := matchers.MatchValue(i, x.text(tag), true); {
+		case matches && !unset:
+			s.add(x.at(n))
+		case !matches && unset:
+			s.remove(x.at(n))
+		}
+	}
+	return s, nil
+}
+
+// AppendValues appends, ascending, the first most values of a tag that live series of ids have, as far as the index knows
+// them, and returns the series that it does not know. ids are all series of the metric. live is called for some series of
+// each value.
+func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most int, live func(SeriesID) bool) (found []string, rest []SeriesID) {
+	b := x.built.Load()
+	if b.isStale(ids) {
+		x.wanted.Store(true)
+	}
+	if b == nil {
+		return values, ids
+	}
+	k := b.key(key)
+	for i := 0; i < len(k.values) && most > 0; i++ {
+		if slices.ContainsFunc(k.at(i), func(place uint32) bool { return live(b.ids[place]) }) {
+			values = append(values, k.text(k.values[i]))
+			most--
+		}
+	}
+	return values, b.others(ids)
+}

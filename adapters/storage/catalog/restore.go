@@ -1,0 +1,49 @@
+package catalog
+
+import (
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// RestoreMetric defines a stored metric under its number, which must be greater than all before. Series may follow.
+func (c *Catalogue) RestoreMetric(id MetricID, name metric.Metric) error {
+	if _, _, known := c.Metric(name); known || int(id) < c.byMetric.Len() {
+		return fmt.Errorf("metric %d is defined twice", id)
+	}
+	c.skipMetrics(id)
+	c.metricNumber(name)
+	return nil
+}
+
+// RestoreSeries defines a stored series under its number, which must be greater than all before. Limits do not apply.
+// Call Restored after the last one.
+func (c *Catalogue) RestoreSeries(id SeriesID, key string) error {
+	series, err := metric.ParseSeriesKey(key)
+	if err != nil {
+		return fmt.Errorf("series %d: %w", id, err)
+	}
+	if _, known := c.find(key); known || int64(id) < int64(c.Len()) {
+		return fmt.Errorf("series %d is defined twice", id)
+	}
+	c.skipSeries(id)
+	c.add(series)
+	return nil
+}
+
+// Restored ends the restoration. Numbers of new series and metrics continue at the given ones.
+func (c *Catalogue) Restored(series SeriesID, metrics MetricID) {
+	c.skipSeries(series)
+	c.skipMetrics(metrics)
+	c.refreshList()
+}
+
+func (c *Catalogue) skipSeries(next SeriesID) {
+	c.content.series.skip(int(next))
+	c.newest.skip(int(next))
+}
+
+func (c *Catalogue) skipMetrics(next MetricID) {
+	c.content.names.skip(int(next))
+	c.byMetric.skip(int(next))
+}

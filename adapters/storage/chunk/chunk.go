@@ -1,0 +1,183 @@
+// Package chunk compresses samples of one series into packs of some 256 bytes, each of which can be read by itself. Every time
+// and every float64 comes back bit by bit. Files of shards and memtables keep their samples so.
+//
+// Times and values are two sequences of whole numbers (sequence.go); values become such by a power of ten (numbers.go):
+//
+//	count                      uvarint, 1 to SamplesMax
+//	first time                 duration
+//	step, factor of times      durations; both only if count > 1
+//	last time - first time     duration; only if that factor is not 0
+//	digits                     1 byte: value = number / 10^digits; 255: the number is the value's bits
+//	first number               varint
+//	step, factor of numbers    varints; both only if count > 1
+//	groups                     for each 32 further samples one of times, then one of numbers; none where the factor is 0
+//	exceptions                 up to the end: uvarint 2 × index, then 8 bytes of a value; or 2 × index + 1 for that value again
+//
+// A duration is a varint of 4 × n + e, and means n × 1000^e microseconds. testdata/packs.golden pins the format.
+package chunk
+
+import (
+	"encoding/binary"
+	"errors"
+	"iter"
+	"slices"
+)
+
+const (
+	// SamplesMax bounds the samples of a pack.
+	SamplesMax = 1024
+	// fullBytes is the size of groups and exceptions at which a pack ends. DuckDB reads 2,048 neighbouring packs to return one, so
+	// they must be small, and each takes some 24 bytes besides.
+	fullBytes = 224
+)
+
+// ErrMalformed is the error for bytes that no Encoder has written.
+var ErrMalformed = errors.New("malformed pack of samples")
+
+// Head is what is known of a pack without reading its samples.
+type Head struct {
+	Count       int
+	First, Last int64 // times of the first and the last sample
+}
+
+// Encoder makes packs. It keeps memory from call to call.
+type Encoder struct {
+	numbers                 numbers
+	times, values           sequence
+	timeRests, valueRests   []int64
+	groups, exceptions, out []byte
+}
+
+// Packs returns packs with samples in the given order. Each is valid until the next one. Times are metric.Timestamps.
+func (e *Encoder) Packs(times []int64, values []float64) iter.Seq2[Head, []byte] {
+	return func(yield func(Head, []byte) bool) {
+		for from := 0; from < len(times); from += SamplesMax {
+			to := min(from+SamplesMax, len(times))
+			if !e.encode(times[from:to], values[from:to], yield) {
+				return
+			}
+		}
+	}
+}
+
+// encode yields packs that have the same digits, steps and factors.
+func (e *Encoder) encode(times []int64, values []float64, yield func(Head, []byte) bool) bool {
+	e.numbers.set(values)
+	e.times, e.timeRests = sequenceOf(times, e.timeRests)
+	e.values, e.valueRests = sequenceOf(e.numbers.all, e.valueRests)
+	for from := 0; from < len(times); {
+		to := e.fill(from, values)
+		h := Head{Count: to - from, First: times[from], Last: times[to-1]}
+		e.out = append(append(e.appendHead(e.out[:0], h, e.numbers.all[from]), e.groups...), e.exceptions...)
+		if !yield(h, e.out) {
+			return false
+		}
+		from = to
+	}
+	return true
+}
+
+// fill makes the groups and exceptions of the pack that begins with sample from, and returns where it ends. A last group is
+// not worth a pack of its own.
+func (e *Encoder) fill(from int, values []float64) (to int) {
+	e.groups, e.exceptions = e.groups[:0], e.exceptions[:0]
+	for to = from + 1; ; {
+		e.exceptions = e.numbers.appendExceptions(e.exceptions, values, from, to)
+		next := min(to+groupSize, len(values))
+		if next == to || len(e.groups)+len(e.exceptions) >= fullBytes && next < len(values) {
+			return to
+		}
+		if e.times.factor != 0 {
+			e.groups = appendGroup(e.groups, e.timeRests[to-1:next-1])
+		}
+		if e.values.factor != 0 {
+			e.groups = appendGroup(e.groups, e.valueRests[to-1:next-1])
+		}
+		to = next
+	}
+}
+
+func (e *Encoder) appendHead(b []byte, h Head, number int64) []byte {
+	b = appendDuration(binary.AppendUvarint(b, uint64(h.Count)), h.First)
+	if h.Count > 1 {
+		if b = appendDuration(appendDuration(b, e.times.step), e.times.factor); e.times.factor != 0 {
+			b = appendDuration(b, h.Last-h.First)
+		}
+	}
+	b = binary.AppendVarint(append(b, e.numbers.digits), number)
+	if h.Count > 1 {
+		b = binary.AppendVarint(binary.AppendVarint(b, e.values.step), e.values.factor)
+	}
+	return b
+}
+
+// AppendTo appends a pack to a list of packs in memory.
+func AppendTo(list, data []byte) []byte {
+	return append(binary.LittleEndian.AppendUint16(list, uint16(len(data))), data...)
+}
+
+// Cut returns the first pack of such a list, and what follows it.
+func Cut(list []byte) (data, rest []byte) {
+	end := 2 + int(binary.LittleEndian.Uint16(list))
+	return list[2:end], list[end:]
+}
+
+// HeadOf returns the head of a pack.
+func HeadOf(data []byte) (Head, error) {
+	r := reader{rest: data}
+	h, _ := r.head()
+	return h, r.err
+}
+
+func (r *reader) head() (h Head, times sequence) {
+	count := r.uvarint()
+	if count == 0 || count > SamplesMax {
+		r.fail()
+		return Head{}, sequence{}
+	}
+	h = Head{Count: int(count), First: r.duration()}
+	if h.Count > 1 {
+		times = sequence{step: r.duration(), factor: r.duration()}
+	}
+	if h.Last = h.First + int64(h.Count-1)*times.step; times.factor != 0 {
+		h.Last = h.First + r.duration()
+	}
+	return h, times
+}
+
+// Samples are times and their values.
+type Samples struct {
+	Times  []int64
+	Values []float64
+}
+
+// Len returns the number of samples.
+func (s *Samples) Len() int { return len(s.Times) }
+
+// Add adds a sample.
+func (s *Samples) Add(at int64, value float64) {
+	s.Times, s.Values = append(s.Times, at), append(s.Values, value)
+}
+
+// Append adds samples.
+func (s *Samples) Append(more Samples) {
+	s.Times, s.Values = append(s.Times, more.Times...), append(s.Values, more.Values...)
+}
+
+// Reset removes all samples and keeps their memory.
+func (s *Samples) Reset() { *s = s.Slice(0, 0) }
+
+// Slice returns samples lo to hi, exclusive, in the memory of s.
+func (s *Samples) Slice(lo, hi int) Samples { return Samples{s.Times[lo:hi], s.Values[lo:hi]} }
+
+// Between returns those of ascending samples that lie between two times, both included.
+func (s *Samples) Between(from, to int64) Samples {
+	lo, hi := 0, s.Len()
+	if hi > 0 && s.Times[0] < from {
+		lo, _ = slices.BinarySearch(s.Times, from)
+	}
+	if hi > 0 && s.Times[hi-1] > to {
+		hi, _ = slices.BinarySearch(s.Times, to+1)
+	}
+	return s.Slice(lo, max(lo, hi))
+}

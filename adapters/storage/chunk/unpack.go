@@ -1,0 +1,79 @@
+package chunk
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// Unpack replaces the samples by those of a pack.
+func (s *Samples) Unpack(data []byte) error {
+	s.Reset()
+	return s.AppendPack(data, rawdata.Windows{})
+}
+
+// AppendPack appends the samples of a pack. It leaves out the groups of samples that lie between windows: values are
+// differences, so those are only summed up, and only if a later group is needed.
+func (s *Samples) AppendPack(data []byte, windows rawdata.Windows) error {
+	r := reader{rest: data}
+	h, times := r.head()
+	digits, number := r.byte(), r.varint()
+	var values sequence
+	if h.Count > 1 {
+		values = sequence{step: r.varint(), factor: r.varint()}
+	}
+	if r.err != nil || digits > digitsMax && digits != asBits {
+		return ErrMalformed
+	}
+	n := s.Len()
+	s.Times, s.Values = slices.Grow(s.Times, h.Count)[:n+h.Count], slices.Grow(s.Values, h.Count)[:n+h.Count]
+	group := [groupSize]int64{number}
+	s.Times[n] = h.First
+	setValues(s.Values[n:n+1], group[:1], digits)
+	placed := placement{first: n}
+	n++
+
+	at := h.First // of the sample before the group
+	from, to := windows.Next(at)
+	for g := 0; g*groupSize+1 < h.Count; g++ {
+		size := min(groupSize, h.Count-1-g*groupSize)
+		if at > to {
+			from, to = windows.Next(at)
+		}
+		if from > h.Last {
+			times.skip(&r, size)
+			values.skip(&r, size)
+			at = h.Last
+			continue
+		}
+		at = times.read(&r, at, s.Times[n:n+size])
+		if at < from {
+			number = values.advance(&r, number, group[:size])
+			continue
+		}
+		number = values.readValues(&r, number, digits, s.Values[n:n+size], group[:size])
+		placed.groups[g] = n
+		n += size
+	}
+	*s = s.Slice(0, n)
+	r.exceptions(s.Values, h.Count, &placed)
+	if at != h.Last {
+		r.fail()
+	}
+	return r.err
+}
+
+// placement says where the samples of a pack were appended.
+type placement struct {
+	first  int                         // the first sample, which is in no group
+	groups [SamplesMax / groupSize]int // the start of each group; 0 if it was left out
+}
+
+// of returns the index of the i-th sample of the pack, unless it was left out.
+func (p *placement) of(i int) (index int, ok bool) {
+	if i == 0 {
+		return p.first, true
+	}
+	start := p.groups[(i-1)/groupSize]
+	return start + (i-1)%groupSize, start > 0
+}

@@ -1,0 +1,30 @@
+package authz
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+var _ inbound.HealthReporter = (*Health)(nil)
+
+// Health hides the texts of problems from callers who may not read all series: some name metrics.
+type Health struct{ next inbound.HealthReporter }
+
+// NewHealth returns a reporter before next.
+func NewHealth(next inbound.HealthReporter) *Health { return &Health{next: next} }
+
+// Health implements inbound.HealthReporter.
+func (h *Health) Health(ctx context.Context) inbound.Health {
+	health := h.next.Health(ctx)
+	if isWhole(ctx) || len(health.Problems) == 0 {
+		return health
+	}
+	health.Message = health.NodeID + " is " + string(health.Status)
+	health.Problems = slices.Clone(health.Problems)
+	for i := range health.Problems {
+		health.Problems[i].Message = "a token without a pattern sees the reason"
+	}
+	return health
+}

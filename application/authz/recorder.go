@@ -1,0 +1,90 @@
+package authz
+
+import (
+	"context"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+var _ inbound.Recorder = (*Recorder)(nil)
+
+// shownMax bounds the series that an error names.
+const shownMax = 10
+
+// Recorder refuses samples of series that the caller may not store, and more than it may.
+type Recorder struct{ next inbound.Recorder }
+
+// NewRecorder returns a recorder before next.
+func NewRecorder(next inbound.Recorder) *Recorder { return &Recorder{next: next} }
+
+// Record implements inbound.Recorder. In addition to the errors of next it returns Exhausted, and Forbidden
+// (series_not_allowed): then it stores nothing, unless the request has Refusals.
+func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+	permission := inbound.PermissionOf(ctx)
+	if permission.Admit != nil {
+		if err := permission.Admit(len(req.Observations)); err != nil {
+			return inbound.RecordReply{}, err
+		}
+	}
+	var refused []int
+	var err error
+	switch {
+	case !permission.Writes.IsAll(): // No pattern covers the cluster's state.
+		refused, err = check(permission.Writes, req.Observations)
+	case permission.NoClusterState:
+		refused, err = checkClusterState(req.Observations)
+	}
+	switch {
+	case err == nil:
+		return r.next.Record(ctx, req)
+	case req.Refusals != nil:
+		req.Refusals.Note(err, refused...)
+		return intake.RecordOthers(ctx, r.next, req, refused)
+	}
+	return inbound.RecordReply{}, err
+}
+
+// Delete implements inbound.Recorder. Only callers who may read and store all series may delete.
+func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	return ask(ctx, func(ctx context.Context) (inbound.DeleteReply, error) { return r.next.Delete(ctx, req) })
+}
+
+// check returns the indexes of observations that are not in part, and the refusal if there are any.
+func check(part metric.Part, observations []metric.Observation) (refused []int, refusal error) {
+	var last metric.Series
+	var shown []string
+	has := false
+	for i := range observations {
+		if s := observations[i].Series(); s != last {
+			if last, has = s, part.Has(s); !has && len(shown) < shownMax {
+				shown = append(shown, s.Key())
+			}
+		}
+		if !has {
+			refused = append(refused, i)
+		}
+	}
+	if len(refused) == 0 {
+		return nil, nil
+	}
+	return refused, fault.Newf(fault.Forbidden, "series_not_allowed",
+		"the token may not store %d of %d samples, whose series are not in its pattern: %s; send them with another token, or other tags",
+		len(refused), len(observations), strings.Join(shown, ", ")).WithDetail("series", shown)
+}
+
+// checkClusterState returns the indexes of observations that would write the cluster's state, and the error for them.
+func checkClusterState(observations []metric.Observation) (rejected []int, err error) {
+	for i := range observations {
+		if observations[i].Series().Name().IsClusterState() {
+			rejected = append(rejected, i)
+		}
+	}
+	if len(rejected) == 0 {
+		return nil, nil
+	}
+	return rejected, observations[rejected[0]].Series().Name().CheckWritable()
+}

@@ -1,0 +1,88 @@
+package intake_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+)
+
+func TestSamplesFarAheadAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		next := inboundmock.NewMockRecorder(gomock.NewController(t))
+		n, unset := &node{}, false
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, func() bool { return unset }))
+		now := n.Times().Cluster
+		ahead := func(d time.Duration) metric.Observation {
+			return observation(t, "cpu", new(now+metric.Timestamp(d.Microseconds())))
+		}
+		takes := func(observations ...metric.Observation) {
+			t.Helper()
+			next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{Stored: len(observations)}, nil)
+			if _, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: observations}); err != nil {
+				t.Fatalf("Record: %v", err)
+			}
+		}
+		takes(ahead(24*time.Hour), ahead(-1e6*time.Hour), observation(t, "cpu", nil))
+		batch := []metric.Observation{observation(t, "cpu", nil), ahead(24*time.Hour + time.Microsecond), ahead(48 * time.Hour)}
+		_, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
+		const want = "2 of 3 samples are more than 24h0m0s ahead of the cluster's clock, which shows 2000-01-01T00:00:00Z " +
+			"(sample 1 of cpu at 2000-01-02T00:00:00.000001Z); check the sender's clock and the unit of its timestamps"
+		if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "timestamp_in_future" || f.Message() != want {
+			t.Errorf("%s %q, want %q", f.Code(), f.Message(), want)
+		}
+		unset = true
+		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Refusals: &inbound.Refusals{}})
+		if f := fault.From(err); f.Kind() != fault.Unavailable || f.Code() != "clock_unset" {
+			t.Errorf("with clocks that may not be set: %v", err)
+		}
+		takes(ahead(0))
+		n.unknown = true
+		takes(batch...) // nobody knows the time
+	})
+}
+
+// TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is refused by what follows.
+func TestOthersAreStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		next := inboundmock.NewMockRecorder(gomock.NewController(t))
+		n := &node{policy: parse(t, "2d")}
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, func() bool { return false }), intake.Expired(n.retention))
+		now := n.Times().Cluster
+		at := func(hours int) metric.Observation {
+			return observation(t, "cpu", new(now+metric.Timestamp(hours)*3600e6))
+		}
+		batch := []metric.Observation{at(99), at(0), at(-99), at(-1), at(98), at(1)}
+		next.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+			if !slices.Equal(req.Observations, []metric.Observation{batch[1], batch[3], batch[5]}) {
+				t.Errorf("%d samples reach the shards: %v", len(req.Observations), req.Observations)
+			}
+			req.Refusals.Note(errors.New("no room"), 1)
+			return inbound.RecordReply{Stored: 2}, nil
+		})
+		refusals := &inbound.Refusals{}
+		reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Refusals: refusals})
+		slices.Sort(refusals.Observations)
+		if err != nil || reply.Stored != 2 || !slices.Equal(refusals.Observations, []int{0, 2, 3, 4}) || n.expired != 1 || n.looked != len(batch) {
+			t.Errorf("Record = %+v, %v, refused %v, %d expired", reply, err, refusals.Observations, n.expired)
+		}
+		if code := fault.From(refusals.First).Code(); code != "timestamp_in_future" {
+			t.Errorf("the first reason is %s", code)
+		}
+		refusals = &inbound.Refusals{}
+		reply, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:1], Refusals: refusals})
+		if err != nil || reply.Stored != 0 || len(refusals.Observations) != 1 {
+			t.Errorf("without a good sample: %+v, %v, %v", reply, err, refusals)
+		}
+	})
+}

@@ -1,0 +1,75 @@
+package intake_test
+
+import (
+	"context"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+)
+
+func TestDeletionsKeepPayloadsWhole(t *testing.T) {
+	// Payloads are at 1000 to 1003 and at 2000 to 2003; another series has a number at 2002.
+	parts := metric.AppendPayload(nil, make([]byte, 18))
+	stored := []rawdata.Column{
+		rawdata.NewRegularColumn(1000, 1, parts),
+		rawdata.NewRegularColumn(2000, 1, parts),
+		rawdata.NewRegularColumn(2002, 1, []float64{7}),
+	}
+	var readErr error
+	read := func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+		span, answer := req.Query.Selectors()[0].Range, rawdata.Answer{nil}
+		for _, c := range stored {
+			for i := range c.Len() {
+				if at := metric.Timestamp(c.At(i)); span.From() <= at && at <= span.To() {
+					one := rawdata.NewRegularColumn(c.At(i), 1, c.Values()[i:i+1])
+					answer[0] = append(answer[0], rawdata.Series{Columns: []rawdata.Column{one}})
+				}
+			}
+		}
+		return answer, func() {}, readErr
+	}
+	name, _ := metric.New("latency")
+	// f deletes a range, and expects that the next recorder is asked for want, or for nothing.
+	f := func(from, to metric.Timestamp, want ...metric.Timestamp) error {
+		t.Helper()
+		controller := gomock.NewController(t)
+		next, queries := inboundmock.NewMockRecorder(controller), inboundmock.NewMockQuestions(controller)
+		queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(read).AnyTimes()
+		if len(want) > 0 {
+			span, _ := aggregate.NewTimeRange(&want[0], &want[1])
+			next.EXPECT().Delete(gomock.Any(), inbound.DeleteRequest{Metric: name, Range: span})
+		}
+		span, _ := aggregate.NewTimeRange(&from, &to)
+		recorder := intake.WholePayloads{Recorder: next, Queries: queries}
+		_, err := recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name, Range: span})
+		return err
+	}
+	for _, err := range []error{
+		f(metric.TimestampMin, metric.TimestampMax, metric.TimestampMin, metric.TimestampMax),
+		f(1000, 1000, 1000, 1003),
+		f(1001, 1500, 1004, 1500),
+		f(1001, 1002),
+		f(0, 2000, 0, 2001), // The number stays.
+		f(0, 3000, 0, 3000),
+	} {
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	readErr = rawdata.ErrTooMany
+	if err := f(0, 1000, 0, 1000); err != nil {
+		t.Errorf("with too many samples to read: %v, want the deletion as it was asked for", err)
+	}
+	readErr = fault.New(fault.Unavailable, "no_quorum", "")
+	if f(0, 1000) == nil || f(1001, 1999) == nil {
+		t.Error("a deletion succeeded although its ends could not be read")
+	}
+}

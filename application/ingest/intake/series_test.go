@@ -1,0 +1,64 @@
+package intake_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+// sink keeps the keys of what reaches it.
+type sink struct{ keys []string }
+
+func (s *sink) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+	for _, o := range req.Observations {
+		s.keys = append(s.keys, o.Series().Key())
+	}
+	return inbound.RecordReply{}, nil
+}
+
+func (s *sink) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	s.keys = append(s.keys, req.Metric.String())
+	return inbound.DeleteReply{}, nil
+}
+
+func TestSeriesChecks(t *testing.T) {
+	long := strings.Repeat("n", 256)
+	keys := []string{"plain", long, "m{k=\"\x00\"}", metric.JournalName}
+	f := func(level cluster.FormatLevel, checks []intake.Check, want ...string) {
+		t.Helper()
+		state := states.New(t, "a")
+		if err := state.SetFormatLevel(level); err != nil {
+			t.Fatal(err)
+		}
+		next := &sink{}
+		filter := intake.New(intake.Config{
+			Next: next, View: meta.NewView(state), Checks: checks, Times: (&node{}).Times,
+			Look: func([]metric.Observation, outbound.Times) {},
+		})
+		req := inbound.RecordRequest{Refusals: &inbound.Refusals{}}
+		for _, key := range keys {
+			req.Observations = append(req.Observations, observation(t, key, nil))
+		}
+		_, err := filter.Record(t.Context(), req)
+		if err != nil || !slices.Equal(next.keys, want) || len(req.Refusals.Observations) != len(keys)-len(want) {
+			t.Errorf("level %d: stored %.20q, rejected %v, %v, want %.20q", level, next.keys, req.Refusals, err, want)
+		}
+		_, err = filter.Delete(t.Context(), inbound.DeleteRequest{Metric: req.Observations[1].Series().Name()})
+		if (fault.KindOf(err) == fault.Invalid) == slices.Contains(want, long) {
+			t.Errorf("level %d: the deletion of a long name: %v", level, err)
+		}
+	}
+	f(meta.LevelExtendedSeries-1, nil, "plain", metric.JournalName)
+	f(meta.LevelExtendedSeries, nil, keys...)
+	f(meta.LevelExtendedSeries, []intake.Check{intake.ClusterState}, keys[:3]...)
+}

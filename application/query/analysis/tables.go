@@ -1,0 +1,168 @@
+package analysis
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var (
+	_ outbound.TableSource = (*tables)(nil)
+	_ outbound.TableSource = given{}
+)
+
+var errTooManyMetrics = fault.Newf(fault.Unprocessable, statement.ErrTooLarge.Code(),
+	"there are more than %d metrics, too many to list as tables", metric.ListingMax)
+
+// tables are the metrics that one statement reads.
+type tables struct {
+	reader      inbound.Questions
+	promQL      outbound.PromQLEvaluator
+	need        consistency.Requirement
+	pageSamples int64 // that a page of a scan should have at most
+	samplesRead int64
+}
+
+// Metrics implements outbound.TableSource.
+func (t *tables) Metrics(ctx context.Context) ([]string, error) {
+	found, err := t.list(ctx, metric.ListingSpec{Kind: metric.ListMetrics, Limit: metric.ListingMax})
+	if found.Truncated {
+		return nil, errTooManyMetrics
+	}
+	return found.Items, err
+}
+
+// TagKeys implements outbound.TableSource.
+func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string, exists bool, err error) {
+	found, err := t.list(ctx, metric.ListingSpec{Kind: metric.ListTagKeys, Metric: name, Limit: statement.TagsMax})
+	switch {
+	case err != nil:
+		return nil, false, err
+	case found.Truncated:
+		return nil, false, statement.ErrTooWide
+	case len(found.Items) > 0:
+		return found.Items, true, nil
+	}
+	found, err = t.list(ctx, metric.ListingSpec{Kind: metric.ListSeries, Metric: name, Limit: 1})
+	return nil, len(found.Items) > 0, err
+}
+
+func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
+	listing, err := metric.NewListing(spec)
+	if err != nil {
+		return inbound.Listed{}, err
+	}
+	ctx, release := context.WithCancel(ctx) // a scan may need many listings, which must not all stay reserved
+	defer release()
+	return t.reader.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: t.need})
+}
+
+// Count implements outbound.TableSource.
+func (t *tables) Count(ctx context.Context, selector rawdata.Selector) (int64, error) {
+	counts, err := t.countBy(ctx, selector, 0)
+	if len(counts) == 0 {
+		return 0, err
+	}
+	return counts[0].samples, err
+}
+
+// windowCount is the number of samples in a window, [start, end).
+type windowCount struct {
+	start, end metric.Timestamp
+	samples    int64
+}
+
+// countBy returns the windows of so many microseconds that have samples, ascending. The width 0 makes one window.
+func (t *tables) countBy(ctx context.Context, selector rawdata.Selector, width int64) ([]windowCount, error) {
+	window, err := aggregate.WindowOf(width)
+	if err != nil {
+		return nil, err
+	}
+	query, err := aggregate.NewQuery(aggregate.QuerySpec{
+		Metric: selector.Metric, Matchers: selector.Matchers, Range: selector.Range, Window: window,
+	})
+	if err != nil {
+		return nil, err
+	}
+	count := aggregate.Question{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
+	answer, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Question: count, Requirement: t.need})
+	if err != nil && fault.KindOf(err) == fault.NotFound { // the metric was deleted while the statement ran
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Release()
+	var counts []windowCount
+	for r := answer.Read(); r.NextGroup(); {
+		for r.NextWindow() {
+			counts = append(counts, windowCount{start: r.Start, end: r.End, samples: int64(r.Values[0].Number)})
+		}
+	}
+	return counts, nil
+}
+
+// Scan implements outbound.TableSource.
+func (t *tables) Scan(selector rawdata.Selector) outbound.SampleScan {
+	return &scan{tables: t, pending: []part{{selector: selector}}}
+}
+
+// Aggregate implements outbound.TableSource.
+func (t *tables) Aggregate(ctx context.Context, query aggregate.Question) (aggregate.Answer, error) {
+	answer, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Question: query, Requirement: t.need})
+	t.samplesRead += answer.SamplesRead
+	return answer, err
+}
+
+// PromQL implements outbound.TableSource.
+func (t *tables) PromQL(ctx context.Context, query statement.PromQL, use outbound.ResultFunc) error {
+	read, err := t.promQL.Evaluate(ctx, query, t.need, use)
+	t.samplesRead += read
+	return err
+}
+
+// given is a table of samples that were read already, whatever its name. It can only be scanned.
+type given []rawdata.Series
+
+// TagKeys implements outbound.TableSource.
+func (g given) TagKeys(context.Context, metric.Metric) (keys []string, exists bool, err error) {
+	keys, err = statement.TagColumns(g)
+	return keys, true, err
+}
+
+// Scan implements outbound.TableSource.
+func (g given) Scan(rawdata.Selector) outbound.SampleScan { return g }
+
+// Next implements outbound.SampleScan.
+func (g given) Next(_ context.Context, use func(*rawdata.Series) error) (more bool, err error) {
+	for i := range g {
+		if err := use(&g[i]); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+// Metrics implements outbound.TableSource.
+func (given) Metrics(context.Context) ([]string, error) { return nil, errors.ErrUnsupported }
+
+// Count implements outbound.TableSource.
+func (given) Count(context.Context, rawdata.Selector) (int64, error) { return 0, errors.ErrUnsupported }
+
+// Aggregate implements outbound.TableSource.
+func (given) Aggregate(context.Context, aggregate.Question) (aggregate.Answer, error) {
+	return aggregate.Answer{}, errors.ErrUnsupported
+}
+
+// PromQL implements outbound.TableSource.
+func (given) PromQL(context.Context, statement.PromQL, outbound.ResultFunc) error {
+	return errors.ErrUnsupported
+}

@@ -1,0 +1,133 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// refreshMax bounds the wait for the cluster's policy and time.
+const refreshMax = 5 * time.Second
+
+const (
+	// applyMax bounds the wait for all shards to take a change. Elections are shorter.
+	applyMax = 5 * time.Second
+	// applyPause is the time between two proposals to a shard that has no leader yet.
+	applyPause = 100 * time.Millisecond
+)
+
+// errPending is for a change that not all shards have taken.
+var errPending = fault.New(fault.Unavailable, "retention_pending",
+	"the retention was changed, but some shards have not applied it yet; the cluster retries, and until then they keep samples as before")
+
+// AdminConfig configures an Admin.
+type AdminConfig struct {
+	// Known returns the policy as this node knows it, and Replace changes it; both as inbound.Cluster says.
+	Known   func(context.Context) (metric.RetentionPolicy, error)
+	Replace func(context.Context, metric.RetentionPolicy) error
+	Shards  int // of the cluster
+	Policy  Policy
+	Time    Time // knows the time on every node
+	// Refresh makes Policy and Time as new as the cluster's, or says within a while why it could not.
+	Refresh  func(ctx context.Context) error
+	Proposer Proposer
+	Timer    outbound.Timer
+	// Confirm makes the retention time what a person has confirmed, or says why it could not.
+	Confirm func(ctx context.Context, at metric.Timestamp) error
+	// ClusterTime returns the cluster time, or false if this node does not know it.
+	ClusterTime func() (metric.Timestamp, bool)
+	Questions   inbound.Questions
+	Selectors   SelectorParser
+}
+
+// Admin is the part of inbound.Cluster that concerns retention. It changes it so that all shards go by it once the change is answered. A Keeper would get there too,
+// but a moment later, and until then shards refuse what is to be kept from now on.
+type Admin struct {
+	config   AdminConfig
+	mistaken atomic.Pointer[string] // see MistakenPattern
+}
+
+// NewAdmin returns an administration of retention that changes the policy with c.Replace.
+func NewAdmin(c AdminConfig) *Admin { return &Admin{config: c} }
+
+// Retention implements inbound.Cluster.
+func (a *Admin) Retention(ctx context.Context) (metric.RetentionPolicy, error) {
+	return a.config.Known(ctx)
+}
+
+// SetRetention implements inbound.Cluster. In addition to the errors of Replace it returns Unavailable with code
+// retention_pending where the policy is changed and some shards do not go by it yet, and the errors of checkPatterns.
+func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy) error {
+	if err := a.checkPatterns(ctx, policy); err != nil {
+		return err
+	}
+	if err := a.config.Replace(ctx, policy); err != nil {
+		return err
+	}
+	return a.apply(ctx)
+}
+
+// Confirm implements inbound.Cluster.
+func (a *Admin) Confirm(ctx context.Context, clusterTime metric.Timestamp) error {
+	if err := a.config.Confirm(ctx, clusterTime); err != nil {
+		return err
+	}
+	return a.apply(ctx)
+}
+
+// apply gives all shards the cut-offs as of now.
+func (a *Admin) apply(ctx context.Context) error {
+	now, err := a.refresh(ctx)
+	if err != nil {
+		return errPending.WithCause(err)
+	}
+	late, taken := a.config.Timer.After(applyMax), make([]metric.Cutoffs, a.config.Shards)
+	for {
+		if err = move(ctx, a.config.Proposer, a.config.Policy.Retention().Cutoffs(now), taken); err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return errPending.WithCause(err)
+		case <-late:
+			return errPending.WithCause(err)
+		case <-a.config.Timer.After(applyPause):
+		}
+	}
+}
+
+// CutoffAge returns how old a sample of a metric that no rule names may be, in seconds, as cut-offs stand
+// at whole hours; 0 while nothing is forgotten.
+func (a *Admin) CutoffAge() float64 {
+	now, ok := a.config.Time.RetentionTime()
+	if !ok {
+		return 0
+	}
+	before := a.config.Policy.Retention().Cutoffs(now).Default
+	if before == metric.TimestampMin {
+		return 0
+	}
+	return (time.Duration(now-before) * time.Microsecond).Seconds()
+}
+
+// refresh waits until this node knows the change, for an equal policy may have held before it, and returns the
+// cluster's time, which a node that has just started does not know.
+func (a *Admin) refresh(ctx context.Context) (metric.Timestamp, error) {
+	ctx, cancel := context.WithTimeout(ctx, refreshMax)
+	defer cancel()
+	for {
+		err := a.config.Refresh(ctx)
+		if now, ok := a.config.Time.RetentionTime(); ok && err == nil {
+			return now, nil
+		}
+		if ctx.Err() != nil {
+			return 0, errors.Join(err, context.Cause(ctx))
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package retention
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+const (
+	// countMax bounds the time for counting the samples of a backlog.
+	countMax = 10 * time.Second
+	// countsMax bounds the metrics that are counted at once.
+	countsMax = 4
+)
+
+var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown", "this node does not know the cluster's time yet; try again when /health says that a node leads")
+
+// Backlog implements inbound.Cluster.
+func (a *Admin) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
+	b, err := a.times(ctx)
+	if err != nil {
+		return b, err
+	}
+	policy := a.config.Policy.Retention()
+	return a.between(ctx, b, policy, policy.Cutoffs(b.RetentionTime), policy.Cutoffs(b.ClusterTime))
+}
+
+// Expiring implements inbound.Cluster.
+func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
+	b, err := a.times(ctx)
+	if err != nil {
+		return b, err
+	}
+	if err := a.checkPatterns(ctx, policy); err != nil {
+		return b, err
+	}
+	after := policy.Cutoffs(b.RetentionTime)
+	never := metric.Cutoffs{Default: metric.TimestampMin, Rules: slices.Clone(after.Rules)}
+	for i := range never.Rules {
+		never.Rules[i].Before = metric.TimestampMin
+	}
+	return a.between(ctx, b, policy, never, after)
+}
+
+// times returns a backlog that has only its times.
+func (a *Admin) times(ctx context.Context) (b inbound.RetentionBacklog, err error) {
+	retention, err := a.refresh(ctx)
+	clusterTime, known := a.config.ClusterTime()
+	if err != nil || !known {
+		return b, errTimeUnknown.WithCause(err)
+	}
+	b.ClusterTime, b.RetentionTime = clusterTime, min(retention, clusterTime)
+	return b, nil
+}
+
+// between adds to b what goes when the cut-offs of a policy move.
+func (a *Admin) between(ctx context.Context, b inbound.RetentionBacklog, policy metric.RetentionPolicy, before, after metric.Cutoffs) (inbound.RetentionBacklog, error) {
+	for i, rule := range policy.Rules {
+		b.Spans = append(b.Spans, inbound.BacklogSpan{Pattern: rule.Pattern, Keep: rule.Keep, From: before.Rules[i].Before, To: after.Rules[i].Before})
+	}
+	b.Spans = append(b.Spans, inbound.BacklogSpan{Keep: policy.Default, From: before.Default, To: after.Default})
+	if err := a.count(ctx, policy, &b); err != nil {
+		return b, err
+	}
+	b.Spans = slices.DeleteFunc(b.Spans, func(s inbound.BacklogSpan) bool { return s.From == s.To })
+	return b, nil
+}
+
+// count counts the samples of each span. It ends early when time is short.
+func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inbound.RetentionBacklog) error {
+	ctx, cancel := context.WithTimeout(ctx, countMax)
+	defer cancel()
+	listed, err := a.metrics(ctx, metric.Part{})
+	if err != nil {
+		return err
+	}
+	b.Partial = listed.Truncated
+	var (
+		mu    sync.Mutex
+		errs  []error
+		wg    sync.WaitGroup
+		turns = make(chan struct{}, countsMax)
+		used  = make([]bool, len(b.Spans))
+	)
+	for _, text := range listed.Items {
+		name, err := metric.New(text)
+		if err != nil {
+			return err
+		}
+		rule := policy.RuleOf(name)
+		used[rule] = true
+		span := &b.Spans[rule]
+		if span.From == span.To {
+			continue
+		}
+		turns <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-turns }()
+			samples, err := a.countOne(ctx, name, span.To)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				errs = append(errs, err)
+			}
+			if samples > 0 {
+				span.Samples += samples
+				span.Metrics = append(span.Metrics, inbound.ExpiringMetric{Name: text, Samples: samples})
+			}
+		})
+	}
+	wg.Wait()
+	for i, rule := range policy.Rules {
+		if !used[i] && !listed.Truncated {
+			b.Unmatched = append(b.Unmatched, rule.Pattern)
+		}
+	}
+	for _, span := range b.Spans {
+		slices.SortFunc(span.Metrics, func(x, y inbound.ExpiringMetric) int {
+			return cmp.Or(cmp.Compare(y.Samples, x.Samples), cmp.Compare(x.Name, y.Name))
+		})
+	}
+	if ctx.Err() != nil {
+		b.Partial = true
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+// countOne counts the samples of a metric before a time.
+func (a *Admin) countOne(ctx context.Context, name metric.Metric, before metric.Timestamp) (int64, error) {
+	before--
+	times, err := aggregate.NewTimeRange(nil, &before)
+	if err != nil {
+		return 0, err
+	}
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Range: times})
+	if err != nil {
+		return 0, err
+	}
+	answer, err := a.config.Questions.Aggregate(ctx, inbound.AggregateRequest{
+		Question: aggregate.Question{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+	})
+	if fault.KindOf(err) == fault.NotFound {
+		return 0, nil // deleted meanwhile
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer answer.Release()
+	r := answer.Read()
+	if !r.NextGroup() || !r.NextWindow() {
+		return 0, nil
+	}
+	return int64(r.Values[0].Number), nil
+}

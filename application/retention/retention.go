@@ -1,0 +1,181 @@
+// Package retention deletes samples that are older than the cluster's retention policy allows.
+//
+// The main type is Keeper. It runs on every node and works on the leader of the meta group, which has the retention time:
+// Clock keeps that from following clocks that are wrong, with what Witness sees of clients' timestamps. About once a minute, and after each change of the policy, it computes the cut-offs of the metrics and has each shard apply
+// them. From then on questions do not see older samples; merges remove them from the files later.
+//
+// Admin shows and changes the policy, and returns once all shards go by it. Cleaner removes series that have no samples left.
+// Package intake keeps samples out that are too old. domain/metric has the policy and computes cut-offs; adapters/storage applies them.
+package retention
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+const (
+	// roundLeast and roundSpread bound the time between two looks at the cut-offs: a round comes at least
+	// roundLeast after the one before, and up to roundSpread later, so that the nodes of many clusters do
+	// not all forget at the stroke of the hour.
+	roundLeast  = time.Minute
+	roundSpread = 15 * time.Second
+	// firstWait is the pause before a leader's first round, and before another try when not all shards
+	// could be reached.
+	firstWait = 5 * time.Second
+	// proposalMax bounds one shard's proposal.
+	proposalMax = 10 * time.Second
+	// proposalsMax bounds the proposals under way at once.
+	proposalsMax = 4
+)
+
+// Proposer sets the cut-offs of a shard through its leader.
+type Proposer interface {
+	// Retain returns once the cut-offs are durable on a majority and applied. Repeating it is harmless, and so is
+	// one that comes after those of a later epoch.
+	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
+}
+
+// Policy returns the retention policy of the cluster.
+type Policy interface {
+	// Retention returns the newest policy known on this node, at once.
+	Retention() metric.RetentionPolicy
+	// Changed returns a channel that is closed at the next change of the cluster's state.
+	Changed() <-chan struct{}
+}
+
+// Time returns the time from which cut-offs are computed.
+type Time interface {
+	// RetentionTime returns the earlier one of retention time and cluster time; false if this node does not know it.
+	RetentionTime() (metric.Timestamp, bool)
+}
+
+// KeeperConfig configures a Keeper.
+type KeeperConfig struct {
+	Shards int // of the cluster
+	Policy Policy
+	// Time knows the time only on the meta group's leader, see Timekeeper. So one keeper works in a cluster, or for a moment
+	// two, which is harmless.
+	Time Time
+	// Young reports whether the cluster is so new that its clocks may still be corrected. Then only a change of the policy
+	// moves cut-offs: they would stay if the clocks were set back. Nil means that it is not.
+	Young func() bool
+	// Save stores the retention time that this node knows, for its next start. Nil means that it has no disk.
+	Save     func() error
+	Proposer Proposer
+	Timer    outbound.Timer
+	Entropy  outbound.Entropy
+	// Report is called for failures, which are retried. It must not block.
+	Report func(action string, err error)
+}
+
+// Keeper moves the cut-offs of all shards as time passes and as the policy changes. Run it on every node.
+type Keeper struct {
+	config KeeperConfig
+	epoch  uint64           // of the policy of the last round
+	taken  []metric.Cutoffs // by shard: the last that it took from this leader; zero before
+}
+
+// NewKeeper returns a keeper; Run does its work.
+func NewKeeper(c KeeperConfig) *Keeper {
+	if c.Young == nil {
+		c.Young = func() bool { return false }
+	}
+	if c.Save == nil {
+		c.Save = func() error { return nil }
+	}
+	return &Keeper{config: c}
+}
+
+// Run works until ctx ends.
+func (k *Keeper) Run(ctx context.Context) error {
+	wait := firstWait
+	for {
+		goesOn := k.pause(ctx, wait)
+		if goesOn {
+			wait = roundLeast + time.Duration(k.config.Entropy.Uint64()%uint64(roundSpread))
+			if err := k.Round(ctx); err != nil && ctx.Err() == nil {
+				k.config.Report("forget what is too old", err)
+				wait = firstWait
+			}
+		}
+		if err := k.config.Save(); err != nil {
+			k.config.Report("store the retention time", err)
+		}
+		if !goesOn {
+			return nil
+		}
+	}
+}
+
+// pause waits, or until the policy is another one than of the last round; false when ctx ends.
+func (k *Keeper) pause(ctx context.Context, wait time.Duration) bool {
+	over := k.config.Timer.After(wait)
+	for {
+		changed := k.config.Policy.Changed()
+		if _, leads := k.config.Time.RetentionTime(); leads && k.config.Policy.Retention().Epoch != k.epoch {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-over:
+			return true
+		case <-changed:
+		}
+	}
+}
+
+// Round gives the shards the cut-offs that they have not had from this node. Cut-offs are whole hours, so they rise
+// once an hour.
+func (k *Keeper) Round(ctx context.Context) error {
+	now, leads := k.config.Time.RetentionTime()
+	if !leads {
+		k.taken = nil // another one may have gone on since
+		return nil
+	}
+	policy := k.config.Policy.Retention()
+	changed := k.epoch != 0 && k.epoch != policy.Epoch
+	k.epoch = policy.Epoch
+	if k.taken == nil && !changed && k.config.Young() {
+		return nil
+	}
+	if policy.Epoch == 0 && policy.IsZero() {
+		return nil // no shard ever had cut-offs
+	}
+	if k.taken == nil {
+		k.taken = make([]metric.Cutoffs, k.config.Shards)
+	}
+	return move(ctx, k.config.Proposer, policy.Cutoffs(now), k.taken)
+}
+
+// move proposes cutoffs to the shards that have not taken them yet, and notes who takes them.
+func move(ctx context.Context, to Proposer, cutoffs metric.Cutoffs, taken []metric.Cutoffs) error {
+	errs := make([]error, len(taken))
+	turns := make(chan struct{}, proposalsMax)
+	var wg sync.WaitGroup
+	for i := range taken {
+		if taken[i].Equal(cutoffs) {
+			continue
+		}
+		turns <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-turns }()
+			ctx, cancel := context.WithTimeout(ctx, proposalMax)
+			defer cancel()
+			if err := to.Retain(ctx, shard.ID(i), cutoffs); err != nil {
+				errs[i] = fmt.Errorf("move the cut-offs of shard %d: %w", i, err)
+				return
+			}
+			taken[i] = cutoffs
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}

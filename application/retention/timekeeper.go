@@ -1,0 +1,74 @@
+package retention
+
+import (
+	"context"
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// TimekeeperConfig configures a Timekeeper.
+type TimekeeperConfig struct {
+	// Next is that of outbound.Node: it takes the reports.
+	Next func(context.Context, outbound.NodeReport) (outbound.ReportReply, error)
+	// Heard returns what this node has heard of the time, or false if it does not lead the meta group.
+	Heard func() (outbound.HeardClocks, bool)
+	// Known returns the retention time as this node knows it.
+	Known func() outbound.RetentionTime
+	Clock outbound.Clock
+}
+
+// Timekeeper has the retention time on the leader of the meta group, and adds it to the replies to heartbeats. A new leader
+// continues from the last reply that it got. It is safe for concurrent use.
+type Timekeeper struct {
+	config TimekeeperConfig
+	mu     struct {
+		sync.Mutex
+		clock *Clock // nil unless this node leads
+	}
+}
+
+// NewTimekeeper returns a receiver of reports before c.Next.
+func NewTimekeeper(c TimekeeperConfig) *Timekeeper { return &Timekeeper{config: c} }
+
+// Report is that of outbound.Node.
+func (t *Timekeeper) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
+	reply, err := t.config.Next(ctx, r)
+	if err == nil {
+		reply.Retention, _ = t.advance(r.Confirmed)
+	}
+	return reply, err
+}
+
+// RetentionTime implements Time. It knows the time on the leader of the meta group only.
+func (t *Timekeeper) RetentionTime() (metric.Timestamp, bool) {
+	at, clocks := t.advance(0)
+	return min(at.At, clocks), at.At != 0
+}
+
+// Young reports whether this node leads a new cluster, see outbound.RetentionTime.
+func (t *Timekeeper) Young() bool {
+	at, _ := t.advance(0)
+	return at.Young
+}
+
+// advance returns the retention time and what the clocks show, or nothing if this node does not lead. It sets the former to
+// confirmed first, unless that is 0 or the clocks show less.
+func (t *Timekeeper) advance(confirmed metric.Timestamp) (at outbound.RetentionTime, clocks metric.Timestamp) {
+	heard, leads := t.config.Heard()
+	known, now := t.config.Known(), t.config.Clock.Monotonic()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !leads {
+		t.mu.clock = nil
+		return at, 0
+	}
+	if t.mu.clock == nil {
+		t.mu.clock = NewClock(known, now)
+	}
+	if confirmed != 0 && confirmed < heard.Now+micros(lookMax) {
+		t.mu.clock.Confirm(min(confirmed, heard.Now))
+	}
+	return t.mu.clock.Advance(now, heard), heard.Now
+}

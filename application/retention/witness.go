@@ -1,0 +1,105 @@
+package retention
+
+import (
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+const (
+	// nearMost is by how much the time of a new sample may differ from that of its arrival: clients collect and repeat.
+	nearMost = 10 * time.Minute
+	// witnessSpan is how long samples count, at least; the longest is twice that.
+	witnessSpan = 5 * time.Minute
+	// looksMax bounds the samples of a write that are looked at.
+	looksMax = 16
+)
+
+// Witness looks at the timestamps that clients give their samples. It finds out whether their clocks show
+// what the cluster's show. It is safe for concurrent use.
+type Witness struct {
+	config WitnessConfig
+	mu     struct {
+		sync.Mutex
+		since    time.Duration    // when recent began, monotonic
+		offset   metric.Timestamp // of the cluster time to monotonic time, at the last write
+		recent   outbound.Witness
+		previous outbound.Witness // of the span before
+	}
+}
+
+// WitnessConfig configures a Witness.
+type WitnessConfig struct {
+	Clock outbound.Clock
+	// Times returns what this node knows of the time.
+	Times func() outbound.Times
+}
+
+// NewWitness returns a witness that has seen nothing.
+func NewWitness(c WitnessConfig) *Witness { return &Witness{config: c} }
+
+// Look counts some of the observations of a write that arrives now, for all of them.
+func (w *Witness) Look(observations []metric.Observation, times outbound.Times) {
+	now := times.Cluster
+	if now == 0 {
+		return
+	}
+	oldest := min(times.Retention.At, now) - micros(nearMost)
+	step := max(len(observations)/looksMax, 1)
+	var seen outbound.Witness
+	for i := 0; i < len(observations); i += step {
+		switch at := observations[i].At(now).Timestamp(); {
+		case !observations[i].Timed() || at < oldest || at > now+micros(nearMost):
+		case at < now-micros(nearMost):
+			seen.Differ += uint64(step)
+		default:
+			seen.Agree += uint64(step)
+		}
+	}
+	w.note(seen, now)
+}
+
+// Refused notes samples that were refused as too old. In a new cluster they differ: its retention time may be ahead of the true
+// one, and then nothing else says so.
+func (w *Witness) Refused(samples int) {
+	if times := w.config.Times(); times.Cluster != 0 && times.Retention.Young {
+		w.note(outbound.Witness{Differ: uint64(samples)}, times.Cluster)
+	}
+}
+
+// note counts what was seen.
+func (w *Witness) note(seen outbound.Witness, now metric.Timestamp) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.turn(now)
+	w.mu.recent.Agree += seen.Agree
+	w.mu.recent.Differ += seen.Differ
+}
+
+// turn forgets what has counted for long enough, and everything after the cluster time has jumped. The caller holds the lock.
+func (w *Witness) turn(now metric.Timestamp) {
+	monotonic := w.config.Clock.Monotonic()
+	offset := now - micros(monotonic)
+	moved := offset - w.mu.offset
+	w.mu.offset = offset
+	switch age := monotonic - w.mu.since; {
+	case max(moved, -moved) >= micros(jumpLeast), age >= 2*witnessSpan:
+		w.mu.recent, w.mu.previous, w.mu.since = outbound.Witness{}, outbound.Witness{}, monotonic
+	case age >= witnessSpan:
+		w.mu.recent, w.mu.previous, w.mu.since = outbound.Witness{}, w.mu.recent, monotonic
+	}
+}
+
+// Seen returns what clients have said of the cluster time in the last minutes.
+func (w *Witness) Seen() outbound.Witness {
+	now := w.config.Times().Cluster
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now == 0 {
+		return outbound.Witness{}
+	}
+	w.turn(now)
+	return outbound.Witness{Agree: w.mu.recent.Agree + w.mu.previous.Agree, Differ: w.mu.recent.Differ + w.mu.previous.Differ}
+}

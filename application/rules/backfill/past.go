@@ -1,0 +1,117 @@
+package backfill
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// past is a recording rule whose past is computed.
+type past struct {
+	group  *rule.Group
+	rule   *rule.Rule
+	behind time.Duration // how old the samples may be that it reads
+	reads  []string      // the metrics that it reads, if known
+	known  bool
+	from   metric.Timestamp // its first evaluation is not before
+
+	open map[string]metric.Series // the series that the last evaluation of the slice before has recorded
+	next map[string]metric.Series // the same of this slice
+}
+
+// record stores what the rule would have recorded from at until before end, with the markers of series that end, and returns how many
+// samples that are.
+func (p *past) record(ctx context.Context, h *Historian, at, end metric.Timestamp) (stored int, err error) {
+	p.next = p.open
+	first, last := p.group.Next((at - 1).Time()), p.group.Slot((end - 1).Time())
+	if last.Before(first) {
+		return 0, nil
+	}
+	p.next = map[string]metric.Series{}
+	w := &writer{ctx: ctx, recorder: h.config.Recorder}
+	began, ended := p.shownAt(first), p.shownAt(last)
+	went := map[string]bool{} // on from the slice before
+	err = h.config.Engine.Recorded(ctx, p.group, p.rule, first, last, func(c rule.Course) error {
+		if len(c.Points) == 0 {
+			return nil
+		}
+		key := c.Series.Key()
+		c.Series = c.Series.Attach(&inbound.SeriesMemo{})
+		went[key] = c.Points[0].At == began
+		if c.Points[len(c.Points)-1].At == ended {
+			p.next[key] = c.Series
+		}
+		return p.write(w, c, ended)
+	})
+	if err != nil {
+		return 0, err
+	}
+	for key, series := range p.open {
+		if !went[key] {
+			if err := w.add(series, began, metric.StaleMarker); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return w.samples, w.flush()
+}
+
+// shownAt returns the time of the results of an evaluation.
+func (p *past) shownAt(at time.Time) metric.Timestamp {
+	return metric.Timestamp(at.Add(-p.group.QueryOffset).UnixMicro())
+}
+
+// write writes a series, and a marker wherever it ends.
+func (p *past) write(w *writer, c rule.Course, ended metric.Timestamp) error {
+	interval := metric.Timestamp(p.group.Interval.Microseconds())
+	for i, point := range c.Points {
+		if err := w.add(c.Series, point.At, point.Value); err != nil {
+			return err
+		}
+		for k, more := range point.More {
+			if err := w.add(c.Series, point.At+metric.Timestamp(k+1), more); err != nil {
+				return err
+			}
+		}
+		after := point.At + interval
+		if after <= ended && (i+1 == len(c.Points) || c.Points[i+1].At > after) {
+			if err := w.add(c.Series, after, metric.StaleMarker); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writer stores samples in batches.
+type writer struct {
+	ctx      context.Context //nolint:containedctx // it lives as long as a call
+	recorder inbound.Recorder
+	batch    []metric.Observation
+	samples  int
+}
+
+func (w *writer) add(series metric.Series, at metric.Timestamp, value float64) error {
+	o, err := metric.NewReadingAt(series, at, value)
+	if err != nil {
+		return err
+	}
+	if w.batch = append(w.batch, o); len(w.batch) == metric.BatchSamplesMax {
+		return w.flush()
+	}
+	return nil
+}
+
+func (w *writer) flush() error {
+	if len(w.batch) == 0 {
+		return nil
+	}
+	var refusals inbound.Refusals
+	_, err := w.recorder.Record(w.ctx, inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Refusals: &refusals})
+	w.samples += len(w.batch) - len(refusals.Observations)
+	w.batch = w.batch[:0]
+	return err
+}

@@ -1,0 +1,28 @@
+package statement
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// ErrTooWide is the error of a metric with too many tags for a table.
+var ErrTooWide = fault.Newf(fault.Unprocessable, "too_many_columns",
+	"a metric has more than %d different tags, too many for a table with a column for each", TagsMax).
+	WithDetail("limit", TagsMax)
+
+// TagColumns returns the different tag keys of found, ascending, or ErrTooWide.
+func TagColumns(found []rawdata.Series) ([]string, error) {
+	different := map[string]struct{}{}
+	for i := range found {
+		for _, tag := range found[i].Series.Tags().All() {
+			different[tag.Key] = struct{}{}
+		}
+		if len(different) > TagsMax {
+			return nil, ErrTooWide
+		}
+	}
+	return slices.Sorted(maps.Keys(different)), nil
+}
