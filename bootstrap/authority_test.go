@@ -32,14 +32,14 @@ func TestAuthorityOfACommand(t *testing.T) {
 		}
 		c := client.New(to)
 		defer c.Close()
-		answer, err := c.Ask(t.Context(), client.Request{Path: "/"})
-		return string(answer), err
+		response, err := c.Ask(t.Context(), client.Request{Path: "/"})
+		return string(response), err
 	}
 	if _, err := ask(""); err == nil || !strings.Contains(err.Error(), "--ca") {
 		t.Errorf("without --ca: %v", err)
 	}
-	if answer, err := ask(write(t, string(pair.Certificate))); answer != "yes" || err != nil {
-		t.Errorf("with --ca: %q, %v", answer, err)
+	if response, err := ask(write(t, string(pair.Certificate))); response != "yes" || err != nil {
+		t.Errorf("with --ca: %q, %v", response, err)
 	}
 	if _, err := ask(write(t, "no certificate")); err == nil || !strings.Contains(err.Error(), "has no certificate") {
 		t.Errorf("with a file without certificate: %v", err)

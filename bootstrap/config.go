@@ -37,7 +37,7 @@ const (
 	queryCacheBytesMax   = 1 << 30 // of the default only
 	memtableBytesMax     = 256 << 20
 	memtableBytesMin     = 16 << 20 // of the default, too
-	answerMemoryMax      = 512 << 20
+	responseMemoryMax    = 512 << 20
 	queryMemoryMin       = 16 << 20
 	statementMemoryMax   = 1 << 30
 	statementMemoryMin   = 64 << 20 // DuckDB does not work with less
@@ -283,7 +283,7 @@ func completeMemoryOf(c *Config, bytes int64) error {
 		c.QueryCacheMemory = byteSize(min(bytes/8, queryCacheBytesMax))
 	}
 	if !c.explicit["QUERY_MEMORY_LIMIT"] {
-		c.QueryMemory = byteSize(max(queryMemoryMin, min(bytes/8, answerMemoryMax)))
+		c.QueryMemory = byteSize(max(queryMemoryMin, min(bytes/8, responseMemoryMax)))
 	}
 	if c.QueryMemory < queryMemoryMin {
 		return wrong("QueryMemory", c.QueryMemory.String())

@@ -67,7 +67,7 @@ type member struct {
 	keeper      *retention.Keeper
 	cleaner     *retention.Pruner
 	queries     *query.Service
-	questions   *authz.Questions
+	questions   *authz.Queries
 	analysis    *analysis.Service
 	sandboxes   *process.Engine
 

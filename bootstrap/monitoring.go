@@ -55,7 +55,7 @@ func (m *member) buildMonitoring() error {
 	})
 	mon.evaluator = rules.New(rules.Config{
 		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
-		Recorder: m.ownRecorder(), Questions: m.queries, Notifier: mon.notifying.notifier, Clock: m.clock, Timer: m.node.clock,
+		Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.notifying.notifier, Clock: m.clock, Timer: m.node.clock,
 		Timed: func() bool { _, known := m.heartbeat.ClusterTime(); return known }, Report: m.problem,
 		Evaluated: m.countEvaluation,
 	})

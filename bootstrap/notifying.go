@@ -87,7 +87,7 @@ func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
 	n := &notifying{}
 	shards := m.view.State().Blueprint().Shards
 	c := notify.Config{
-		Alertmanagers: &n.managers, Ledger: &notify.Ledger{Recorder: m.ownRecorder(), Questions: m.queries, Clock: m.clock},
+		Alertmanagers: &n.managers, Ledger: &notify.Ledger{Recorder: m.ownRecorder(), Queries: m.queries, Clock: m.clock},
 		Leads: func(k rule.Key) bool {
 			task, ok := rules.AlertingTask(shards, k)
 			return ok && m.owners.Owns(task)

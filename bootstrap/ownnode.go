@@ -112,7 +112,7 @@ func (o ownNode) Ownership(_ context.Context, known []uint64) ([]ownership.Relay
 }
 
 // TestAlert implements outbound.Node.
-func (o ownNode) TestAlert(ctx context.Context) ([]notification.Answer, error) {
+func (o ownNode) TestAlert(ctx context.Context) ([]notification.Response, error) {
 	return o.member.monitoring.notifying.notifier.TryNotifying(ctx)
 }
 

@@ -17,6 +17,6 @@ type ruleFiles struct {
 func (m *member) buildHistorian(engine *ruleengine.Engine) {
 	m.ruleFiles.Historian = backfill.New(backfill.Config{
 		Files: m.ruleFiles.File, Groups: func() []rule.Group { groups, _ := m.monitoring.book.Groups(); return groups }, Engine: engine,
-		Recorder: m.ownRecorder(), Questions: m.queries, Retention: m.view.Retention, Clock: m.clock, Timer: m.node.clock,
+		Recorder: m.ownRecorder(), Queries: m.queries, Retention: m.view.Retention, Clock: m.clock, Timer: m.node.clock,
 	})
 }

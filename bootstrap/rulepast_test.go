@@ -96,7 +96,7 @@ func valuesAt(t *testing.T, n *Node, expression string, at time.Time) string {
 	t.Helper()
 	query := url.Values{"query": {`label_replace(` + expression + `, "__name__", "", "", "")`}, "time": {strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64)}}
 	status, body := ask(t, n, http.MethodGet, "/api/v1/query?"+query.Encode(), "")
-	var answer struct {
+	var response struct {
 		Data struct {
 			Result []struct {
 				Metric map[string]string
@@ -104,11 +104,11 @@ func valuesAt(t *testing.T, n *Node, expression string, at time.Time) string {
 			}
 		}
 	}
-	if err := json.Unmarshal([]byte(body), &answer); status != ok || err != nil {
+	if err := json.Unmarshal([]byte(body), &response); status != ok || err != nil {
 		t.Fatalf("%d %s, %v", status, body, err)
 	}
-	texts := make([]string, len(answer.Data.Result))
-	for i, r := range answer.Data.Result {
+	texts := make([]string, len(response.Data.Result))
+	for i, r := range response.Data.Result {
 		texts[i] = fmt.Sprint(r.Metric, r.Value[1])
 	}
 	slices.Sort(texts)

@@ -87,7 +87,7 @@ func (h scrapeHistory) LastScrapes(
 	ctx context.Context, at time.Time, lookback time.Duration,
 ) (map[string]time.Time, error) {
 	const ifUp = "timestamp(" + target.HealthMetric + ") * " + target.HealthMetric
-	q := promql.Question{
+	q := promql.Query{
 		Text: ifUp, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None),
 	}
 	found := map[string]time.Time{}
@@ -106,7 +106,7 @@ func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.T
 			ofRules[r.Record] = true
 		}
 	}
-	q := promql.Question{Text: selector, Start: at, End: at, Lookback: time.Millisecond}
+	q := promql.Query{Text: selector, Start: at, End: at, Lookback: time.Millisecond}
 	var found prompromql.Vector
 	err := h.each(ctx, q, func(s prompromql.Sample) {
 		if !ofRules[s.Metric.Get(model.MetricNameLabel)] {
@@ -116,8 +116,8 @@ func (h scrapeHistory) SamplesAt(ctx context.Context, selector string, at time.T
 	return found, err
 }
 
-func (h scrapeHistory) each(ctx context.Context, q promql.Question, use func(prompromql.Sample)) error {
-	result, err := h.engine.Ask(ctx, q)
+func (h scrapeHistory) each(ctx context.Context, q promql.Query, use func(prompromql.Sample)) error {
+	result, err := h.engine.Exec(ctx, q)
 	if err != nil {
 		return err
 	}

@@ -134,7 +134,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	n := m.node
 	m.clock = &clustermember.Clock{Clock: n.clock, ClusterTime: func() (metric.Timestamp, bool) { return m.heartbeat.ClusterTime() }}
 	where := route.NewMap(n.self().ID(), m.view.State, m.replication.Shard, n.clock)
-	room := query.NewAnswerMemory(int64(n.config.QueryMemory))
+	room := query.NewResultMemory(int64(n.config.QueryMemory))
 	m.registrar = ingest.NewRegistrar(m.replication, m.machine)
 	m.own = ownNode{query.NewLocal(m.replication, m.storage.shards, room), m}
 	m.members = route.Peers{Self: n.self().ID(), Own: m.own, Others: func(id cluster.NodeID) outbound.Node { return m.peers.Client(id) }}
@@ -152,7 +152,7 @@ func (m *member) buildRequests(placement shard.Map) {
 		state := m.view.State()
 		return state.FormatLevel() < meta.LevelLead && len(state.Nodes()) > 1
 	}
-	m.questions = authz.NewQuestions(n.metrics.Questions(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
+	m.questions = authz.NewQueries(n.metrics.Queries(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
 	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: statementMemory(memoryBytes()), Threads: n.config.threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
@@ -223,7 +223,7 @@ func (m *member) buildAdministration() {
 	shards := m.view.State().Blueprint().Shards.Count()
 	m.retention = retention.NewAdmin(retention.AdminConfig{
 		Known: m.admin.Policy, Replace: m.admin.ReplacePolicy, Shards: shards, Policy: m.view, Time: m.heartbeat, Refresh: m.heartbeat.Refresh,
-		Proposer: m.writer, Timer: n.clock, Confirm: m.heartbeat.Confirm, ClusterTime: m.heartbeat.ClusterTime, Questions: m.queries,
+		Proposer: m.writer, Timer: n.clock, Confirm: m.heartbeat.Confirm, ClusterTime: m.heartbeat.ClusterTime, Queries: m.queries,
 		Selectors: selectorParser{},
 	})
 	m.witness = retention.NewWitness(retention.WitnessConfig{Clock: n.clock, Times: m.heartbeat.Times})
@@ -290,8 +290,8 @@ func (m *member) ports() httpapi.Ports {
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})
 	return httpapi.Ports{
-		Recorder:  authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
-		Questions: m.questions, Statements: m.analysis,
+		Recorder: authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
+		Queries:  m.questions, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 	}
 }

@@ -236,7 +236,7 @@ func TestGoodRequestsAreLoggedForDebuggingOnly(t *testing.T) {
 // TestSlowQueriesAreLoggedWithWhatTheyAskFor, but without credentials.
 func TestSlowQueriesAreLoggedWithWhatTheyAskFor(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Logger, c.SlowAfter = c.Logger.Level(zerolog.InfoLevel), time.Hour })
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{sample(t, "a", received, 1)}))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{sample(t, "a", received, 1)}))
 	ask := func(query string) { rg.do(request("GET", "/aggregate?"+query, "")) }
 	ask("metric=a")
 	if got := rg.log.String(); got != "" {
@@ -313,7 +313,7 @@ func TestNamesMayHoldAnyCharacter(t *testing.T) {
 		"/metrics/%7Bname%7D": "{name}", "/metrics/a;b": "a;b",
 	} {
 		var got inbound.LatestRequest
-		rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
+		rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(_ context.Context, req inbound.LatestRequest) (metric.Sample, error) {
 				got = req
 				return sample(t, "x", received, 1), nil

@@ -12,33 +12,33 @@ import (
 var errNotFinite = fault.New(fault.Internal, "not_finite", "a value of the answer is not finite; this is a defect, please report it")
 
 // textBytes estimates the size of answers with this many aggregations.
-func textBytes(answers []aggregate.Answer, aggregations int) int {
+func textBytes(responses []aggregate.Result, aggregations int) int {
 	const (
 		cellBytes  = len(`{"start":"2006-01-02T15:04:05Z","end":"2006-01-02T15:04:05Z","aggregations":{}},`)
 		valueBytes = len(`"count":12.123456789012345,`)
 	)
 	bytes := response.ShortBytes
-	for i := range answers {
-		bytes += answers[i].CellCount * (cellBytes + aggregations*valueBytes)
+	for i := range responses {
+		bytes += responses[i].CellCount * (cellBytes + aggregations*valueBytes)
 	}
 	return bytes
 }
 
-// writeAnswers appends the answers about several metrics.
-func writeAnswers(t *response.Text, answers []aggregate.Answer, approximate bool) {
+// writeResponses appends the answers about several metrics.
+func writeResponses(t *response.Text, responses []aggregate.Result, approximate bool) {
 	t.Text = append(t.Text, `{"results":[`...)
-	for i := range answers {
+	for i := range responses {
 		if i > 0 {
 			t.Text = append(t.Text, ',')
 		}
-		writeAnswer(t, &answers[i], approximate)
+		writeResponse(t, &responses[i], approximate)
 	}
 	t.Text = append(t.Text, "]}"...)
 }
 
-// writeAnswer appends the answer to an aggregate question, in one of four shapes: with window or without, with
+// writeResponse appends the answer to an aggregate question, in one of four shapes: with window or without, with
 // group_by or without. To a client that asked for approximate quantiles it says by how much they are off.
-func writeAnswer(t *response.Text, a *aggregate.Answer, approximate bool) {
+func writeResponse(t *response.Text, a *aggregate.Result, approximate bool) {
 	var heads *windowHeads
 	t.Text = append(t.Text, `{"metric":`...)
 	t.Text = response.AppendText(t.Text, a.Query.Metric().String())
@@ -74,7 +74,7 @@ func writeAnswer(t *response.Text, a *aggregate.Answer, approximate bool) {
 }
 
 // writeGroup appends the member that holds the values of the group that r is at; heads are nil without windows.
-func writeGroup(t *response.Text, r *aggregate.AnswerReader, heads *windowHeads) {
+func writeGroup(t *response.Text, r *aggregate.ResultReader, heads *windowHeads) {
 	if heads == nil {
 		t.Text = append(t.Text, `"aggregations":`...)
 		r.NextWindow()

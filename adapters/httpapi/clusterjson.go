@@ -112,14 +112,14 @@ func identityJSONOf(n cluster.Node) identityJSON {
 }
 
 func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
-	answer := overviewJSON{
+	response := overviewJSON{
 		ClusterID: o.ClusterID, Epoch: o.Epoch, Retention: retentionJSONOf(o.Retention), FormatLevel: o.FormatLevel,
 		Nodes: []nodeJSON{}, Meta: metaJSON{Leader: nameOf(o.Meta.Leader), Members: []replicaJSON{}}, Shards: []shardJSON{},
 	}
 	version := "" // of a node before
 	for _, n := range o.Nodes {
 		node := nodeJSON{identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version}
-		answer.MixedVersions = answer.MixedVersions || n.Version != "" && version != "" && n.Version != version
+		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)
 		if n.State != inbound.NodeUnknown {
 			node.LastHeard = new(n.LastHeard.Milliseconds())
@@ -127,19 +127,19 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 		if n.ClockOffset != nil {
 			node.ClockOffset = new(n.ClockOffset.Milliseconds())
 		}
-		answer.Nodes = append(answer.Nodes, node)
+		response.Nodes = append(response.Nodes, node)
 	}
 	for _, r := range o.Meta.Members {
-		answer.Meta.Members = append(answer.Meta.Members, replicaJSON{ID: uint64(r.ID), Node: r.Node.String()})
+		response.Meta.Members = append(response.Meta.Members, replicaJSON{ID: uint64(r.ID), Node: r.Node.String()})
 	}
 	for _, s := range o.Shards {
 		shard := shardJSON{Shard: uint32(s.Shard), Leader: nameOf(s.Leader), Epoch: s.Epoch, Settled: s.Settled, Replicas: []replicaJSON{}}
 		for _, r := range s.Replicas {
 			shard.Replicas = append(shard.Replicas, replicaJSONOf(r))
 		}
-		answer.Shards = append(answer.Shards, shard)
+		response.Shards = append(response.Shards, shard)
 	}
-	return answer
+	return response
 }
 
 func replicaJSONOf(r inbound.ReplicaOverview) replicaJSON {
@@ -151,15 +151,15 @@ func replicaJSONOf(r inbound.ReplicaOverview) replicaJSON {
 }
 
 func rebalanceJSONOf(result inbound.Rebalance) rebalanceJSON {
-	answer := rebalanceJSON{Moves: []moveJSON{}, UnderWay: result.UnderWay}
+	response := rebalanceJSON{Moves: []moveJSON{}, UnderWay: result.UnderWay}
 	for _, m := range result.Moves {
-		answer.Moves = append(answer.Moves, moveJSON{Group: m.Group.String(), From: nameOf(m.From), To: nameOf(m.To)})
+		response.Moves = append(response.Moves, moveJSON{Group: m.Group.String(), From: nameOf(m.From), To: nameOf(m.To)})
 	}
-	return answer
+	return response
 }
 
 func verificationJSONOf(v inbound.Verification) verificationJSON {
-	answer := verificationJSON{Equal: v.Result == inbound.ReplicasEqual, Result: string(v.Result), Shards: []shardVerificationJSON{}}
+	response := verificationJSON{Equal: v.Result == inbound.ReplicasEqual, Result: string(v.Result), Shards: []shardVerificationJSON{}}
 	for _, s := range v.Shards {
 		shard := shardVerificationJSON{
 			Shard: uint32(s.Shard), Index: s.Index, Equal: s.Result == inbound.ReplicasEqual, Result: string(s.Result), Digests: map[string]string{},
@@ -174,7 +174,7 @@ func verificationJSONOf(v inbound.Verification) verificationJSON {
 			}
 			shard.Missing[r.Node.String()] = r.Failure
 		}
-		answer.Shards = append(answer.Shards, shard)
+		response.Shards = append(response.Shards, shard)
 	}
-	return answer
+	return response
 }

@@ -55,7 +55,7 @@ const NodeLinkPath = "/internal/link"
 // Ports are the use cases behind the API. Server.SetPorts takes them once the node has opened its data.
 type Ports struct {
 	Recorder      inbound.Recorder
-	Questions     inbound.Questions
+	Queries       inbound.Queries
 	Statements    inbound.Statements
 	Cluster       inbound.Cluster
 	Storage       inbound.Storage
@@ -71,7 +71,7 @@ type Ports struct {
 
 // complete reports whether every port is set.
 func (p Ports) complete() bool {
-	return p.Recorder != nil && p.Questions != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil && p.Running != nil &&
+	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil && p.Running != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Now != nil
 }
 

@@ -20,8 +20,8 @@ type (
 		Charts   []chartJSON `json:"charts"`
 	}
 	chartJSON struct {
-		Title     string `json:"title"`
-		Questions string `json:"questions"`
+		Title   string `json:"title"`
+		Queries string `json:"questions"`
 	}
 )
 

@@ -9,17 +9,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// BenchmarkAppendAnswer encodes 28 hours of 100 hosts, and 3 of 1,000.
-func BenchmarkAppendAnswer(b *testing.B) {
+// BenchmarkAppendResponse encodes 28 hours of 100 hosts, and 3 of 1,000.
+func BenchmarkAppendResponse(b *testing.B) {
 	for _, c := range []struct{ hosts, hours int }{{100, 28}, {1000, 3}} {
 		b.Run(fmt.Sprintf("%d hosts of %d hours", c.hosts, c.hours), func(b *testing.B) {
-			answer := hourly(b, c.hosts, c.hours)
+			resp := hourly(b, c.hosts, c.hours)
 			sent := 0
 			text := response.NewText(nil, response.PieceBytes, func(piece []byte) error { sent += len(piece); return nil })
 			b.ReportAllocs()
 			for b.Loop() {
 				sent, text.Text = 0, text.Text[:0]
-				writeAnswer(text, &answer, false)
+				writeResponse(text, &resp, false)
 			}
 			b.SetBytes(int64(sent + len(text.Text)))
 		})
@@ -27,7 +27,7 @@ func BenchmarkAppendAnswer(b *testing.B) {
 }
 
 // hourly returns averages by host and hour.
-func hourly(tb testing.TB, hosts, hours int) aggregate.Answer {
+func hourly(tb testing.TB, hosts, hours int) aggregate.Result {
 	tb.Helper()
 	const hour = metric.Timestamp(3_600_000_000)
 	q := byHostAndHour(tb)
@@ -43,7 +43,7 @@ func hourly(tb testing.TB, hosts, hours int) aggregate.Answer {
 			tb.Fatal(err)
 		}
 	}
-	return answerOf(tb, aggregate.Question{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, b.Table())
+	return answerOf(tb, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, b.Table())
 }
 
 func byHostAndHour(tb testing.TB) aggregate.Query {
@@ -64,15 +64,15 @@ func byHostAndHour(tb testing.TB) aggregate.Query {
 }
 
 // answerOf leads a question of one round to its answer.
-func answerOf(tb testing.TB, question aggregate.Question, t aggregate.Table) aggregate.Answer {
+func answerOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggregate.Result {
 	tb.Helper()
-	search := aggregate.NewSearch(question)
+	search := aggregate.NewSearch(query)
 	if err := search.Take(t); err != nil {
 		tb.Fatal(err)
 	}
-	answer, err := search.Answer()
+	response, err := search.Answer()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return answer
+	return response
 }

@@ -79,7 +79,7 @@ func TestGoldenLatest(t *testing.T) {
 	var tr transcript
 	var found metric.Sample
 	var failure error
-	rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context, inbound.LatestRequest) (metric.Sample, error) { return found, failure })
 	f := func(target string, s metric.Sample, err error) {
 		found, failure = s, err
@@ -105,16 +105,16 @@ func TestGoldenLatest(t *testing.T) {
 }
 
 // answer computes what a store that holds the given samples, those of a series in order, would answer.
-func answer(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Answer, error) {
-	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
-		search := aggregate.NewSearch(aggregate.Question{
+func answer(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
+	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+		search := aggregate.NewSearch(aggregate.Request{
 			Query: req.Query, Aggregations: req.Aggregations, Fill: req.Fill,
 			Ranking: req.Ranking, Limit: req.Limit,
 		})
 		for {
 			q, more, err := search.Next()
 			if err != nil {
-				return aggregate.Answer{}, err
+				return aggregate.Result{}, err
 			}
 			if !more {
 				return search.Answer()
@@ -124,7 +124,7 @@ func answer(samples []metric.Sample) func(context.Context, inbound.AggregateRequ
 				err = search.Take(table)
 			}
 			if err != nil {
-				return aggregate.Answer{}, err
+				return aggregate.Result{}, err
 			}
 		}
 	}
@@ -154,7 +154,7 @@ func tableOf(q aggregate.Query, samples []metric.Sample) (aggregate.Table, error
 func TestGoldenAggregate(t *testing.T) {
 	rg := newRig(t, nil)
 	const hour = metric.Timestamp(3_600_000_000)
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{
 		sample(t, `cpu_usage{host="a"}`, received, 45.2), sample(t, `cpu_usage{host="a"}`, received+1, 92.1),
 		sample(t, `cpu_usage{host="b"}`, received+3*hour, 68.25), sample(t, `cpu_usage`, received+3*hour, 1e300),
 	}))
@@ -203,7 +203,7 @@ func TestGoldenRicher(t *testing.T) {
 			sample(t, `requests{az="1",host="b"}`, at, float64(i)), sample(t, `requests{az="2",host="c"}`, at, 0.5),
 			sample(t, `load`, at, float64(i)))
 	}
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
 	var tr transcript
 	f := func(query string) {
 		r := request("GET", "/aggregate?"+query, "")
@@ -361,10 +361,10 @@ func TestEveryKindHasAStatus(t *testing.T) {
 func TestHeadAnswersWhereGetDoes(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
-	rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, "a", received, 1), nil)
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(nil))
-	rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Answer{nil}, func() {}, nil)
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, "a", received, 1), nil)
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(nil))
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Result{nil}, func() {}, nil)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
 	rg.cluster.EXPECT().Overview(gomock.Any()).AnyTimes().Return(inbound.ClusterOverview{}, nil)
 	rg.storage.EXPECT().Verify(gomock.Any()).AnyTimes().Return(inbound.Verification{Result: inbound.ReplicasEqual}, nil)
 	rg.cluster.EXPECT().Retention(gomock.Any()).AnyTimes().Return(metric.RetentionPolicy{}, nil)
@@ -412,7 +412,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 	for i := range 100 {
 		samples = append(samples, sample(t, "a", received+metric.Timestamp(i)*60_000_000, float64(i)))
 	}
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
 	plain := rg.do(request("GET", "/aggregate?metric=a&window=1m", ""))
 	if plain.Header().Get("Content-Encoding") != "" || plain.Header().Get("Vary") != "Accept-Encoding" {
 		t.Fatalf("plain answer: %v", plain.Header())

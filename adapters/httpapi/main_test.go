@@ -41,7 +41,7 @@ type rig struct {
 	memory queryMemory
 	*Server
 	recorder   *inboundmock.MockRecorder
-	questions  *inboundmock.MockQuestions
+	queries    *inboundmock.MockQueries
 	statements *inboundmock.MockStatements
 	health     *inboundmock.MockHealthReporter
 	cluster    *inboundmock.MockCluster
@@ -75,12 +75,12 @@ func (b *syncBuffer) String() string {
 const refusedRead = 100
 
 // refuseSweep leaves every aggregation to the engine, after it has read refusedRead samples for it.
-func refuseSweep(_ context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
-	answer := make(rangefunc.Answer, len(req.Query.Parts()))
-	for i := range answer {
-		answer[i].Refused, answer[i].SamplesRead = true, refusedRead
+func refuseSweep(_ context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
+	response := make(rangefunc.Result, len(req.Query.Parts()))
+	for i := range response {
+		response[i].Refused, response[i].SamplesRead = true, refusedRead
 	}
-	return answer, nil
+	return response, nil
 }
 
 // queryMemory is the memory of a rig's queries. It has 100 MiB, and notes how much was held.
@@ -105,7 +105,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	ctrl := gomock.NewController(tb)
 	rg := &rig{
 		recorder:   inboundmock.NewMockRecorder(ctrl),
-		questions:  inboundmock.NewMockQuestions(ctrl),
+		queries:    inboundmock.NewMockQueries(ctrl),
 		statements: inboundmock.NewMockStatements(ctrl),
 		health:     inboundmock.NewMockHealthReporter(ctrl),
 		cluster:    inboundmock.NewMockCluster(ctrl),
@@ -131,10 +131,10 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	if rg.Server, err = New(config); err != nil {
 		tb.Fatal(err)
 	}
-	rg.questions.EXPECT().Sweep(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(refuseSweep)
-	rg.questions.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
+	rg.queries.EXPECT().Sweep(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(refuseSweep)
+	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
-		Recorder: rg.recorder, Questions: rg.questions, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
+		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards, Notifications: &notifications{}, Now: received.Time,
 	})
 	if err != nil {

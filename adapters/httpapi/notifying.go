@@ -10,7 +10,7 @@ import (
 
 // What receivers of notifications answered, as clients see it.
 type (
-	answersJSON struct {
+	responsesJSON struct {
 		Receivers []receiverJSON `json:"receivers"`
 	}
 	receiverJSON struct {
@@ -20,9 +20,9 @@ type (
 	}
 )
 
-func answersJSONOf(answers []notification.Answer) answersJSON {
-	j := answersJSON{Receivers: make([]receiverJSON, len(answers))}
-	for i, a := range answers {
+func answersJSONOf(responses []notification.Response) responsesJSON {
+	j := responsesJSON{Receivers: make([]receiverJSON, len(responses))}
+	for i, a := range responses {
 		j.Receivers[i] = receiverJSON{Receiver: a.Receiver, Accepted: a.Err == nil}
 		if a.Err != nil {
 			message := fault.From(a.Err).Message()

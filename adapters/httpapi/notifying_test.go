@@ -15,8 +15,8 @@ import (
 type notifications struct{ silence silence.Silence }
 
 // TryNotifying implements inbound.Notifications.
-func (n *notifications) TryNotifying(context.Context) ([]notification.Answer, error) {
-	return []notification.Answer{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it answered 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
+func (n *notifications) TryNotifying(context.Context) ([]notification.Response, error) {
+	return []notification.Response{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it answered 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
 }
 
 // Silences implements inbound.Notifications.

@@ -39,7 +39,7 @@ func TestOTLP(t *testing.T) {
 		path, body, contentType, encoding string
 		failure                           error
 		refused, status                   int
-		answer                            string
+		response                          string
 	}{
 		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", nil, 0, http.StatusOK, "{}"},
 		{"/api/v1/otlp/v1/metrics", zipped(t, gaugeJSON), response.ContentTypeJSON, "gzip", nil, 0, http.StatusOK, "{}"},
@@ -53,8 +53,8 @@ func TestOTLP(t *testing.T) {
 	} {
 		failure, refused = c.failure, c.refused
 		w := rg.do(request("POST", c.path, c.body, "Content-Type", c.contentType, "Content-Encoding", c.encoding))
-		if w.Code != c.status || !strings.Contains(w.Body.String(), c.answer) {
-			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body, c.status, c.answer)
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.response) {
+			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body, c.status, c.response)
 		}
 		if got := w.Header().Get("Content-Type"); c.contentType != "text/plain" && got != c.contentType {
 			t.Errorf("%.20q as %s is answered as %s", c.body, c.contentType, got)

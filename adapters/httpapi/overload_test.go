@@ -16,9 +16,9 @@ func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 			conn := s.raw(t, "POST "+target+" HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+
 				"\r\nContent-Type: application/x-protobuf\r\nConnection: close\r\nContent-Length: 5\r\n\r\n"+body)
 			defer closeNow(t, conn)
-			answer, err := io.ReadAll(conn)
-			if err != nil || !strings.HasPrefix(string(answer), "HTTP/1.1 503 ") || !strings.Contains(string(answer), "\r\nRetry-After: 1\r\n") {
-				t.Errorf("POST %s with %s: %v %.300s, want 503 with Retry-After", target, why, err, answer)
+			response, err := io.ReadAll(conn)
+			if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 503 ") || !strings.Contains(string(response), "\r\nRetry-After: 1\r\n") {
+				t.Errorf("POST %s with %s: %v %.300s, want 503 with Retry-After", target, why, err, response)
 			}
 		}
 		for _, target := range []string{"/write", "/api/v2/write", "/api/v1/write", "/v1/metrics", "/api/v1/otlp/v1/metrics"} {

@@ -14,9 +14,9 @@ import (
 func TestNowIsThatOfTheCluster(t *testing.T) {
 	rg := newRig(t, nil)
 	var asked []aggregate.TimeRange
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 		asked = append(asked, req.Query.Range())
-		return aggregate.Answer{}, nil
+		return aggregate.Result{}, nil
 	})
 	f := func(query, from, to string) {
 		t.Helper()

@@ -14,7 +14,7 @@ import (
 
 func TestPrettyAnswers(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, `cpu{host="b"}`, received, 1), nil)
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, `cpu{host="b"}`, received, 1), nil)
 	f := func(target, want string) {
 		t.Helper()
 		if got := rg.do(request("GET", target, "")).Body.String(); got != want {
@@ -46,11 +46,11 @@ func TestPrettyAnswers(t *testing.T) {
 
 func messageOf(t *testing.T, body []byte) string {
 	t.Helper()
-	var answer struct{ Error struct{ Message string } }
-	if err := json.Unmarshal(body, &answer); err != nil {
+	var response struct{ Error struct{ Message string } }
+	if err := json.Unmarshal(body, &response); err != nil {
 		t.Fatal(err)
 	}
-	return answer.Error.Message
+	return response.Error.Message
 }
 
 // TestLongPrettyAnswers compares an answer that is sent in pieces with what encoding/json makes of the plain one.
@@ -58,7 +58,7 @@ func TestLongPrettyAnswers(t *testing.T) {
 	rg := newRig(t, nil)
 	var samples []metric.Sample
 	samples = append(samples, sparse(t, 1)...)
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
 	const target = "/aggregate?metric=a&group_by=host&window=1m&fill=0&agg=avg,max"
 	var want bytes.Buffer
 	if err := json.Indent(&want, rg.do(request("GET", target, "")).Body.Bytes(), "", "  "); err != nil {

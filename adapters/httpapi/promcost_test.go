@@ -43,11 +43,11 @@ func TestQueriesReserveMemory(t *testing.T) {
 		{"rate(cpu[1d])", 0},
 	} {
 		rg := newRig(t, nil)
-		rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-				answer := make(rawdata.Answer, len(req.Query.Selectors()))
-				answer[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
-				return answer, func() {}, nil
+		rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+				response := make(rawdata.Result, len(req.Query.Selectors()))
+				response[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
+				return response, func() {}, nil
 			})
 		w := rg.prom("query", url.Values{"query": {c.query}, "time": {"1700000020"}})
 		held, most := rg.memory.held, rg.memory.most
@@ -66,13 +66,13 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 	const steps = 1001
 	for query, values := range map[string]int64{`count_values("v",cpu)`: 3, `count_values("v",cpu*2)`: steps, `count_values("v",cpu)+count_values("v",-cpu)`: 2 * steps} {
 		rg := newRig(t, nil)
-		rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(
-			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-				answer := make(rawdata.Answer, len(req.Query.Selectors()))
-				for i := range answer {
-					answer[i] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
+		rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(
+			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+				response := make(rawdata.Result, len(req.Query.Selectors()))
+				for i := range response {
+					response[i] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
 				}
-				return answer, func() {}, nil
+				return response, func() {}, nil
 			})
 		w := rg.prom("query_range", url.Values{"query": {query}, "start": {"1700000000"}, "end": {"1700001000"}, "step": {"1"}})
 		total := rg.memory.most

@@ -75,19 +75,19 @@ func TestGoldenPrometheus(t *testing.T) {
 		storedSeries(t, `requests`, 100, 160, 20), storedHistogram(t, `latency`),
 	}
 	var failure error
-	rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-			answer := make(rawdata.Answer, len(req.Query.Selectors()))
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+			response := make(rawdata.Result, len(req.Query.Selectors()))
 			for i, selector := range req.Query.Selectors() {
 				for _, s := range all {
 					if s.Series.Name() == selector.Metric && selector.Matchers.Match(s.Series.Tags()) {
-						answer[i] = append(answer[i], s)
+						response[i] = append(response[i], s)
 					}
 				}
 			}
-			return answer, func() {}, failure
+			return response, func() {}, failure
 		})
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 			switch req.Listing.Kind() { //nolint:exhaustive // the others list labels
 			case metric.ListMetrics:
@@ -158,7 +158,7 @@ func TestGoldenPrometheus(t *testing.T) {
 func TestPrometheusListsFromStart(t *testing.T) {
 	rg := newRig(t, nil)
 	var asked []metric.Listing
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 			asked = append(asked, req.Listing)
 			return inbound.Listed{}, nil
@@ -182,13 +182,13 @@ func TestPrometheusListsFromStart(t *testing.T) {
 // TestPrometheusCountsSamples has queries that the engine answers, and that nodes compute a part of.
 func TestPrometheusCountsSamples(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-			answer := make(rawdata.Answer, len(req.Query.Selectors()))
-			for i := range answer {
-				answer[i] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3), storedSeries(t, `cpu{host="b"}`, 4)}
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+			response := make(rawdata.Result, len(req.Query.Selectors()))
+			for i := range response {
+				response[i] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3), storedSeries(t, `cpu{host="b"}`, 4)}
 			}
-			return answer, func() {}, nil
+			return response, func() {}, nil
 		})
 	for i, c := range []struct {
 		target string
@@ -206,7 +206,7 @@ func TestPrometheusCountsSamples(t *testing.T) {
 			t.Errorf("%s read %d samples, want %d", c.target, got, c.want)
 		}
 	}
-	if _, got, err := promql.New(rg.questions, promql.Options{}).Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
+	if _, got, err := promql.New(rg.queries, promql.Options{}).Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
 		t.Errorf("a rule read %d samples, want 4 (%v)", got, err)
 	}
 }

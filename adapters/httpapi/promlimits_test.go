@@ -56,14 +56,14 @@ func TestFormsAreBounded(t *testing.T) {
 	}
 }
 
-// answerKeeper notes how much memory the query holds when the end of its answer is written.
-type answerKeeper struct {
+// responseKeeper notes how much memory the query holds when the end of its answer is written.
+type responseKeeper struct {
 	*httptest.ResponseRecorder
 	memory *queryMemory
 	held   int64
 }
 
-func (k *answerKeeper) Write(b []byte) (int, error) {
+func (k *responseKeeper) Write(b []byte) (int, error) {
 	k.held = k.memory.held
 	return k.ResponseRecorder.Write(b)
 }
@@ -80,13 +80,13 @@ func TestComputedSeriesTakeMemory(t *testing.T) {
 		"query_range?query=cpu%20offset%201h&start=1700000000&end=1700000001&step=1": 2,
 	} {
 		rg := newRig(t, nil)
-		rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).MinTimes(1).DoAndReturn(
-			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-				answer := make(rawdata.Answer, len(req.Query.Selectors()))
-				answer[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
-				return answer, func() {}, nil
+		rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).MinTimes(1).DoAndReturn(
+			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+				response := make(rawdata.Result, len(req.Query.Selectors()))
+				response[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
+				return response, func() {}, nil
 			})
-		w := &answerKeeper{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
+		w := &responseKeeper{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
 		rg.ServeHTTP(w, request("GET", "/api/v1/"+query, ""))
 		if w.Code != http.StatusOK || w.held < points*16 || rg.memory.held != 0 {
 			t.Errorf("%s: %d %s; %d bytes held while the answer is sent and %d afterwards, want %d points and nothing",
@@ -99,7 +99,7 @@ func TestComputedSeriesTakeMemory(t *testing.T) {
 // metric.ListingMax.
 func TestListingsHaveTheNamesThatAreAskedFor(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Times(2).DoAndReturn(func(_ context.Context, r inbound.ListRequest) (inbound.Listed, error) {
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Times(2).DoAndReturn(func(_ context.Context, r inbound.ListRequest) (inbound.Listed, error) {
 		for name, want := range map[string]bool{"a": false, "zebra": true, "zoo": false} {
 			if of, err := metric.New(name); err != nil || r.Listing.Covers(of) != want {
 				t.Errorf("the listing covers %s: %v, want %v (%v)", name, !want, want, err)
@@ -115,7 +115,7 @@ func TestListingsHaveTheNamesThatAreAskedFor(t *testing.T) {
 // TestMetricsBeyondAListingAreNotMissed: a question about metrics by pattern must not leave out those that were not listed.
 func TestMetricsBeyondAListingAreNotMissed(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{Items: []string{"a"}, Truncated: true}, nil)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{Items: []string{"a"}, Truncated: true}, nil)
 	form := url.Values{"query": {`{__name__=~"z.*"}`}}
 	if w := rg.prom("query", form); w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "metrics") {
 		t.Errorf("%d %s, want 422", w.Code, w.Body)

@@ -104,22 +104,22 @@ func TestPagesOfRules(t *testing.T) {
 	for range 10 {
 		query := url.Values{"group_limit": {"2"}, "group_next_token": {token}}
 		w := rg.do(request("GET", "/api/v1/rules?"+query.Encode(), ""))
-		var answer struct {
+		var response struct {
 			Data struct {
 				Groups []struct{ Name string }
 				Next   string `json:"groupNextToken"`
 			}
 		}
-		if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
+		if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil {
 			t.Fatal(err)
 		}
-		for _, g := range answer.Data.Groups {
+		for _, g := range response.Data.Groups {
 			if g.Name != strconv.Itoa(read) {
 				t.Errorf("group %s, want %d", g.Name, read)
 			}
 			read++
 		}
-		if token = answer.Data.Next; token == "" {
+		if token = response.Data.Next; token == "" {
 			break
 		}
 	}

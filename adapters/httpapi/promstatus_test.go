@@ -14,7 +14,7 @@ import (
 func TestGoldenTSDB(t *testing.T) {
 	rg := newRig(t, nil)
 	truncated := false
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
 			switch l := req.Listing; l.Kind() {
 			case metric.RankMetrics:

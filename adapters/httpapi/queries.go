@@ -78,22 +78,22 @@ func (s *Server) deleteQuery(x *response.Exchange, r *http.Request, vars map[str
 }
 
 func queriesJSONOf(o inbound.QueryOverview) queriesJSON {
-	answer := queriesJSON{Running: []queryJSON{}, Slowest: []queryJSON{}, MostTime: []queryTotalJSON{}, Missing: o.Missing}
+	response := queriesJSON{Running: []queryJSON{}, Slowest: []queryJSON{}, MostTime: []queryTotalJSON{}, Missing: o.Missing}
 	for _, q := range o.Running {
-		answer.Running = append(answer.Running, queryJSONOf(q))
+		response.Running = append(response.Running, queryJSONOf(q))
 	}
 	for _, q := range o.Slowest {
 		ended := queryJSONOf(q)
 		ended.SamplesRead = &q.SamplesRead
-		answer.Slowest = append(answer.Slowest, ended)
+		response.Slowest = append(response.Slowest, ended)
 	}
 	for _, t := range o.Totals[:min(len(o.Totals), totalsShown)] {
-		answer.MostTime = append(answer.MostTime, queryTotalJSON{
+		response.MostTime = append(response.MostTime, queryTotalJSON{
 			Route: t.Route, Query: t.Text, Count: t.Count, Total: t.Took.Milliseconds(), Slowest: t.Slowest.Milliseconds(), SamplesRead: t.SamplesRead,
 			Caller: t.Caller,
 		})
 	}
-	return answer
+	return response
 }
 
 func queryJSONOf(q running.Query) queryJSON {

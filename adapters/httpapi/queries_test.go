@@ -46,8 +46,8 @@ func (w *watcher) Watch(ctx context.Context, timeout time.Duration, q running.Qu
 func TestQueriesAreWatched(t *testing.T) {
 	rg := newRig(t, nil)
 	one := sample(t, "a b", received, 1)
-	rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).Return(one, nil)
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, _ inbound.ListRequest) (inbound.Listed, error) {
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).Return(one, nil)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, _ inbound.ListRequest) (inbound.Listed, error) {
 		return inbound.Listed{}, ctx.Err()
 	})
 	rg.do(request("GET", "/metrics/a%20b?tag.x=1&level=none", "", response.HeaderRequestID, "1"))

@@ -64,7 +64,7 @@ func (s *Server) getLatest(x *response.Exchange, r *http.Request, vars map[strin
 		return err
 	}
 	defer func() { err = end(err) }()
-	sample, err := s.ports.Questions.Latest(ctx, req)
+	sample, err := s.ports.Queries.Latest(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -112,24 +112,24 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 		return err
 	}
 	defer func() { err = end(err) }()
-	answers, err := s.aggregateAll(ctx, requests)
+	responses, err := s.aggregateAll(ctx, requests)
 	defer func() {
-		for i := range answers {
-			answers[i].Release()
+		for i := range responses {
+			responses[i].Release()
 		}
 	}()
-	for i := range answers {
-		x.SamplesRead += answers[i].SamplesRead
+	for i := range responses {
+		x.SamplesRead += responses[i].SamplesRead
 	}
 	if err != nil {
 		return err
 	}
-	return x.SendMade(ctx, r, textBytes(answers, len(requests[0].Aggregations)), func(t *response.Text) {
-		if len(answers) == 1 {
-			writeAnswer(t, &answers[0], approx == "1")
+	return x.SendMade(ctx, r, textBytes(responses, len(requests[0].Aggregations)), func(t *response.Text) {
+		if len(responses) == 1 {
+			writeResponse(t, &responses[0], approx == "1")
 			return
 		}
-		writeAnswers(t, answers, approx == "1")
+		writeResponses(t, responses, approx == "1")
 	})
 }
 

@@ -46,8 +46,8 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 	}
 	s.config.Observer.SamplesRecorded(reply.Stored)
 	if many {
-		answer := strconv.AppendInt([]byte(`{"stored":`), int64(reply.Stored), 10)
-		x.SendJSON(r, http.StatusCreated, append(answer, '}'))
+		response := strconv.AppendInt([]byte(`{"stored":`), int64(reply.Stored), 10)
+		x.SendJSON(r, http.StatusCreated, append(response, '}'))
 		return nil
 	}
 	x.SendJSON(r, http.StatusCreated, appendSample(make([]byte, 0, response.ShortBytes), req.Observations[0].At(reply.Received)))

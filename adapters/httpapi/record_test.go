@@ -191,7 +191,7 @@ func TestDeadlines(t *testing.T) {
 			look(ctx)
 			return reply(ctx, req)
 		})
-	rg.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(ctx context.Context, _ inbound.LatestRequest) (metric.Sample, error) {
 			look(ctx)
 			return sample(t, "a", received, 1), nil
@@ -251,7 +251,7 @@ func FuzzQueryParameters(f *testing.F) {
 		f.Add(seed)
 	}
 	rg := newRig(f, nil)
-	rg.ports.Questions = aggregatorFunc{aggregate: answer(nil)} // a mock would call f inside the fuzz target
+	rg.ports.Queries = aggregatorFunc{aggregate: answer(nil)} // a mock would call f inside the fuzz target
 	f.Fuzz(func(t *testing.T, query string) {
 		r := request("GET", "/aggregate", "")
 		r.URL.RawQuery = query
@@ -321,13 +321,13 @@ func (f recorderFunc) Record(ctx context.Context, req inbound.RecordRequest) (in
 	return f.record(ctx, req)
 }
 
-// aggregatorFunc makes a function Questions, which answer nothing else.
+// aggregatorFunc makes a function Queries, which answer nothing else.
 type aggregatorFunc struct {
-	inbound.Questions
-	aggregate func(context.Context, inbound.AggregateRequest) (aggregate.Answer, error)
+	inbound.Queries
+	aggregate func(context.Context, inbound.AggregateRequest) (aggregate.Result, error)
 }
 
-func (f aggregatorFunc) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
+func (f aggregatorFunc) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 	return f.aggregate(ctx, req)
 }
 

@@ -31,11 +31,11 @@ type (
 )
 
 func retentionJSONOf(p metric.RetentionPolicy) retentionJSON {
-	answer := retentionJSON{Default: metric.FormatKeep(p.Default), Rules: []retentionRuleJSON{}}
+	response := retentionJSON{Default: metric.FormatKeep(p.Default), Rules: []retentionRuleJSON{}}
 	for _, r := range p.Rules {
-		answer.Rules = append(answer.Rules, retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatKeep(r.Keep)})
+		response.Rules = append(response.Rules, retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatKeep(r.Keep)})
 	}
-	return answer
+	return response
 }
 
 func (j retentionJSON) policy() (p metric.RetentionPolicy, err error) {
@@ -95,20 +95,20 @@ type (
 )
 
 func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
-	answer := backlogJSON{ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial, Spans: []backlogSpanJSON{}}
-	answer.Unmatched = b.Unmatched
+	response := backlogJSON{ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial, Spans: []backlogSpanJSON{}}
+	response.Unmatched = b.Unmatched
 	for _, s := range b.Spans {
 		var metrics []expiringMetricJSON
 		for _, m := range s.Metrics {
 			metrics = append(metrics, expiringMetricJSON(m))
 		}
-		answer.Samples += s.Samples
-		answer.Spans = append(answer.Spans, backlogSpanJSON{
+		response.Samples += s.Samples
+		response.Spans = append(response.Spans, backlogSpanJSON{
 			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatKeep(s.Keep), From: s.From.String(), To: s.To.String(), Samples: s.Samples,
 			Metrics: metrics,
 		})
 	}
-	return answer
+	return response
 }
 
 // getBacklog shows what postConfirm would delete.

@@ -70,16 +70,16 @@ var errManySamples = fault.Newf(fault.Unprocessable, rawdata.ErrTooMany.Code(),
 // readSamples returns the samples of a page, or all if page is nil, and sets headerNext. The caller must call release.
 func (s *Server) readSamples(ctx context.Context, x *response.Exchange, all inbound.SamplesRequest, page *inbound.PageRequest) (found []rawdata.Series, release func(), err error) {
 	if page == nil {
-		answer, release, err := s.ports.Questions.Samples(ctx, all)
+		response, release, err := s.ports.Queries.Samples(ctx, all)
 		switch {
 		case err == nil:
-			return answer[0], release, nil
+			return response[0], release, nil
 		case fault.From(err).Code() == rawdata.ErrTooMany.Code():
 			return nil, nil, errManySamples.WithCause(err)
 		}
 		return nil, nil, err
 	}
-	got, release, err := s.ports.Questions.SamplesPage(ctx, *page)
+	got, release, err := s.ports.Queries.SamplesPage(ctx, *page)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +97,7 @@ func (s *Server) columnsOf(ctx context.Context, page *inbound.PageRequest) ([]ra
 	if err != nil {
 		return nil, err
 	}
-	listed, err := s.ports.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: page.Requirement})
+	listed, err := s.ports.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: page.Requirement})
 	if err != nil {
 		return nil, err
 	}

@@ -28,12 +28,12 @@ func TestGoldenSamples(t *testing.T) {
 		})
 	all := []rawdata.Series{storedSeries(t, `cpu{host="b"}`, 10, metric.StaleMarker), storedSeries(t, `cpu{host="a,\"1\"",zone="x"}`, 1, -2.5)}
 	var failure error
-	rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 			if of := req.Query.Selectors()[0]; of.Metric.String() != "cpu" || of.Matchers.IsZero() != (of.Range.From() < 0) {
-				return rawdata.Answer{nil}, func() {}, failure
+				return rawdata.Result{nil}, func() {}, failure
 			}
-			return rawdata.Answer{all}, func() {}, failure
+			return rawdata.Result{all}, func() {}, failure
 		})
 	var tr transcript
 	f := func(target string, headers ...string) {
@@ -69,9 +69,9 @@ func TestGoldenSamplePages(t *testing.T) {
 			return err
 		})
 	listed := inbound.Listed{Items: []string{"host", "zone"}}
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context, inbound.ListRequest) (inbound.Listed, error) { return listed, nil })
-	rg.questions.EXPECT().SamplesPage(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().SamplesPage(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.PageRequest) (inbound.Page, func(), error) {
 			page := inbound.Page{Series: []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2)}, More: true, Next: 1_700_000_010_000_000, Skip: 1}
 			if req.Skip == 1 && req.Selector.Range.From() == page.Next {
@@ -106,7 +106,7 @@ func TestManySamples(t *testing.T) {
 	for i := range values {
 		values[i] = float64(i) / 8
 	}
-	rg.questions.EXPECT().Samples(gomock.Any(), gomock.Any()).Return(rawdata.Answer{{storedSeries(t, "cpu", values...)}}, func() {}, nil)
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).Return(rawdata.Result{{storedSeries(t, "cpu", values...)}}, func() {}, nil)
 	w := rg.do(request("GET", "/samples?metric=cpu&format=csv", ""))
 	if w.Code != http.StatusOK {
 		t.Fatalf("status %d: %s", w.Code, w.Body)

@@ -42,7 +42,7 @@ func (s *Server) getSeries(x *response.Exchange, r *http.Request, _ map[string]s
 		return err
 	}
 	defer func() { err = end(err) }()
-	listed, err := s.ports.Questions.ListSeries(ctx, req)
+	listed, err := s.ports.Queries.ListSeries(ctx, req)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func TestGoldenSeries(t *testing.T) {
 	var tr transcript
 	var found inbound.Listed
 	var failure error
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context, inbound.ListRequest) (inbound.Listed, error) { return found, failure })
 	f := func(target string, listed inbound.Listed, err error) {
 		found, failure = listed, err
@@ -61,7 +61,7 @@ func TestSeriesAreAskedForAsTheClientSays(t *testing.T) {
 	}
 	f := func(target string, kind metric.ListingKind, name metric.Metric, key string, limit int, level consistency.Level) {
 		t.Helper()
-		rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(
+		rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 				l := req.Listing
 				if l.Kind() != kind || l.Metric() != name || l.Key() != key || l.Limit() != limit || req.Requirement.Level() != level {

@@ -57,7 +57,7 @@ func (s *Server) getSeriesTop(x *response.Exchange, r *http.Request, _ map[strin
 	if err != nil {
 		return err
 	}
-	listed, err := s.ports.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
+	listed, err := s.ports.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
 	if err != nil {
 		return err
 	}

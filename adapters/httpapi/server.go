@@ -118,7 +118,7 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.ports = ports
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
-		Recorder: ports.Recorder, Questions: ports.Questions, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, Reading: s.reading,
+		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, Reading: s.reading,
 	})
 	s.alertmanager.Notifications, s.alertmanager.Now = ports.Notifications, ports.Now
 	s.started.Store(true)

@@ -132,7 +132,7 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
-		f := func(what, text string, after time.Duration, answer string) {
+		f := func(what, text string, after time.Duration, response string) {
 			t.Helper()
 			began := time.Now()
 			conn := s.raw(t, text)
@@ -144,8 +144,8 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 			if took := time.Since(began); took != after {
 				t.Errorf("%s: cut off after %s, want %s", what, took, after)
 			}
-			if !strings.Contains(string(got), answer) {
-				t.Errorf("%s: got %q, want …%s…", what, got, answer)
+			if !strings.Contains(string(got), response) {
+				t.Errorf("%s: got %q, want …%s…", what, got, response)
 			}
 		}
 		const auth = "Host: node\r\nAuthorization: Bearer " + token + "\r\n"
@@ -172,7 +172,7 @@ func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
 func TestQueriesGetTheirWholeDeadline(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
-		s.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
+		s.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(ctx context.Context, _ inbound.LatestRequest) (metric.Sample, error) {
 				<-ctx.Done()
 				return metric.Sample{}, ctx.Err()
@@ -315,7 +315,7 @@ func TestStopCutsOffWhatDoesNotFinish(t *testing.T) {
 		t.Helper()
 		entered := make(chan struct{})
 		var cause error
-		s.questions.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
+		s.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(ctx context.Context, _ inbound.LatestRequest) (metric.Sample, error) {
 				close(entered)
 				<-ctx.Done()

@@ -17,26 +17,26 @@ const (
 )
 
 // aggregateAll answers all requests or none. The caller must release the answers, also after an error.
-func (s *Server) aggregateAll(ctx context.Context, requests []inbound.AggregateRequest) ([]aggregate.Answer, error) {
-	answers, errs := make([]aggregate.Answer, len(requests)), make([]error, len(requests))
+func (s *Server) aggregateAll(ctx context.Context, requests []inbound.AggregateRequest) ([]aggregate.Result, error) {
+	responses, errs := make([]aggregate.Result, len(requests)), make([]error, len(requests))
 	if len(requests) == 1 {
-		answers[0], errs[0] = s.ports.Questions.Aggregate(ctx, requests[0])
+		responses[0], errs[0] = s.ports.Queries.Aggregate(ctx, requests[0])
 	} else {
-		s.aggregateEach(ctx, requests, answers, errs)
+		s.aggregateEach(ctx, requests, responses, errs)
 	}
-	return answers, fault.Decisive(errs)
+	return responses, fault.Decisive(errs)
 }
 
 // aggregateEach answers the requests, a few at a time. An error that a retry would not change cancels only the requests
 // after it. So the same request always gets the same error, whichever metric is faster.
-func (s *Server) aggregateEach(ctx context.Context, requests []inbound.AggregateRequest, answers []aggregate.Answer, errs []error) {
+func (s *Server) aggregateEach(ctx context.Context, requests []inbound.AggregateRequest, responses []aggregate.Result, errs []error) {
 	work, cancels := make([]func(), len(requests)), make([]context.CancelFunc, len(requests))
 	for i, request := range requests {
 		own, cancel := context.WithCancel(ctx)
 		defer cancel()
 		cancels[i] = cancel
 		work[i] = func() {
-			answers[i], errs[i] = s.ports.Questions.Aggregate(own, request)
+			responses[i], errs[i] = s.ports.Queries.Aggregate(own, request)
 			if errs[i] == nil || !fault.KindOf(errs[i]).Lasting() {
 				return
 			}

@@ -31,14 +31,14 @@ func TestOneErrorEndsAll(t *testing.T) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			rg := newRig(t, nil)
-			rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-				func(ctx context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
+			rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+				func(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 					how := fails[req.Query.Metric().String()]
 					select {
 					case <-time.After(how.after):
-						return aggregate.Answer{}, how.err
+						return aggregate.Result{}, how.err
 					case <-ctx.Done():
-						return aggregate.Answer{}, ctx.Err()
+						return aggregate.Result{}, ctx.Err()
 					}
 				})
 			begin := time.Now()

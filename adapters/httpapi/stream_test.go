@@ -46,7 +46,7 @@ func sparse(tb testing.TB, hosts int) (samples []metric.Sample) {
 func TestAnswersTakeNoMemoryForTheirText(t *testing.T) {
 	const hosts, allocatedMax = 12, 4 << 20
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, hosts)))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, hosts)))
 	w := &countingWriter{header: http.Header{}}
 	r := request("GET", "/aggregate?metric=a&group_by=host&window=1m&fill=0&agg="+manyFunctions(), "")
 	var before, after runtime.MemStats
@@ -80,7 +80,7 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 // TestLargeAnswersOfSeveralMetrics: only memory bounds how many values all metrics have together.
 func TestLargeAnswersOfSeveralMetrics(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, 6)))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, 6)))
 	w := rg.do(request("HEAD", "/aggregate?metric=a&metric=a&metric=a&group_by=host&window=1m&fill=null&agg="+manyFunctions(), ""))
 	if w.Code != http.StatusOK {
 		t.Errorf("3 metrics of 1,920,000 values: %d %s", w.Code, w.Body)
@@ -91,8 +91,8 @@ func TestLargeAnswersOfSeveralMetrics(t *testing.T) {
 func TestEveryAnswerIsJSON(t *testing.T) {
 	rg := newRig(t, nil)
 	var samples []metric.Sample
-	rg.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(ctx context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 			return answer(samples)(ctx, req)
 		})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{
@@ -141,7 +141,7 @@ func TestHalfAnAnswerIsNoAnswer(t *testing.T) {
 	for i := range listed.Items {
 		listed.Items[i] = fmt.Sprintf(`cpu{host="%d"}`, i)
 	}
-	rg.questions.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(listed, nil)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(listed, nil)
 	server := httptest.NewServer(rg)
 	defer server.Close()
 	get := func() ([]byte, error) {
@@ -181,7 +181,7 @@ func TestAnswersThatNobodyReadsEndAtTheDeadline(t *testing.T) {
 	}
 	serve(t, observe, func(t *testing.T, s *served) {
 		t.Helper()
-		s.questions.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(answer(sparse(t, 1)))
+		s.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(answer(sparse(t, 1)))
 		conn := s.raw(t, "GET /aggregate?metric=a&window=1m&fill=0&timeout=2s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\n\r\n")
 		defer closeNow(t, conn)
 		if took := <-done.took; took != 2*time.Second {

@@ -27,7 +27,7 @@ type windowHead struct {
 
 // headsOf returns the windowHeads of a. It remembers as many windows as the longest group has, so that groups with the
 // same windows evict none.
-func headsOf(a *aggregate.Answer) *windowHeads {
+func headsOf(a *aggregate.Result) *windowHeads {
 	h := &windowHeads{width: metric.Timestamp(a.Query.Window().Width())}
 	if a.CellCount > a.WindowsMost && h.width > 0 {
 		h.slots = make([]windowHead, a.WindowsMost)

@@ -18,12 +18,12 @@ func TestWindowsAsIfEachWereFormatted(t *testing.T) {
 	width := metric.Timestamp(q.Window().Width())
 	rapid.Check(t, func(r *rapid.T) {
 		groups := rapid.SliceOfN(rapid.SliceOfNDistinct(rapid.Int64Range(-4, 8), 0, 8, rapid.ID), 0, 6).Draw(r, "windows of groups")
-		answer := aggregate.Answer{Query: q}
+		response := aggregate.Result{Query: q}
 		for _, windows := range groups {
-			answer.CellCount += len(windows)
-			answer.WindowsMost = max(answer.WindowsMost, len(windows))
+			response.CellCount += len(windows)
+			response.WindowsMost = max(response.WindowsMost, len(windows))
 		}
-		heads := headsOf(&answer)
+		heads := headsOf(&response)
 		for _, windows := range groups {
 			for _, n := range windows {
 				start := metric.Timestamp(n) * width

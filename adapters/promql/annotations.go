@@ -44,11 +44,11 @@ func (e *Engine) annotations(ctx context.Context, need consistency.Requirement, 
 	if err != nil {
 		return nil, err
 	}
-	answer, release, err := e.questions.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: need})
+	result, release, err := e.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: need})
 	if err != nil {
 		return nil, err
 	}
-	a := &Annotations{Series: slices.Concat(answer...), release: release}
+	a := &Annotations{Series: slices.Concat(result...), release: release}
 	slices.SortFunc(a.Series, func(a, b rawdata.Series) int { return strings.Compare(a.Series.Key(), b.Series.Key()) })
 	a.Series = slices.CompactFunc(a.Series, func(a, b rawdata.Series) bool { return a.Series.Key() == b.Series.Key() })
 	return a, nil

@@ -35,10 +35,10 @@ const (
 
 // Engine evaluates questions. It is safe for concurrent use.
 type Engine struct {
-	questions inbound.Questions
-	options   Options
-	engine    *promql.Engine
-	parser    parser.Parser
+	queries inbound.Queries
+	options Options
+	engine  *promql.Engine
+	parser  parser.Parser
 }
 
 // Options configure an Engine. The zero Options are the defaults.
@@ -54,13 +54,13 @@ type Options struct {
 }
 
 // New returns an engine that reads through questions.
-func New(questions inbound.Questions, o Options) *Engine {
+func New(queries inbound.Queries, o Options) *Engine {
 	if o.Parser == nil {
 		o.Parser = parser.NewParser(parser.Options{})
 	}
 	o.Timeout, o.MemoryBytesMax = cmp.Or(o.Timeout, timeoutDefault), cmp.Or(o.MemoryBytesMax, memoryBytesDefault)
 	p := boundedParser{o.Parser}
-	return &Engine{questions: questions, options: o, parser: p, engine: promql.NewEngine(promql.EngineOpts{
+	return &Engine{queries: queries, options: o, parser: p, engine: promql.NewEngine(promql.EngineOpts{
 		// The engine's own count of points backs up the estimate of cost.go.
 		MaxSamples: int(max(rawdata.SamplesMax, o.MemoryBytesMax/pointBytes)),
 		Timeout:    o.Timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
@@ -68,8 +68,8 @@ func New(questions inbound.Questions, o Options) *Engine {
 	})}
 }
 
-// Question is what to evaluate, and when: at one time if Step is 0, else at each step from Start to End.
-type Question struct {
+// Query is what to evaluate, and when: at one time if Step is 0, else at each step from Start to End.
+type Query struct {
 	Text        string
 	Start, End  time.Time
 	Step        time.Duration
@@ -77,8 +77,8 @@ type Question struct {
 	Requirement consistency.Requirement
 }
 
-// Ask evaluates q. The caller must call the result's Close after reading it.
-func (e *Engine) Ask(ctx context.Context, q Question) (*Result, error) {
+// Exec evaluates q. The caller must call the result's Close after reading it.
+func (e *Engine) Exec(ctx context.Context, q Query) (*Result, error) {
 	if q.Step > 0 && q.End.Sub(q.Start)/q.Step > StepsMax {
 		return nil, fault.Newf(fault.Invalid, "too_many_steps",
 			"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)")
@@ -92,7 +92,7 @@ func (e *Engine) Ask(ctx context.Context, q Question) (*Result, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.options.Timeout)
 	defer cancel()
-	memory, release, err := e.questions.Reserve(ctx)
+	memory, release, err := e.queries.Reserve(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 // subqueries.
 type execution struct {
 	engine      *Engine
-	query       Question
+	query       Query
 	samplesRead int64
 }
 

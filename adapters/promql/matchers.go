@@ -130,7 +130,7 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inb
 	if q.memory != nil {
 		request.Memory = q.memory
 	}
-	return q.questions.ListSeries(ctx, request)
+	return q.queries.ListSeries(ctx, request)
 }
 
 // PartOf reads which series a selector such as {team="a",__name__=~"app_.*"} selects.

@@ -64,7 +64,7 @@ func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
 
 // each unites what list returns for each selector.
 func (e *Engine) each(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
-	q := &querier{queryable: &queryable{questions: e.questions, need: n.Requirement}}
+	q := &querier{queryable: &queryable{queries: e.queries, need: n.Requirement}}
 	if !n.Start.IsZero() {
 		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
 	}

@@ -20,7 +20,7 @@ import (
 
 // queryable lets Prometheus' engine read samples for one evaluation, as up to date as needed. It is for one goroutine.
 type queryable struct {
-	questions    inbound.Questions
+	queries      inbound.Queries
 	need         consistency.Requirement
 	lookback     millis
 	batchSamples int // see stream.go
@@ -38,11 +38,11 @@ type queryable struct {
 	samplesRead int64                   // here and for Sweep
 }
 
-func (e *Engine) newQueryable(q Question, memory aggregate.Allowance) *queryable {
+func (e *Engine) newQueryable(q Query, memory aggregate.Allowance) *queryable {
 	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
 	const batchShare, batchSamplesMax = 16, 1 << 21
 	return &queryable{
-		questions: e.questions, need: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
+		queries: e.queries, need: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
 		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchShare/rawdata.SampleBytes, batchSamplesMax))),
 	}
 }
@@ -50,7 +50,7 @@ func (e *Engine) newQueryable(q Question, memory aggregate.Allowance) *queryable
 // Queryable returns what another instance of Prometheus' engine reads samples through, such as that of its tests. It has
 // the default lookback, and no memory limit.
 func (e *Engine) Queryable() storage.Queryable {
-	return e.newQueryable(Question{Lookback: lookbackDefault}, nil)
+	return e.newQueryable(Query{Lookback: lookbackDefault}, nil)
 }
 
 // take holds memory until the evaluation is closed.
@@ -147,13 +147,13 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 			requests = append(requests, request{source: &sources[i], span: allTime})
 		}
 	}
-	answer, err := q.read(ctx, requests, q.batchSamples, q.memory)
+	result, err := q.read(ctx, requests, q.batchSamples, q.memory)
 	if err != nil {
 		return err
 	}
 	b := labels.NewScratchBuilder(8)
 	window := 0.0 // the engine holds one at a time
-	for i, all := range answer {
+	for i, all := range result {
 		of := requests[i].source
 		for _, found := range all {
 			summary := found.Summary()

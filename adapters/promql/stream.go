@@ -52,27 +52,27 @@ type request struct {
 
 // read returns the series of each request, of which those beyond inlineMax samples are deferred. It reads histograms a
 // second time if their source has to be widened.
-func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (rawdata.Answer, error) {
-	answer, err := q.readOnce(ctx, requests, inlineMax, memory)
+func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (rawdata.Result, error) {
+	result, err := q.readOnce(ctx, requests, inlineMax, memory)
 	if err != nil {
 		return nil, err
 	}
 	var again []request
 	var of []int
 	for i, r := range requests {
-		if slices.ContainsFunc(answer[i], endsInPayload) && r.source.widen() {
+		if slices.ContainsFunc(result[i], endsInPayload) && r.source.widen() {
 			again, of = append(again, r), append(of, i)
 		}
 	}
 	widened, err := q.readOnce(ctx, again, inlineMax, memory)
 	for k, found := range widened {
-		answer[of[k]] = found
+		result[of[k]] = found
 	}
-	return answer, err
+	return result, err
 }
 
 // readOnce reads requests, as many at a time as a query may have selectors.
-func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (answer rawdata.Answer, err error) {
+func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (result rawdata.Result, err error) {
 	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
 		selectors := make([]rawdata.Selector, len(some))
 		for i, r := range some {
@@ -89,18 +89,18 @@ func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax in
 			return nil, err
 		}
 		query = query.Deferring(inlineMax).Within(memory)
-		found, release, err := q.questions.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.need})
+		found, release, err := q.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.need})
 		if err != nil {
 			return nil, err
 		}
 		release() // memory accounts for the answer
 		q.samplesRead += int64(found.Len())
-		answer = append(answer, found...)
+		result = append(result, found...)
 		if inlineMax > 0 {
 			inlineMax = max(1, inlineMax-found.Len())
 		}
 	}
-	return answer, nil
+	return result, nil
 }
 
 // endsInPayload reports whether the last sample of a series is part of a histogram, as it then mostly is for all.
@@ -174,8 +174,8 @@ func (q *querier) loadBatch(set *seriesSet, first int) error {
 	}
 	// Nodes share the samples of a read by their shards, but a batch mostly is in one. So this read defers nothing: the
 	// summaries have bounded it.
-	answer, err := q.read(set.ctx, requests, 0, memory)
-	for _, found := range slices.Concat(answer...) {
+	result, err := q.read(set.ctx, requests, 0, memory)
+	for _, found := range slices.Concat(result...) {
 		if s := wanted[found.Series.Key()]; s != nil && err == nil {
 			s.columns, err = found.Columns, q.takeHistograms(s, found)
 		}
@@ -205,15 +205,15 @@ func (s *series) readPage(page span) (columns []rawdata.Column, pages []span, er
 	inlineMax := 2 * q.batchSamples
 	for {
 		requests := []request{{source: d.source, keys: []string{d.key}, span: page}}
-		answer, err := q.read(set.ctx, requests, inlineMax, q.nextBatch(set))
+		result, err := q.read(set.ctx, requests, inlineMax, q.nextBatch(set))
 		if err != nil {
 			return nil, nil, err
 		}
-		i := slices.IndexFunc(answer[0], func(found rawdata.Series) bool { return found.Series.Key() == d.key })
+		i := slices.IndexFunc(result[0], func(found rawdata.Series) bool { return found.Series.Key() == d.key })
 		if i < 0 {
 			return nil, nil, nil
 		}
-		found := answer[0][i]
+		found := result[0][i]
 		if !found.IsDeferred() {
 			return found.Columns, nil, q.takeHistograms(s, found)
 		}

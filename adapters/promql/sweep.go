@@ -76,11 +76,11 @@ func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Ex
 		if err != nil {
 			return nil, nil //nolint:nilnil // the engine has the words for what is wrong
 		}
-		answer, err := q.questions.Sweep(ctx, inbound.SweepRequest{Query: query.Within(memory), Requirement: q.need})
+		result, err := q.queries.Sweep(ctx, inbound.SweepRequest{Query: query.Within(memory), Requirement: q.need})
 		if err != nil {
 			return nil, err
 		}
-		for k, table := range answer {
+		for k, table := range result {
 			i := of[k]
 			q.samplesRead += table.SamplesRead
 			if f.found[i].byName {
@@ -91,7 +91,7 @@ func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Ex
 			if builders[i] == nil {
 				builders[i] = rangefunc.NewBuilder(query.OnlyPart(k))
 			}
-			builders[i].Merge(rangefunc.Answer{table})
+			builders[i].Merge(rangefunc.Result{table})
 		}
 		of = of[len(some):]
 	}

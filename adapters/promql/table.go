@@ -22,7 +22,7 @@ var errNoTable = fault.New(fault.Invalid, "invalid_statement", "the result of pr
 func (e *Engine) Evaluate(
 	ctx context.Context, q statement.PromQL, need consistency.Requirement, use outbound.ResultFunc,
 ) (samplesRead int64, err error) {
-	result, err := e.Ask(ctx, Question{
+	result, err := e.Exec(ctx, Query{
 		Text: q.Text, Start: q.From.Time(), End: q.To.Time(), Step: q.Step, Requirement: need,
 	})
 	if err != nil {

@@ -15,7 +15,7 @@ var errNoVector = fault.New(fault.Invalid, "rule_type", "the expression of a rul
 
 // Vector evaluates an expression at a time, as rules need it. A scalar is a vector with one series.
 func (e *Engine) Vector(ctx context.Context, text string, at time.Time) (found promql.Vector, samplesRead int64, err error) {
-	result, err := e.Ask(ctx, Question{Text: text, Start: at, End: at})
+	result, err := e.Exec(ctx, Query{Text: text, Start: at, End: at})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -142,7 +142,7 @@ func (c *Client) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, 
 
 // ask sends one proposal or claim.
 func (c *Client) ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
-	c.askEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, answer []byte, failure error) { outcome, err = answer, failure })
+	c.askEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, response []byte, failure error) { outcome, err = response, failure })
 	return outcome, err
 }
 
@@ -161,7 +161,7 @@ func (c *Client) askEach(ctx context.Context, kind frame.Kind, commands []outbou
 	if err == nil {
 		err = open.Ask(ctx, kind, commands, func(i int, outcome []byte, err error) {
 			if err != nil {
-				if _, answer := errors.AsType[*fault.Error](err); !answer {
+				if _, response := errors.AsType[*fault.Error](err); !response {
 					err = c.unreachable(err)
 				}
 				err = c.unproposed(true, err)
@@ -186,11 +186,11 @@ func (c *Client) ProposeMeta(ctx context.Context, command []byte) ([]byte, error
 
 // unproposed makes the error of a proposal say what became of the command.
 func (c *Client) unproposed(sent bool, err error) error {
-	var answer *fault.Error
+	var response *fault.Error
 	switch {
 	case !sent:
 		return fmt.Errorf("propose at node %s: %w", c.node, outbound.ErrNotProposed.WithCause(err))
-	case errors.As(err, &answer) && conclusive(answer):
+	case errors.As(err, &response) && conclusive(response):
 		return fmt.Errorf("propose at node %s: %w", c.node, err)
 	}
 	return fmt.Errorf("propose at node %s: %w", c.node, outbound.ErrAmbiguous.WithCause(err))

@@ -126,7 +126,7 @@ func TestManyGroupsTravelWhereTheyAreAskedFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, _, err := aggregate.NewSearch(aggregate.Question{Query: few, Aggregations: aggregate.DefaultAggregations(), Limit: 1}).Next()
+	q, _, err := aggregate.NewSearch(aggregate.Request{Query: few, Aggregations: aggregate.DefaultAggregations(), Limit: 1}).Next()
 	if err != nil {
 		t.Fatal(err)
 	}

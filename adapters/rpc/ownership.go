@@ -98,12 +98,12 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 
 // TestAlert implements workerpb.WorkerHandler. The timeouts of the receivers bound it.
 func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*workerpb.TestAlertResponse, error) {
-	answers, err := s.own.TestAlert(ctx)
+	results, err := s.own.TestAlert(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
 	m := &workerpb.TestAlertResponse{}
-	for _, a := range answers {
+	for _, a := range results {
 		result := &workerpb.TestAlertResult{Receiver: a.Receiver}
 		if a.Err != nil {
 			result.Failure = workerpb.NewFault(a.Err)
@@ -114,17 +114,17 @@ func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*
 }
 
 // TestAlert implements outbound.Node.
-func (c *Client) TestAlert(ctx context.Context) (answers []notification.Answer, err error) {
+func (c *Client) TestAlert(ctx context.Context) (results []notification.Response, err error) {
 	response, _, err := call(ctx, c, c.rpc.TestAlert, &workerpb.TestAlertRequest{})
 	if err != nil {
 		return nil, fmt.Errorf("test alert from node %s: %w", c.node, err)
 	}
 	for _, result := range response.GetResults() {
-		a := notification.Answer{Receiver: result.GetReceiver()}
+		a := notification.Response{Receiver: result.GetReceiver()}
 		if failure := result.GetFailure(); failure != nil {
 			a.Err = failure.Restore()
 		}
-		answers = append(answers, a)
+		results = append(results, a)
 	}
-	return answers, nil
+	return results, nil
 }

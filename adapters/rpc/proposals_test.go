@@ -65,19 +65,19 @@ func TestAStoppingServerAnswersProposalsInFlight(t *testing.T) {
 			return []byte("done"), nil
 		})
 	p := r.peers(t)
-	answer := make(chan string, 1)
+	response := make(chan string, 1)
 	go func() {
 		got, err := p.Client(r.id).Propose(t.Context(), 1, []byte("x"))
 		if err != nil {
-			answer <- err.Error()
+			response <- err.Error()
 			return
 		}
-		answer <- string(got)
+		response <- string(got)
 	}()
 	<-arrived
 	r.quit()
 	close(release)
-	if got := <-answer; got != "done" {
+	if got := <-response; got != "done" {
 		t.Errorf("answered %q, want the outcome", got)
 	}
 }

@@ -24,17 +24,17 @@ const (
 )
 
 // Samples implements outbound.ShardQuerier at the node, over the replicas there.
-func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error) {
+func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
 	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
 	// The call ends when the last part has arrived, and holds its connection until then.
-	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Answer, error) {
+	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
 		if err != nil {
 			return nil, err
 		}
-		answer := newSamplesAnswer(q)
+		response := newSamplesResponse(q)
 		for parts.Receive() {
-			if err := answer.add(parts.Msg()); err != nil {
+			if err := response.add(parts.Msg()); err != nil {
 				_ = parts.Close()
 				return nil, err
 			}
@@ -42,13 +42,13 @@ func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Q
 		if err := parts.Err(); err != nil {
 			return nil, err
 		}
-		return &answer.all, parts.Close()
+		return &response.all, parts.Close()
 	}
-	answer, _, err := call(ctx, c, receive, request)
+	response, _, err := call(ctx, c, receive, request)
 	if err != nil {
 		return nil, fmt.Errorf("samples of node %s: %w", c.node, err)
 	}
-	return *answer, nil
+	return *response, nil
 }
 
 // Samples implements workerpb.WorkerHandler.
@@ -63,11 +63,11 @@ func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *
 	if err != nil {
 		return encodeFault(err)
 	}
-	answer, err := s.own.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
+	response, err := s.own.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
 	if err != nil {
 		return encodeFault(err)
 	}
-	return sendSamples(answer, to.Send)
+	return sendSamples(response, to.Send)
 }
 
 func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
@@ -103,22 +103,22 @@ func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 }
 
 // sendSamples sends an answer in parts.
-func sendSamples(answer rawdata.Answer, send func(*workerpb.SamplesResponse) error) error {
+func sendSamples(response rawdata.Result, send func(*workerpb.SamplesResponse) error) error {
 	part, samples := &workerpb.SamplesResponse{}, 0
 	flush := func() error {
 		err := send(part)
 		part, samples = &workerpb.SamplesResponse{}, 0
 		return err
 	}
-	for i := range answer {
-		for k := range answer[i] {
-			deferred := answer[i][k].Deferred
+	for i := range response {
+		for k := range response[i] {
+			deferred := response[i][k].Deferred
 			series := &workerpb.SampleSeries{
-				Selector: uint32(i), Key: answer[i][k].Series.Key(),
+				Selector: uint32(i), Key: response[i][k].Series.Key(),
 				DeferredSamples: uint64(deferred.Samples), DeferredFirst: deferred.First, DeferredLast: deferred.Last,
 			}
 			part.Series = append(part.Series, series)
-			for _, column := range answer[i][k].Columns {
+			for _, column := range response[i][k].Columns {
 				for first := 0; first < column.Len(); {
 					n := min(column.Len()-first, partSamplesMax-samples)
 					piece := column.Slice(first, first+n)
@@ -164,19 +164,19 @@ func encodeColumn(c *rawdata.Column) *workerpb.SampleColumn {
 	return m
 }
 
-// samplesAnswer puts an answer together from its parts.
-type samplesAnswer struct {
-	all    rawdata.Answer
+// samplesResponse puts an answer together from its parts.
+type samplesResponse struct {
+	all    rawdata.Result
 	budget *rawdata.Budget
 	raw    []byte
 	last   *rawdata.Series
 }
 
-func newSamplesAnswer(q rawdata.Query) *samplesAnswer {
-	return &samplesAnswer{all: make(rawdata.Answer, len(q.Selectors())), budget: q.Budget()}
+func newSamplesResponse(q rawdata.Query) *samplesResponse {
+	return &samplesResponse{all: make(rawdata.Result, len(q.Selectors())), budget: q.Budget()}
 }
 
-func (a *samplesAnswer) add(part *workerpb.SamplesResponse) error {
+func (a *samplesResponse) add(part *workerpb.SamplesResponse) error {
 	for _, m := range part.GetSeries() {
 		if m.GetKey() != "" {
 			series, err := metric.ParseSeriesKey(m.GetKey())
@@ -206,7 +206,7 @@ func (a *samplesAnswer) add(part *workerpb.SamplesResponse) error {
 	return nil
 }
 
-func (a *samplesAnswer) column(m *workerpb.SampleColumn) (rawdata.Column, error) {
+func (a *samplesResponse) column(m *workerpb.SampleColumn) (rawdata.Column, error) {
 	size, err := s2.DecodedLen(m.GetValues())
 	n := size / 8
 	if err != nil || n == 0 || n > partSamplesMax || size%8 != 0 || len(m.GetTimes()) != 0 && len(m.GetTimes()) != n {

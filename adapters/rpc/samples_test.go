@@ -42,7 +42,7 @@ func TestSamplesTravelInParts(t *testing.T) {
 		long[i], times[i] = float64(i)/100, int64(i*i)
 	}
 	short := []float64{math.Copysign(0, -1), 1e308}
-	want := rawdata.Answer{
+	want := rawdata.Result{
 		{
 			seriesOf(`cpu{host="a"}`, rawdata.NewRegularColumn(-5, 10, long), rawdata.NewRegularColumn(1<<40, 0, short)),
 			seriesOf(`cpu{host="b"}`, rawdata.NewColumn(times, long)),
@@ -60,7 +60,7 @@ func TestSamplesTravelInParts(t *testing.T) {
 	}
 	read := consistency.Read{Shards: []shard.ID{3, 1}}
 	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Answer, error) {
+		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
 			if len(got.Selectors()) != 3 || got.Selectors()[1].Metric != cpu.Metric || got.Selectors()[1].Range != cpu.Range {
 				t.Errorf("selectors=%+v, want three times %+v", got.Selectors(), cpu)
 			}

@@ -28,23 +28,23 @@ const (
 
 // Sweep implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
 // the query, as one of an earlier release may, sends the samples, and the answer is computed here.
-func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	response, _, err := call(ctx, c, c.rpc.Sweep, encodeSweep(read, q))
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
 		return c.sweepUnknown(ctx, read, q)
 	}
-	var answer rangefunc.Answer
+	var resp rangefunc.Result
 	if err == nil {
-		answer, err = decodeSweepTables(response.GetTables(), q)
+		resp, err = decodeSweepTables(response.GetTables(), q)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // sweepUnknown is Sweep for a query with a function that the node does not know. The node still computes the other parts.
-func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (answer rangefunc.Answer, _ error) {
+func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (response rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
 		memory := outbound.NewMemoryScope(q.Allowance())
 		defer memory.Release()
@@ -59,9 +59,9 @@ func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rang
 		if err != nil {
 			return nil, err
 		}
-		answer = append(answer, table...)
+		response = append(response, table...)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // Sweep implements workerpb.WorkerHandler.
@@ -76,11 +76,11 @@ func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*worker
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	answer, err := s.own.Sweep(ctx, read, q)
+	response, err := s.own.Sweep(ctx, read, q)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	return &workerpb.SweepResponse{Tables: encodeSweepTables(answer, q.Steps())}, nil
+	return &workerpb.SweepResponse{Tables: encodeSweepTables(response, q.Steps())}, nil
 }
 
 func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
@@ -114,13 +114,13 @@ func decodeSweep(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 	return rangefunc.NewQuery(m.GetStep(), int(m.GetSteps()), parts...)
 }
 
-func encodeSweepTables(answer rangefunc.Answer, steps int) []*workerpb.SweepTable {
-	tables, bytes := make([]*workerpb.SweepTable, len(answer)), 0
+func encodeSweepTables(response rangefunc.Result, steps int) []*workerpb.SweepTable {
+	tables, bytes := make([]*workerpb.SweepTable, len(response)), 0
 	var raw []byte
-	for i := range answer {
-		read := uint64(max(answer[i].SamplesRead, 0))
-		table := &workerpb.SweepTable{Refused: answer[i].Refused, SamplesRead: read, Metadata: answer[i].Metadata}
-		for _, g := range answer[i].Groups {
+	for i := range response {
+		read := uint64(max(response[i].SamplesRead, 0))
+		table := &workerpb.SweepTable{Refused: response[i].Refused, SamplesRead: read, Metadata: response[i].Metadata}
+		for _, g := range response[i].Groups {
 			group := &workerpb.SweepGroup{}
 			for _, t := range g.Tags {
 				group.Tags = append(group.Tags, t.Key, t.Value)
@@ -128,7 +128,7 @@ func encodeSweepTables(answer rangefunc.Answer, steps int) []*workerpb.SweepTabl
 			raw = appendColumns(raw[:0], g)
 			group.Columns = s2.Encode(nil, raw)
 			bytes += len(group.GetColumns())
-			if bytes > sweepBytesMax || len(answer[i].Groups)*steps > sweepCellsMax {
+			if bytes > sweepBytesMax || len(response[i].Groups)*steps > sweepCellsMax {
 				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
 				break
 			}
@@ -155,14 +155,14 @@ func appendColumns(raw []byte, g *rangefunc.Group) []byte {
 	return raw
 }
 
-func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangefunc.Answer, error) {
+func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangefunc.Result, error) {
 	if len(tables) != len(q.Parts()) {
 		return nil, errMessage
 	}
-	answer := make(rangefunc.Answer, len(tables))
+	response := make(rangefunc.Result, len(tables))
 	for i, table := range tables {
-		answer[i].Refused, answer[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
-		answer[i].Metadata = table.GetMetadata()
+		response[i].Refused, response[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		response[i].Metadata = table.GetMetadata()
 		if table.GetTooLarge() {
 			return nil, rawdata.ErrTooMany
 		}
@@ -178,10 +178,10 @@ func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangef
 			if err != nil {
 				return nil, err
 			}
-			answer[i].Groups = append(answer[i].Groups, g)
+			response[i].Groups = append(response[i].Groups, g)
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
 func decodeSweepGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {

@@ -93,10 +93,10 @@ func BenchmarkSweptDay(b *testing.B) {
 			b.Run(fmt.Sprintf("step=%v/groups=%v", step, groups), func(b *testing.B) {
 				r := newRemote(b)
 				sent := r.relay(b)
-				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Answer{found}, nil)
+				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Result{found}, nil)
 				r.EXPECT().Sweep(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-					func(ctx context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
-						return rangefunc.Compute(q, rawdata.Answer{found}, ctx.Err)
+					func(ctx context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+						return rangefunc.Compute(q, rawdata.Result{found}, ctx.Err)
 					})
 				peers := r.peers(b)
 				for b.Loop() {

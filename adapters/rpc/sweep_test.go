@@ -41,13 +41,13 @@ func TestSweptGroupsTravel(t *testing.T) {
 	r := newRemote(t)
 	q := sweepQuery(t)
 	tags := []metric.Tag{{Key: "rack", Value: "7"}}
-	want := rangefunc.Answer{
+	want := rangefunc.Result{
 		{SamplesRead: 5, Metadata: "m", Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{{High: 0.1}, {}, {High: 1e300, Low: 0.5}}}}},
 		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0}}}},
 		{Refused: true, SamplesRead: 7},
 	}
 	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Answer, error) {
+		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Result, error) {
 			same := cmp.Comparer(func(a, b metric.Matchers) bool { return cmp.Equal(a.List(), b.List()) })
 			name := cmp.Comparer(func(a, b metric.Metric) bool { return a == b })
 			if diff := cmp.Diff(q.Parts(), got.Parts(), same, name); diff != "" || got.Step() != 15_000 || got.Steps() != 3 {
@@ -63,7 +63,7 @@ func TestSweptGroupsTravel(t *testing.T) {
 	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
-	many := rangefunc.Answer{{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)}}
+	many := rangefunc.Result{{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)}}
 	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(many, nil)
 	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
 		t.Errorf("more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps", err)
@@ -85,13 +85,13 @@ func TestSweepFromAnOlderNode(t *testing.T) {
 	found := []rawdata.Series{{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}}}
 	r := newRemote(t)
 	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Times(4).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 			if q.Parts()[0].Aggregation == rangefunc.Sum {
 				return nil, fault.New(fault.Unsupported, "unknown_function", "new")
 			}
-			return rangefunc.Answer{{}}, nil
+			return rangefunc.Result{{}}, nil
 		})
-	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).Return(rawdata.Answer{found}, nil)
+	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).Return(rawdata.Result{found}, nil)
 	got, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q)
 	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
 		t.Fatalf("answer %+v, error %v", got, err)
@@ -115,11 +115,11 @@ func TestDeferredSeriesTravel(t *testing.T) {
 	want := rawdata.Summary{Samples: 5000, First: -3, Last: 1 << 50}
 	r := newRemote(t)
 	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Answer, error) {
+		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
 			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows || !slices.Equal(s.Keys, selector.Keys) {
 				t.Errorf("%+v with %d samples inline, want %+v with 100", s, got.InlineMax(), selector)
 			}
-			return rawdata.Answer{{{Series: series, Deferred: want}}}, nil
+			return rawdata.Result{{{Series: series, Deferred: want}}}, nil
 		})
 	got, err := r.peers(t).Client(r.id).Samples(t.Context(), sweepRead, q.Deferring(100))
 	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {

@@ -42,8 +42,8 @@ type counts struct {
 	refusal              error
 }
 
-// answer reads the samples of one answer into an appender.
-type answer struct {
+// response reads the samples of one answer into an appender.
+type response struct {
 	*found
 	cache  *cache
 	report *report
@@ -68,7 +68,7 @@ type sampleID struct {
 }
 
 // read appends everything. After an error nothing may be stored.
-func (a *answer) read(body []byte, contentType string) error {
+func (a *response) read(body []byte, contentType string) error {
 	c := a.cache
 	values, _ := skimmed.Get().(*[]float64)
 	defer skimmed.Put(values)
@@ -98,7 +98,7 @@ func (a *answer) read(body []byte, contentType string) error {
 var skimmed = sync.Pool{New: func() any { return new([]float64) }}
 
 // parse is read with Prometheus' parser.
-func (a *answer) parse(body []byte, contentType string) error {
+func (a *response) parse(body []byte, contentType string) error {
 	job := a.job.config
 	p, err := textparse.New(body, contentType, labels.NewSymbolTable(), textparse.ParserOptions{
 		IgnoreNativeHistograms:                  !a.flag("__scrape_native_histograms__", job.ScrapeNativeHistogramsEnabled()),
@@ -165,7 +165,7 @@ type reading struct {
 }
 
 // sample appends the sample that the parser is at.
-func (a *answer) sample(p textparse.Parser, isHistogram bool, family []byte, about *family) error {
+func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, about *family) error {
 	var (
 		text []byte
 		own  *int64
@@ -212,7 +212,7 @@ func (a *answer) sample(p textparse.Parser, isHistogram bool, family []byte, abo
 }
 
 // add appends a sample of a series, at its own time if it has one. It returns false if it is left out.
-func (a *answer) add(k *known, own *int64, r reading) bool {
+func (a *response) add(k *known, own *int64, r reading) bool {
 	job := a.job.config
 	a.scraped++
 	again := k.round == a.cache.round
@@ -260,7 +260,7 @@ func (a *answer) add(k *known, own *int64, r reading) bool {
 }
 
 // repeats notes a sample, and reports whether the answer had it before. Then the first one counts, as in Prometheus.
-func (a *answer) repeats(id sampleID) bool {
+func (a *response) repeats(id sampleID) bool {
 	if a.seen == nil {
 		return false
 	}
@@ -270,21 +270,21 @@ func (a *answer) repeats(id sampleID) bool {
 }
 
 // undo forgets what was appended: it is not stored.
-func (a *answer) undo() {
+func (a *response) undo() {
 	for _, k := range a.fresh {
 		k.tracked = false
 	}
 }
 
 // refuse counts a sample that cannot be stored; the others are.
-func (a *answer) refuse(k *known, why error) {
+func (a *response) refuse(k *known, why error) {
 	if a.refused++; a.refusal == nil {
 		a.refusal = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), why)
 	}
 }
 
 // exemplars returns those of the current sample. Those of native histograms need times.
-func (a *answer) exemplars(p textparse.Parser, at int64, isHistogram bool) (list []exemplar.Exemplar) {
+func (a *response) exemplars(p textparse.Parser, at int64, isHistogram bool) (list []exemplar.Exemplar) {
 	for p.Exemplar(&a.next) {
 		e := a.next
 		a.next = exemplar.Exemplar{}
@@ -307,7 +307,7 @@ func isPartOf(series, family string) bool {
 }
 
 // label returns the labels under which a series is stored. Without any it is dropped.
-func (a *answer) label(own labels.Labels) (labels.Labels, error) {
+func (a *response) label(own labels.Labels) (labels.Labels, error) {
 	job := a.job.config
 	b := labels.NewBuilder(own)
 	var moved []labels.Label

@@ -121,27 +121,27 @@ func accepted(protocols []config.ScrapeProtocol, escaping model.EscapingScheme) 
 func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, share Share, err error) {
 	ctx, cut := context.WithCancel(ctx)
 	defer cut()
-	answer, err := f.client.Do(f.request.WithContext(ctx))
+	response, err := f.client.Do(f.request.WithContext(ctx))
 	if err != nil {
 		return "", nil, err
 	}
 	defer func() {
-		_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 64<<10)) // so that the connection can be used again
-		_ = answer.Body.Close()
+		_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // so that the connection can be used again
+		_ = response.Body.Close()
 	}()
-	if answer.StatusCode != http.StatusOK {
-		return "", nil, fmt.Errorf("server returned HTTP status %s", answer.Status)
+	if response.StatusCode != http.StatusOK {
+		return "", nil, fmt.Errorf("server returned HTTP status %s", response.Status)
 	}
 	share, free := f.room(cut)
 	if !free {
 		return "", nil, errMemory
 	}
-	var from io.Reader = answer.Body
-	if answer.Header.Get("Content-Encoding") == "gzip" {
+	var from io.Reader = response.Body
+	if response.Header.Get("Content-Encoding") == "gzip" {
 		if f.compressed == nil {
 			f.compressed = new(gzip.Reader)
 		}
-		if err := f.compressed.Reset(answer.Body); err != nil {
+		if err := f.compressed.Reset(response.Body); err != nil {
 			return "", share, err
 		}
 		from = f.compressed
@@ -150,7 +150,7 @@ func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType st
 		return "", share, err
 	}
 	f.last = into.Len()
-	return answer.Header.Get("Content-Type"), share, nil
+	return response.Header.Get("Content-Type"), share, nil
 }
 
 // chunk is a part of a body that is longer than expected.

@@ -7,7 +7,7 @@ import (
 )
 
 // coarsen merges buckets of a native histogram until it satisfies the job's limits.
-func (a *answer) coarsen(h *histogram.Histogram, fh *histogram.FloatHistogram) error {
+func (a *response) coarsen(h *histogram.Histogram, fh *histogram.FloatHistogram) error {
 	job := a.job.config
 	finest, most := finestSchema(job.NativeHistogramMinBucketFactor), int(job.NativeHistogramBucketLimit)
 	schema, buckets, reduce := func() int32 { return fh.Schema }, func() int { return len(fh.PositiveBuckets) + len(fh.NegativeBuckets) }, fh.ReduceResolution

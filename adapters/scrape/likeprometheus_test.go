@@ -102,11 +102,11 @@ func (room) End() bool                      { return true }
 func (room) Close()                         {}
 
 // exporter answers a text after the other, and the last one for ever.
-func exporter(t *testing.T, contentType string, answers ...string) http.Handler {
+func exporter(t *testing.T, contentType string, results ...string) http.Handler {
 	t.Helper()
 	var asked atomic.Int32
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		text := answers[min(int(asked.Add(1)), len(answers))-1]
+		text := results[min(int(asked.Add(1)), len(results))-1]
 		if text == "broken" {
 			w.WriteHeader(http.StatusInternalServerError)
 			return

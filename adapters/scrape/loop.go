@@ -201,7 +201,7 @@ func (l *loop) leave() {
 func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
 	size = l.body.Len()
 	to = appender(true)
-	a := &answer{found: l.found, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
+	a := &response{found: l.found, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
 	l.cache.begin()
 	if err = failed; err == nil && size > 0 {
 		err = a.read(l.body.Bytes(), contentType)

@@ -30,22 +30,22 @@ func (r recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	return reply, err
 }
 
-// questions are Questions whose refusals are counted.
-type questions struct {
-	inbound.Questions
+// queries are Queries whose refusals are counted.
+type queries struct {
+	inbound.Queries
 	telemetry *Telemetry
 }
 
-// Questions returns next with the queries counted that it refused for being too large, by error code.
-func (t *Telemetry) Questions(next inbound.Questions) inbound.Questions {
-	return questions{next, t}
+// Queries returns next with the queries counted that it refused for being too large, by error code.
+func (t *Telemetry) Queries(next inbound.Queries) inbound.Queries {
+	return queries{next, t}
 }
 
-// Aggregate implements inbound.Questions.
-func (q questions) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
-	answer, err := q.Questions.Aggregate(ctx, req)
+// Aggregate implements inbound.Queries.
+func (q queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+	result, err := q.Queries.Aggregate(ctx, req)
 	if f := fault.From(err); err != nil && f.Kind() == fault.Unprocessable {
 		q.telemetry.Counter(QueriesRefused, f.Code()).Inc()
 	}
-	return answer, err
+	return result, err
 }

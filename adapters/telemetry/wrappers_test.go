@@ -71,18 +71,18 @@ func TestSnapshotBytesAreCounted(t *testing.T) {
 
 func TestRequestsAreCounted(t *testing.T) {
 	tel, control, ctx := New("test"), gomock.NewController(t), t.Context()
-	deletions, queries := inboundmock.NewMockRecorder(control), inboundmock.NewMockQuestions(control)
+	deletions, queries := inboundmock.NewMockRecorder(control), inboundmock.NewMockQueries(control)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, nil)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, errDisk)
-	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Answer{}, aggregate.ErrTooManyGroups)
-	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Answer{}, errDisk)
+	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, aggregate.ErrTooManyGroups)
+	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, errDisk)
 	for _, want := range []error{nil, errDisk} {
 		if _, err := tel.Recorder(deletions).Delete(ctx, inbound.DeleteRequest{}); !errors.Is(err, want) {
 			t.Errorf("Delete=%v, want %v", err, want)
 		}
 	}
 	for _, want := range []error{aggregate.ErrTooManyGroups, errDisk} {
-		if _, err := tel.Questions(queries).Aggregate(ctx, inbound.AggregateRequest{}); !errors.Is(err, want) {
+		if _, err := tel.Queries(queries).Aggregate(ctx, inbound.AggregateRequest{}); !errors.Is(err, want) {
 			t.Errorf("Aggregate=%v, want %v", err, want)
 		}
 	}

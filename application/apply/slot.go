@@ -88,16 +88,16 @@ func (m *machine) eachValue(ctx context.Context, series []outbound.SeriesSample,
 	if err != nil {
 		return err
 	}
-	answer, err := m.read(ctx, q)
+	result, err := m.read(ctx, q)
 	if err != nil {
 		return err
 	}
 	for i, s := range series {
-		k := slices.IndexFunc(answer[i], func(f rawdata.Series) bool { return f.Series.Key() == s.Series.Key() }) // others have more tags
+		k := slices.IndexFunc(result[i], func(f rawdata.Series) bool { return f.Series.Key() == s.Series.Key() }) // others have more tags
 		if k < 0 {
 			continue
 		}
-		for _, c := range answer[i][k].Columns {
+		for _, c := range result[i][k].Columns {
 			for n, value := range c.Values() {
 				if !metric.IsStale(value) {
 					s.At, s.Value = metric.Timestamp(c.At(n)), value
@@ -116,13 +116,13 @@ const (
 )
 
 // read tries again after errors that may pass, as when queries have all of the memory.
-func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Answer, error) {
+func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
 	for {
-		answer, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
+		result, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
 		if err == nil || m.timer == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
-			return answer, err
+			return result, err
 		}
 		select {
 		case <-ctx.Done():

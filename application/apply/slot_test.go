@@ -77,12 +77,12 @@ func (s *scraped) want(key string, want ...string) {
 	s.t.Helper()
 	series, _ := metric.ParseSeriesKey(key)
 	q, _ := rawdata.NewQuery(rawdata.Selector{Metric: series.Name()})
-	answer, err := s.store.ReadSamples(context.Background(), []shard.ID{0}, q)
+	result, err := s.store.ReadSamples(context.Background(), []shard.ID{0}, q)
 	if err != nil {
 		s.t.Fatalf("read: %v", err)
 	}
 	var got []string
-	for _, found := range slices.DeleteFunc(answer[0], func(f rawdata.Series) bool { return f.Series.Key() != key }) {
+	for _, found := range slices.DeleteFunc(result[0], func(f rawdata.Series) bool { return f.Series.Key() != key }) {
 		for _, c := range found.Columns {
 			for i, value := range c.Values() {
 				got = append(got, fmt.Sprint(c.At(i), "=", value))
@@ -122,7 +122,7 @@ type busy struct {
 
 func (*busy) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
-func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 	if b.failures--; b.failures >= 0 {
 		return nil, fault.New(fault.Exhausted, "query_memory", "")
 	}

@@ -39,7 +39,7 @@ func (c catalogue) ListSeries(_ context.Context, req inbound.ListRequest) (inbou
 
 // counted counts the lists that are asked for.
 type counted struct {
-	inbound.Questions
+	inbound.Queries
 	catalogue
 
 	asked int
@@ -63,7 +63,7 @@ func part(t *testing.T, list ...metric.Matcher) metric.Part {
 func TestListingsByName(t *testing.T) {
 	stored := &counted{catalogue: catalogue{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}}
 	upgraded := true
-	q := authz.NewQuestions(stored, func() bool { return upgraded })
+	q := authz.NewQueries(stored, func() bool { return upgraded })
 	reads := part(t, metric.Matcher{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}})
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: reads})
 	f := func(kind metric.ListingKind, limit int, truncated bool, want ...string) {

@@ -8,7 +8,7 @@ import (
 )
 
 // TryNotifying implements inbound.Notifications.
-func (a *Administration) TryNotifying(ctx context.Context) ([]notification.Answer, error) {
+func (a *Administration) TryNotifying(ctx context.Context) ([]notification.Response, error) {
 	return ask(ctx, a.next.Notifications.TryNotifying)
 }
 

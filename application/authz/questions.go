@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-var _ inbound.Questions = (*Questions)(nil)
+var _ inbound.Queries = (*Queries)(nil)
 
 // errWhole refuses what concerns all series.
 var errWhole = fault.New(fault.Forbidden, "missing_scope", "this request is about all series, and the token is for a part of them; use one without a pattern")
@@ -23,20 +23,20 @@ var errNames = fault.New(fault.Unavailable, "format_level",
 	"some nodes may run an earlier version, which cannot list by names as the token's pattern needs it; once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
-// Questions asks only about series that the caller may read. Others are as if they did not exist.
-type Questions struct {
-	inbound.Questions
+// Queries asks only about series that the caller may read. Others are as if they did not exist.
+type Queries struct {
+	inbound.Queries
 	listsNames func() bool
 }
 
-// NewQuestions returns the port in front of next. listsNames reports whether all members read listings that choose metrics by their
+// NewQueries returns the port in front of next. listsNames reports whether all members read listings that choose metrics by their
 // names.
-func NewQuestions(next inbound.Questions, listsNames func() bool) *Questions {
-	return &Questions{Questions: next, listsNames: listsNames}
+func NewQueries(next inbound.Queries, listsNames func() bool) *Queries {
+	return &Queries{Queries: next, listsNames: listsNames}
 }
 
-// Aggregate implements inbound.Questions.
-func (q *Questions) Aggregate(ctx context.Context, req inbound.AggregateRequest) (none aggregate.Answer, err error) {
+// Aggregate implements inbound.Queries.
+func (q *Queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (none aggregate.Result, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if err := q.exists(ctx, part, req); err != nil {
 			return none, err
@@ -45,11 +45,11 @@ func (q *Questions) Aggregate(ctx context.Context, req inbound.AggregateRequest)
 			return none, err
 		}
 	}
-	return q.Questions.Aggregate(ctx, req)
+	return q.Queries.Aggregate(ctx, req)
 }
 
 // exists returns the error for a metric without series, unless some are in part.
-func (q *Questions) exists(ctx context.Context, part metric.Part, req inbound.AggregateRequest) error {
+func (q *Queries) exists(ctx context.Context, part metric.Part, req inbound.AggregateRequest) error {
 	ctx, release := context.WithCancel(ctx) // which releases the memory of the listing
 	defer release()
 	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics, Limit: 1})
@@ -59,59 +59,59 @@ func (q *Questions) exists(ctx context.Context, part metric.Part, req inbound.Ag
 	if err != nil {
 		return err
 	}
-	found, err := q.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: req.Requirement})
+	found, err := q.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: req.Requirement})
 	if err == nil && len(found.Items) == 0 {
 		err = query.NotFound(req.Query.Metric(), metric.Matchers{})
 	}
 	return err
 }
 
-// Latest implements inbound.Questions.
-func (q *Questions) Latest(ctx context.Context, req inbound.LatestRequest) (none metric.Sample, err error) {
+// Latest implements inbound.Queries.
+func (q *Queries) Latest(ctx context.Context, req inbound.LatestRequest) (none metric.Sample, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Matchers, err = part.Select(req.Metric, req.Matchers); err != nil {
 			return none, err
 		}
 	}
-	return q.Questions.Latest(ctx, req)
+	return q.Queries.Latest(ctx, req)
 }
 
-// Samples implements inbound.Questions.
-func (q *Questions) Samples(ctx context.Context, req inbound.SamplesRequest) (answer rawdata.Answer, release func(), err error) {
+// Samples implements inbound.Queries.
+func (q *Queries) Samples(ctx context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Query, err = req.Query.OfPart(part); err != nil {
 			return nil, nil, err
 		}
 	}
-	return q.Questions.Samples(ctx, req)
+	return q.Queries.Samples(ctx, req)
 }
 
-// SamplesPage implements inbound.Questions.
-func (q *Questions) SamplesPage(ctx context.Context, req inbound.PageRequest) (page inbound.Page, release func(), err error) {
+// SamplesPage implements inbound.Queries.
+func (q *Queries) SamplesPage(ctx context.Context, req inbound.PageRequest) (page inbound.Page, release func(), err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Selector, err = req.Selector.OfPart(part); err != nil {
 			return page, nil, err
 		}
 	}
-	return q.Questions.SamplesPage(ctx, req)
+	return q.Queries.SamplesPage(ctx, req)
 }
 
-// Sweep implements inbound.Questions.
-func (q *Questions) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, err error) {
+// Sweep implements inbound.Queries.
+func (q *Queries) Sweep(ctx context.Context, req inbound.SweepRequest) (result rangefunc.Result, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Query, err = req.Query.OfPart(part); err != nil {
 			return nil, err
 		}
 	}
-	return q.Questions.Sweep(ctx, req)
+	return q.Queries.Sweep(ctx, req)
 }
 
-// ListSeries implements inbound.Questions. It refuses rankings, which count all series.
-func (q *Questions) ListSeries(ctx context.Context, req inbound.ListRequest) (none inbound.Listed, err error) {
+// ListSeries implements inbound.Queries. It refuses rankings, which count all series.
+func (q *Queries) ListSeries(ctx context.Context, req inbound.ListRequest) (none inbound.Listed, err error) {
 	part, asked := inbound.PermissionOf(ctx).Reads, req.Listing
 	switch {
 	case part.IsAll():
-		return q.Questions.ListSeries(ctx, req)
+		return q.Queries.ListSeries(ctx, req)
 	case asked.IsRanking():
 		return none, errWhole
 	case asked.Metric().IsZero() && part.ChoosesNames() && !q.listsNames():
@@ -120,5 +120,5 @@ func (q *Questions) ListSeries(ctx context.Context, req inbound.ListRequest) (no
 	if req.Listing, err = asked.Within(part, asked.Metric()); err != nil {
 		return none, err
 	}
-	return q.Questions.ListSeries(ctx, req)
+	return q.Queries.ListSeries(ctx, req)
 }

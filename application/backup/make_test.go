@@ -19,7 +19,7 @@ import (
 
 // nodes are the replicas of one shard, by node: what each answers.
 type nodes struct {
-	answers map[string]error
+	results map[string]error
 	asked   []string
 	ending  error // of the data, once a part of it was read
 }
@@ -38,7 +38,7 @@ func (n node) TakeSnapshot(_ context.Context, _ shard.ID, use func(outbound.Shar
 
 func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) error) error {
 	n.asked = append(n.asked, node)
-	if err := n.answers[node]; err != nil {
+	if err := n.results[node]; err != nil {
 		return err
 	}
 	made := outbound.ShardSnapshot{State: outbound.AppliedState{Index: 7}, Samples: 3, Bytes: 4}
@@ -117,12 +117,12 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 
 func TestAnotherReplicaHelps(t *testing.T) {
 	down := fault.New(fault.Unavailable, "node_unreachable", "it is down")
-	n := &nodes{answers: map[string]error{"a": down, "c": down}}
+	n := &nodes{results: map[string]error{"a": down, "c": down}}
 	m, to := newMaker(t, n, nil)
 	if err := m.WriteBackup(t.Context(), io.Discard); err != nil || to.finished == nil || len(n.asked) != 3 {
 		t.Errorf("err=%v after asking %v, want the copy of the third", err, n.asked)
 	}
-	n.answers["b"] = errors.New("a disk at /somewhere")
+	n.results["b"] = errors.New("a disk at /somewhere")
 	err := m.WriteBackup(t.Context(), io.Discard)
 	if f := fault.From(err); f.Code() != "no_replica" || !strings.Contains(f.Message(), "it is down") || strings.Contains(f.Message(), "somewhere") {
 		t.Errorf("err=%v, want no_replica with the reasons that are meant for clients", err)

@@ -374,18 +374,18 @@ func TestASingleNodeStaysOne(t *testing.T) {
 // contested is a node whose proposals meet an answer that its view did not foresee.
 type contested struct {
 	*paperNode
-	answer error
+	result error
 }
 
-func (c contested) At(id cluster.NodeID) outbound.Node { return refusing{c.paperNode.At(id), c.answer} }
+func (c contested) At(id cluster.NodeID) outbound.Node { return refusing{c.paperNode.At(id), c.result} }
 
 // refusing is a node that answers every proposal with an error.
 type refusing struct {
 	outbound.Node
-	answer error
+	result error
 }
 
-func (r refusing) ProposeMeta(context.Context, []byte) ([]byte, error) { return nil, r.answer }
+func (r refusing) ProposeMeta(context.Context, []byte) ([]byte, error) { return nil, r.result }
 
 func (c contested) admin() *admin.Service { return c.adminThrough(c) }
 

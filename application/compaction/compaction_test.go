@@ -501,9 +501,9 @@ func TestFlushOnRequestEnds(t *testing.T) {
 			t.Fatalf("Flush=%v, want the end of its time", err)
 		}
 		const more = 100
-		answers := make(chan error, more)
+		results := make(chan error, more)
 		for range more {
-			go func() { answers <- r.Flush(t.Context()) }()
+			go func() { results <- r.Flush(t.Context()) }()
 		}
 		synctest.Wait()
 		if err := r.stop(); err != nil {
@@ -511,7 +511,7 @@ func TestFlushOnRequestEnds(t *testing.T) {
 		}
 		refused := 0
 		for range more {
-			err := <-answers
+			err := <-results
 			if err == nil {
 				t.Fatal("a flush that was cut off succeeded")
 			}

@@ -20,8 +20,8 @@ type page struct {
 }
 
 type chart struct {
-	Title     string `json:"title"`
-	Questions string `json:"questions"`
+	Title   string `json:"title"`
+	Queries string `json:"questions"`
 }
 
 // Keeper implements inbound.Dashboards.
@@ -96,9 +96,9 @@ func check(charts []inbound.Chart) error {
 		if len(c.Title) > inbound.ChartTitleBytesMax {
 			return fault.Field(fmt.Sprintf("charts[%d].title", i), "is too long", fmt.Sprintf("at most %d bytes", inbound.ChartTitleBytesMax))
 		}
-		if c.Questions == "" || len(c.Questions) > inbound.ChartQuestionsBytesMax {
+		if c.Queries == "" || len(c.Queries) > inbound.ChartQueriesBytesMax {
 			return fault.Field(fmt.Sprintf("charts[%d].questions", i), "is missing or too long",
-				fmt.Sprintf("what the console has in its address behind #/explore?, such as metric=load&by=host, of at most %d bytes", inbound.ChartQuestionsBytesMax))
+				fmt.Sprintf("what the console has in its address behind #/explore?, such as metric=load&by=host, of at most %d bytes", inbound.ChartQueriesBytesMax))
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ func (o *one) Put(_ context.Context, d outbound.Document) (outbound.Document, er
 func TestWhatIsKeptComesBack(t *testing.T) {
 	o := &one{}
 	k := dashboards.New(o)
-	d := inbound.Dashboard{Name: "team", Charts: []inbound.Chart{{Title: "Load <b>", Questions: "metric=load&by=host"}, {Questions: "metric=ü"}}}
+	d := inbound.Dashboard{Name: "team", Charts: []inbound.Chart{{Title: "Load <b>", Queries: "metric=load&by=host"}, {Queries: "metric=ü"}}}
 	kept, err := k.SetDashboard(t.Context(), d)
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func TestWhatIsKeptComesBack(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	k := dashboards.New(&one{})
-	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Questions: strings.Repeat("x", inbound.ChartQuestionsBytesMax)}
+	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x", inbound.ChartQueriesBytesMax)}
 	set := func(change func(*inbound.Dashboard)) error {
 		d := inbound.Dashboard{Name: "x", Charts: make([]inbound.Chart, inbound.DashboardChartsMax)}
 		for i := range d.Charts {
@@ -77,8 +77,8 @@ func TestLimits(t *testing.T) {
 	for what, change := range map[string]func(*inbound.Dashboard){
 		"charts":       func(d *inbound.Dashboard) { d.Charts = append(d.Charts, chart) },
 		"title":        func(d *inbound.Dashboard) { d.Charts[1].Title += "x" },
-		"questions":    func(d *inbound.Dashboard) { d.Charts[1].Questions += "x" },
-		"no questions": func(d *inbound.Dashboard) { d.Charts[1].Questions = "" },
+		"questions":    func(d *inbound.Dashboard) { d.Charts[1].Queries += "x" },
+		"no questions": func(d *inbound.Dashboard) { d.Charts[1].Queries = "" },
 	} {
 		if err := set(change); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("%s: %v, want it refused", what, err)

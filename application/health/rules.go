@@ -274,9 +274,9 @@ func TokenEnds(now time.Time, ends []TokenEnd) string {
 }
 
 // NotificationsFail judges what receivers of notifications answered last; nil: they took them.
-func NotificationsFail(answers []error) string {
+func NotificationsFail(results []error) string {
 	var reasons []string
-	for _, err := range answers {
+	for _, err := range results {
 		if err != nil {
 			reasons = append(reasons, fault.From(err).Message())
 		}

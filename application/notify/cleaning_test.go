@@ -92,7 +92,7 @@ func TestOldStatesAreDeleted(t *testing.T) {
 		var trusted atomic.Int64
 		trusted.Store(time.Now().UnixMicro())
 		node := notify.New(notify.Config{
-			Ledger: &notify.Ledger{Recorder: states, Questions: states, Clock: c}, Leads: func(rule.Key) bool { return true },
+			Ledger: &notify.Ledger{Recorder: states, Queries: states, Clock: c}, Leads: func(rule.Key) bool { return true },
 			Clock: c, Timer: c, Times: func() outbound.Times {
 				times := c.times()
 				times.Retention.At = metric.Timestamp(trusted.Load())

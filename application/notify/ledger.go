@@ -40,9 +40,9 @@ func (e entry) open() bool { return e.Phase == notification.Owed || e.Phase == n
 
 // Ledger stores how far the notices of each alert have come.
 type Ledger struct {
-	Recorder  inbound.Recorder
-	Questions inbound.Questions
-	Clock     outbound.Clock
+	Recorder inbound.Recorder
+	Queries  inbound.Queries
+	Clock    outbound.Clock
 }
 
 // identify returns labels as one text.
@@ -95,7 +95,7 @@ func (l *Ledger) read(ctx context.Context, about subject) (map[subject]entry, er
 	if err != nil {
 		return nil, err
 	}
-	answer, release, err := l.Questions.Samples(ctx, inbound.SamplesRequest{Query: query})
+	result, release, err := l.Queries.Samples(ctx, inbound.SamplesRequest{Query: query})
 	if fault.KindOf(err) == fault.NotFound {
 		return map[subject]entry{}, nil
 	}
@@ -104,7 +104,7 @@ func (l *Ledger) read(ctx context.Context, about subject) (map[subject]entry, er
 	}
 	defer release()
 	entries := map[subject]entry{}
-	for _, series := range answer[0] {
+	for _, series := range result[0] {
 		tags := series.Series.Tags()
 		var s subject
 		s.group.File, _ = tags.Get(fileTag)

@@ -33,7 +33,7 @@ func (c clock) times() outbound.Times {
 
 // store is what all nodes share: the newest sample of each series.
 type store struct {
-	inbound.Questions
+	inbound.Queries
 	sync.Mutex
 	newest map[string]metric.Sample
 	down   atomic.Bool
@@ -65,21 +65,21 @@ func (s *store) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.De
 	return inbound.DeleteReply{}, nil
 }
 
-func (s *store) Samples(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+func (s *store) Samples(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	s.Lock()
 	defer s.Unlock()
 	if s.down.Load() {
 		return nil, nil, errDown
 	}
-	answer := make(rawdata.Answer, 1)
+	result := make(rawdata.Result, 1)
 	for _, one := range s.newest {
 		if req.Query.Selectors()[0].Matchers.Match(one.Series().Tags()) {
-			answer[0] = append(answer[0], rawdata.Series{
+			result[0] = append(result[0], rawdata.Series{
 				Series: one.Series(), Columns: []rawdata.Column{rawdata.NewColumn([]int64{int64(one.Timestamp())}, []float64{one.Value()})},
 			})
 		}
 	}
-	return answer, func() {}, nil
+	return result, func() {}, nil
 }
 
 // receiver is a webhook that notes what it takes.
@@ -135,9 +135,9 @@ func (s *silent) Send(notices []notification.Notice) {
 	defer s.Unlock()
 	s.got = append(s.got, notices...)
 }
-func (s *silent) Try(context.Context, notification.Notice) []notification.Answer { return nil }
-func (s *silent) Count() int                                                     { return 0 }
-func (s *silent) Failing() []notification.Answer                                 { return nil }
+func (s *silent) Try(context.Context, notification.Notice) []notification.Response { return nil }
+func (s *silent) Count() int                                                       { return 0 }
+func (s *silent) Failing() []notification.Response                                 { return nil }
 
 // world is a cluster whose nodes share a store and a receiver.
 type world struct {
@@ -183,7 +183,7 @@ func (w *world) takeOver() {
 	me := w.leader
 	c := clock{w.began}
 	w.node = notify.New(notify.Config{
-		Alertmanagers: w.managers, Webhook: w.webhook, Ledger: &notify.Ledger{Recorder: w.store, Questions: w.store, Clock: c},
+		Alertmanagers: w.managers, Webhook: w.webhook, Ledger: &notify.Ledger{Recorder: w.store, Queries: w.store, Clock: c},
 		Leads: func(rule.Key) bool { w.mu.Lock(); defer w.mu.Unlock(); return w.leader == me },
 		Removed: func() func(rule.Key) bool {
 			w.mu.Lock()

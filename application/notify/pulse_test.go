@@ -67,9 +67,9 @@ type broken struct {
 }
 
 func (b *broken) Count() int { return 2 }
-func (b *broken) Failing() []notification.Answer {
-	down := notification.Answer{Err: fault.New(fault.Unavailable, "test", "down")}
-	return []notification.Answer{down, down}[:b.failing]
+func (b *broken) Failing() []notification.Response {
+	down := notification.Response{Err: fault.New(fault.Unavailable, "test", "down")}
+	return []notification.Response{down, down}[:b.failing]
 }
 
 // TestPulseReportsFailedCalls has an address that rejects the calls of the first minute.

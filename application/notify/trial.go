@@ -16,7 +16,7 @@ var ErrNoReceiver = fault.New(fault.Conflict, "no_receiver",
 	"alerts are sent to nobody: set ALERT_WEBHOOK_URL, or name Alertmanagers in PROMETHEUS_CONFIG")
 
 // TryNotifying sends a test alert from this node, as outbound.Node.TestAlert describes.
-func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Answer, error) {
+func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Response, error) {
 	now := n.c.Clock.Now().UTC().Truncate(time.Millisecond)
 	identity := map[string]string{"alertname": "TestAlert", "severity": "none"}
 	labels, wanted := n.c.Complete(identity)
@@ -27,12 +27,12 @@ func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Answer, err
 		Group: "test", Identity: identity, Labels: labels, Fired: now, Until: now.Add(trialLasts), Source: n.c.Source("vector(1)"),
 		Annotations: map[string]string{"summary": "This is a test of notifications: nothing is wrong."},
 	}
-	answers := n.c.Alertmanagers.Try(ctx, one)
+	results := n.c.Alertmanagers.Try(ctx, one)
 	if n.c.Webhook != nil {
-		answers = append(answers, notification.Answer{Receiver: "the webhook", Err: n.c.Webhook.Post(ctx, one)})
+		results = append(results, notification.Response{Receiver: "the webhook", Err: n.c.Webhook.Post(ctx, one)})
 	}
-	if len(answers) == 0 {
+	if len(results) == 0 {
 		return nil, ErrNoReceiver
 	}
-	return answers, nil
+	return results, nil
 }

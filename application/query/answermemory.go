@@ -20,7 +20,7 @@ const (
 	roomWaitMax = 2 * time.Second
 )
 
-// ErrTableTooLarge is the error of a question that needs more memory than a node's AnswerMemory has, ErrNoRoom of one that needs
+// ErrTableTooLarge is the error of a question that needs more memory than a node's ResultMemory has, ErrNoRoom of one that needs
 // memory which other questions use.
 var (
 	ErrTableTooLarge = fault.New(fault.Unprocessable, "question_too_large",
@@ -29,9 +29,9 @@ var (
 		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").WithRetryAfter(retryAfter)
 )
 
-// AnswerMemory is the memory that the tables of all questions on a node share, from when they are computed until their answers
+// ResultMemory is the memory that the tables of all questions on a node share, from when they are computed until their answers
 // are sent. It is safe for concurrent use.
-type AnswerMemory struct {
+type ResultMemory struct {
 	most int64
 	mu   struct {
 		sync.Mutex
@@ -40,16 +40,16 @@ type AnswerMemory struct {
 	}
 }
 
-// NewAnswerMemory returns memory of so many bytes, of which nothing is taken.
-func NewAnswerMemory(bytes int64) *AnswerMemory {
-	r := &AnswerMemory{most: bytes}
+// NewResultMemory returns memory of so many bytes, of which nothing is taken.
+func NewResultMemory(bytes int64) *ResultMemory {
+	r := &ResultMemory{most: bytes}
 	r.mu.free = bytes
 	return r
 }
 
 // reservation is what one question holds of it.
 type reservation struct {
-	pool *AnswerMemory
+	pool *ResultMemory
 	held int64 // both under the pool's lock
 	used int64
 }
@@ -57,7 +57,7 @@ type reservation struct {
 var _ aggregate.Allowance = (*reservation)(nil)
 
 // allowance returns where a query takes memory from: given, or else a new reservation, which release closes.
-func (r *AnswerMemory) allowance(ctx context.Context, given aggregate.Allowance) (_ aggregate.Allowance, release func(), err error) {
+func (r *ResultMemory) allowance(ctx context.Context, given aggregate.Allowance) (_ aggregate.Allowance, release func(), err error) {
 	if given != nil {
 		return given, func() {}, nil
 	}
@@ -69,12 +69,12 @@ func (r *AnswerMemory) allowance(ctx context.Context, given aggregate.Allowance)
 }
 
 // open returns an empty reservation, for which it waits a little. It must be closed.
-func (r *AnswerMemory) open(ctx context.Context) (*reservation, error) {
+func (r *ResultMemory) open(ctx context.Context) (*reservation, error) {
 	return r.openWith(ctx, shareBytesMin)
 }
 
 // openWith is open for a question that will need about so many bytes.
-func (r *AnswerMemory) openWith(ctx context.Context, bytes int64) (*reservation, error) {
+func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation, error) {
 	s := &reservation{pool: r}
 	wait := s.grow(bytes)
 	if wait == nil {

@@ -18,9 +18,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestTenLargeQuestionsShareOneRoom asks ten questions that each need a third of the memory there is, and holds on to
+// TestTenLargeQueriesShareOneRoom asks ten questions that each need a third of the memory there is, and holds on to
 // their answers: as many get one as fit, whatever their answers are made of.
-func TestTenLargeQuestionsShareOneRoom(t *testing.T) {
+func TestTenLargeQueriesShareOneRoom(t *testing.T) {
 	const groups = 50_000 // some 20 MB
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).AnyTimes().DoAndReturn(
@@ -42,13 +42,13 @@ func TestTenLargeQuestionsShareOneRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var answers []aggregate.Answer
+	var results []aggregate.Result
 	ask := func() error {
-		answer, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Question: aggregate.Question{Query: grouped, Aggregations: aggregate.DefaultAggregations(), Limit: 1}, Requirement: none,
+		result, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
+			Request: aggregate.Request{Query: grouped, Aggregations: aggregate.DefaultAggregations(), Limit: 1}, Requirement: none,
 		})
 		if err == nil {
-			answers = append(answers, answer)
+			results = append(results, result)
 		}
 		return err
 	}
@@ -57,11 +57,11 @@ func TestTenLargeQuestionsShareOneRoom(t *testing.T) {
 			wantFault(t, err, fault.Exhausted, "question_memory")
 		}
 	}
-	if len(answers) != 3 {
-		t.Errorf("%d questions of some 20 MB each were answered within %d bytes, want 3", len(answers), poolBytes)
+	if len(results) != 3 {
+		t.Errorf("%d questions of some 20 MB each were answered within %d bytes, want 3", len(results), poolBytes)
 	}
-	for i := range answers {
-		answers[i].Release()
+	for i := range results {
+		results[i].Release()
 	}
 	if err := ask(); err != nil {
 		t.Errorf("after the others were read: %v", err)
@@ -94,7 +94,7 @@ func TestListingsShareTheRoom(t *testing.T) {
 	})
 }
 
-func TestQuestionsLargerThanTheRoomAreRefused(t *testing.T) {
+func TestQueriesLargerThanTheRoomAreRefused(t *testing.T) {
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
@@ -107,9 +107,9 @@ func TestQuestionsLargerThanTheRoomAreRefused(t *testing.T) {
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
 }
 
-// TestQuestionsWaitALittleForMemory fills the pool: of two that come then, one is refused after a while, and the
+// TestQueriesWaitALittleForMemory fills the pool: of two that come then, one is refused after a while, and the
 // other, which comes later, is answered once there is room.
-func TestQuestionsWaitALittleForMemory(t *testing.T) {
+func TestQueriesWaitALittleForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		release := make(chan struct{})
@@ -122,8 +122,8 @@ func TestQuestionsWaitALittleForMemory(t *testing.T) {
 		r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).After(first.Call).Return(tableOf(1), nil)
 		done := make(chan error)
 		ask := func() {
-			answer, err := r.aggregate(t.Context(), none)
-			answer.Release()
+			result, err := r.aggregate(t.Context(), none)
+			result.Release()
 			done <- err
 		}
 		go ask()

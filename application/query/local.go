@@ -25,12 +25,12 @@ const ComputingMax = 16
 type Local struct {
 	replicas  outbound.Replication
 	store     outbound.ShardReader
-	pool      *AnswerMemory
+	pool      *ResultMemory
 	computing chan struct{}
 }
 
 // NewLocal returns a reader of this node's replicas. Tables for other nodes take memory of pool.
-func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *AnswerMemory) *Local {
+func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *ResultMemory) *Local {
 	return &Local{replicas: replicas, store: store, pool: pool, computing: make(chan struct{}, ComputingMax)}
 }
 
@@ -51,7 +51,7 @@ func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate
 }
 
 // Samples implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (answer rawdata.Answer, err error) {
+func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (result rawdata.Result, err error) {
 	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return nil, err
@@ -59,14 +59,14 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 	defer release()
 	q = q.Within(memory)
 	err = l.run(ctx, read, func() (err error) {
-		answer, err = l.store.ReadSamples(ctx, read.Shards, q)
+		result, err = l.store.ReadSamples(ctx, read.Shards, q)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
 // Sweep implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (answer rangefunc.Answer, err error) {
+func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
 	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return nil, err
@@ -74,10 +74,10 @@ func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Qu
 	defer release()
 	q = q.Within(memory)
 	err = l.run(ctx, read, func() (err error) {
-		answer, err = l.store.Sweep(ctx, read.Shards, q)
+		result, err = l.store.Sweep(ctx, read.Shards, q)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
 // Latest implements outbound.ShardQuerier, with the same errors as Partials.

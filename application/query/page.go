@@ -29,7 +29,7 @@ const (
 	pageExcess = 4
 )
 
-// SamplesPage implements inbound.Questions, with the same errors as Aggregate. It counts samples by window until it knows
+// SamplesPage implements inbound.Queries, with the same errors as Aggregate. It counts samples by window until it knows
 // where the page ends, and then reads what is before.
 func (s *Service) SamplesPage(ctx context.Context, req inbound.PageRequest) (page inbound.Page, release func(), err error) {
 	all := req.Selector.Range
@@ -45,11 +45,11 @@ func (s *Service) SamplesPage(ctx context.Context, req inbound.PageRequest) (pag
 	if err != nil {
 		return page, nil, err
 	}
-	answer, release, err := s.Samples(ctx, inbound.SamplesRequest{Query: q, Requirement: req.Requirement})
+	result, release, err := s.Samples(ctx, inbound.SamplesRequest{Query: q, Requirement: req.Requirement})
 	if err != nil {
 		return page, nil, err
 	}
-	page = cutPage(answer[0], from, req.Skip, req.Limit)
+	page = cutPage(result[0], from, req.Skip, req.Limit)
 	if !page.More && end < all.To() {
 		page.More, page.Next = true, end+1
 	}
@@ -118,11 +118,11 @@ func (f *pageFinder) count(level int, from, until metric.Timestamp) (counts []wi
 	if spec.Range, err = aggregate.NewTimeRange(&from, &until); err != nil {
 		return nil, err
 	}
-	question := aggregate.Question{Aggregations: []aggregate.Aggregation{aggregate.Count}}
-	if question.Query, err = aggregate.NewQuery(spec); err != nil {
+	query := aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Count}}
+	if query.Query, err = aggregate.NewQuery(spec); err != nil {
 		return nil, err
 	}
-	answer, err := f.service.Aggregate(f.ctx, inbound.AggregateRequest{Question: question, Requirement: f.req.Requirement})
+	result, err := f.service.Aggregate(f.ctx, inbound.AggregateRequest{Request: query, Requirement: f.req.Requirement})
 	var known *fault.Error
 	if errors.As(err, &known) && known.Kind() == fault.NotFound {
 		return nil, nil
@@ -130,8 +130,8 @@ func (f *pageFinder) count(level int, from, until metric.Timestamp) (counts []wi
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Release()
-	for r := answer.Read(); r.NextGroup(); {
+	defer result.Release()
+	for r := result.Read(); r.NextGroup(); {
 		for r.NextWindow() {
 			counts = append(counts, windowCount{start: r.Start, end: r.End, samples: int(r.Values[0].Number)})
 		}

@@ -55,20 +55,20 @@ func newPagedStore(tb testing.TB) *pagedStore {
 	ctrl := gomock.NewController(tb)
 	replicas := hosting(ctrl, placement)
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
-	pool := query.NewAnswerMemory(poolBytes)
+	pool := query.NewResultMemory(poolBytes)
 	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool)
 	return s
 }
 
 // ReadSamples implements outbound.ShardReader.
-func (s *countedStore) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
-	answer, err := s.Store.ReadSamples(ctx, shards, q)
-	for _, found := range answer {
+func (s *countedStore) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
+	result, err := s.Store.ReadSamples(ctx, shards, q)
+	for _, found := range result {
 		for i := range found {
 			s.read += found[i].Len()
 		}
 	}
-	return answer, err
+	return result, err
 }
 
 func (s *pagedStore) append(tb testing.TB, key string, times []int64, values []float64) {

@@ -25,7 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ inbound.Questions = (*Service)(nil)
+var _ inbound.Queries = (*Service)(nil)
 
 // Limits on queries.
 const (
@@ -55,7 +55,7 @@ var errCalendar = fault.New(fault.Unavailable, "format_level",
 type Service struct {
 	placement shard.Map
 	shards    outbound.ShardQuerier
-	pool      *AnswerMemory
+	pool      *ResultMemory
 	inFlight  chan struct{}
 
 	// OldNodes reports whether nodes of 03c388b may answer, which do not know aggregate.DetailLead and calendars; nil: none. Then
@@ -65,44 +65,44 @@ type Service struct {
 
 // New returns a service over the shards of placement. shards reads them on whatever node they are. Answers take their
 // memory from pool.
-func New(placement shard.Map, shards outbound.ShardQuerier, pool *AnswerMemory) *Service {
+func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory) *Service {
 	return &Service{placement: placement, shards: shards, pool: pool, inFlight: make(chan struct{}, InFlightMax)}
 }
 
-// Aggregate implements inbound.Questions. In addition to the errors of outbound.ShardQuerier it returns
+// Aggregate implements inbound.Queries. In addition to the errors of outbound.ShardQuerier it returns
 // Exhausted (query_limit, question_memory), Unprocessable (question_too_large), Timeout (query_timeout) and
 // Canceled (query_canceled).
-func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (answer aggregate.Answer, err error) {
+func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (result aggregate.Result, err error) {
 	err = s.run(ctx, func(ctx context.Context) error {
 		memory, err := s.pool.open(ctx)
 		if err != nil {
 			return err
 		}
-		if answer, err = s.answer(ctx, req, memory); err != nil {
+		if result, err = s.answer(ctx, req, memory); err != nil {
 			memory.close()
 			return err
 		}
-		answer.OnRelease(memory.close)
+		result.OnRelease(memory.close)
 		return nil
 	})
-	return answer, err
+	return result, err
 }
 
 // answer computes an answer; memory accounts for what it takes.
-func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Answer, error) {
-	question := req.Question
-	question.Query = question.Query.Within(memory)
-	if question.WithoutLead = s.OldNodes != nil && s.OldNodes(); question.WithoutLead {
-		if _, _, _, is := question.Query.Window().Calendar(); is {
-			return aggregate.Answer{}, errCalendar
+func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
+	query := req.Request
+	query.Query = query.Query.Within(memory)
+	if query.WithoutLead = s.OldNodes != nil && s.OldNodes(); query.WithoutLead {
+		if _, _, _, is := query.Query.Window().Calendar(); is {
+			return aggregate.Result{}, errCalendar
 		}
 	}
-	search := aggregate.NewSearch(question)
+	search := aggregate.NewSearch(query)
 	if err := s.search(ctx, search, memory, s.readOf(req.Query.Metric(), req.Requirement)); err != nil {
-		return aggregate.Answer{}, err
+		return aggregate.Result{}, err
 	}
 	if !search.Known() {
-		return aggregate.Answer{}, NotFound(req.Query.Metric(), metric.Matchers{})
+		return aggregate.Result{}, NotFound(req.Query.Metric(), metric.Matchers{})
 	}
 	return search.Answer()
 }
@@ -131,15 +131,15 @@ func (s *Service) search(ctx context.Context, search *aggregate.Search, memory *
 	}
 }
 
-// Samples implements inbound.Questions, with the same errors as Aggregate.
-func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (answer rawdata.Answer, release func(), err error) {
+// Samples implements inbound.Queries, with the same errors as Aggregate.
+func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
 	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
 		var memory aggregate.Allowance
 		if memory, release, err = s.pool.allowance(ctx, req.Query.Allowance()); err != nil {
 			return err
 		}
-		if answer, err = s.shards.Samples(ctx, read, req.Query.Within(memory)); err != nil {
+		if result, err = s.shards.Samples(ctx, read, req.Query.Within(memory)); err != nil {
 			release()
 		}
 		return err
@@ -147,20 +147,20 @@ func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (answ
 	if err != nil {
 		return nil, nil, err
 	}
-	return answer, release, nil
+	return result, release, nil
 }
 
-// Sweep implements inbound.Questions, with the same errors as Aggregate.
-func (s *Service) Sweep(ctx context.Context, req inbound.SweepRequest) (answer rangefunc.Answer, err error) {
+// Sweep implements inbound.Queries, with the same errors as Aggregate.
+func (s *Service) Sweep(ctx context.Context, req inbound.SweepRequest) (result rangefunc.Result, err error) {
 	read := s.readOfAll(req.Query.Samples(), req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) (err error) {
-		answer, err = s.shards.Sweep(ctx, read, req.Query)
+		result, err = s.shards.Sweep(ctx, read, req.Query)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
-// Reserve implements inbound.Questions.
+// Reserve implements inbound.Queries.
 func (s *Service) Reserve(ctx context.Context) (memory aggregate.Allowance, release func(), err error) {
 	return s.pool.allowance(ctx, nil)
 }
@@ -173,7 +173,7 @@ const (
 	stringBytes  = 16 // of a string without its text
 )
 
-// ListSeries implements inbound.Questions, with the same errors as Aggregate.
+// ListSeries implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
 	read := consistency.Read{Shards: s.placement.All(), Requirement: req.Requirement}
 	if name := req.Listing.Metric(); !name.IsZero() {
@@ -222,7 +222,7 @@ func bytesOf(texts []string) (bytes int64) {
 	return bytes
 }
 
-// Latest implements inbound.Questions, with the same errors as Aggregate.
+// Latest implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) Latest(ctx context.Context, req inbound.LatestRequest) (metric.Sample, error) {
 	var sample metric.Sample
 	var found bool

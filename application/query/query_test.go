@@ -66,7 +66,7 @@ func newRig(t *testing.T) rig {
 		shards:   placement.OfMetric(cpu(t)),
 		query:    q,
 	}
-	pool := query.NewAnswerMemory(poolBytes)
+	pool := query.NewResultMemory(poolBytes)
 	r.local = query.NewLocal(r.replicas, r.store, pool)
 	r.Service = query.New(placement, r.local, pool)
 	return r
@@ -99,18 +99,18 @@ func tableOf(values ...float64) aggregate.Table {
 	return aggregate.Table{SeriesKnown: true, Groups: []aggregate.Group{{Cells: []aggregate.Cell{{Partial: p}}}}}
 }
 
-func (r rig) aggregate(ctx context.Context, need consistency.Requirement) (aggregate.Answer, error) {
+func (r rig) aggregate(ctx context.Context, need consistency.Requirement) (aggregate.Result, error) {
 	return r.Aggregate(ctx, inbound.AggregateRequest{
-		Question: aggregate.Question{Query: r.query, Aggregations: aggregate.DefaultAggregations()}, Requirement: need,
+		Request: aggregate.Request{Query: r.query, Aggregations: aggregate.DefaultAggregations()}, Requirement: need,
 	})
 }
 
 // only returns the values of an answer without groups and windows.
-func only(t *testing.T, answer aggregate.Answer) []aggregate.Value {
+func only(t *testing.T, result aggregate.Result) []aggregate.Value {
 	t.Helper()
-	r := answer.Read()
-	if answer.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
-		t.Fatalf("the answer has %d groups and windows, want one", answer.CellCount)
+	r := result.Read()
+	if result.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
+		t.Fatalf("the answer has %d groups and windows, want one", result.CellCount)
 	}
 	return r.Values
 }
@@ -133,7 +133,7 @@ func TestAggregateFencesThenReads(t *testing.T) {
 		r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Call,
 		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1, 2, 6), nil).Call,
 	)
-	answer, err := r.aggregate(t.Context(), linearizable)
+	result, err := r.aggregate(t.Context(), linearizable)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestAggregateFencesThenReads(t *testing.T) {
 		{Aggregation: aggregate.Max, Number: 6},
 		{Aggregation: aggregate.Count, Number: 3},
 	}
-	if diff := cmp.Diff(want, only(t, answer)); diff != "" {
+	if diff := cmp.Diff(want, only(t, result)); diff != "" {
 		t.Errorf("values (-want +got):\n%s", diff)
 	}
 }
@@ -243,8 +243,8 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := rawdata.Answer{nil, {{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, []float64{1})}}}, nil}
-	read := func(_ context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+	want := rawdata.Result{nil, {{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, []float64{1})}}}, nil}
+	read := func(_ context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 		if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(shards))), slices.Sorted(slices.Values(shards))) || len(shards) < len(r.shards) {
 			t.Errorf("shards=%v, want those of both metrics, each once", shards)
 		}
@@ -252,9 +252,9 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 	}
 	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).Times(3).DoAndReturn(read)
 	request := inbound.SamplesRequest{Query: q, Requirement: none}
-	answer, release, err := r.Samples(t.Context(), request)
-	if err != nil || len(answer) != 3 || len(answer[1]) != 1 {
-		t.Fatalf("answer=%v, %v, want %v", answer, err, want)
+	result, release, err := r.Samples(t.Context(), request)
+	if err != nil || len(result) != 3 || len(result[1]) != 1 {
+		t.Fatalf("answer=%v, %v, want %v", result, err, want)
 	}
 	_, _, err = r.Samples(t.Context(), request)
 	wantFault(t, err, fault.Exhausted, "question_memory")
@@ -274,8 +274,8 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, _ []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
-			return rawdata.Answer{nil}, q.Allowance().Take(poolBytes * 3 / 4)
+		func(_ context.Context, _ []shard.ID, q rawdata.Query) (rawdata.Result, error) {
+			return rawdata.Result{nil}, q.Allowance().Take(poolBytes * 3 / 4)
 		})
 	memory, release, err := r.Reserve(t.Context())
 	if err != nil {
@@ -299,7 +299,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 
 // TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
 func TestTooLargeNextToOtherQueries(t *testing.T) {
-	service := query.New(shard.Map{}, nil, query.NewAnswerMemory(16<<20))
+	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20))
 	var memory aggregate.Allowance
 	for range 2 {
 		account, release, err := service.Reserve(t.Context())
@@ -329,17 +329,17 @@ func TestSweepWaitsForWrites(t *testing.T) {
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(2)
 	r.store.EXPECT().Sweep(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
-		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
+		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 			column := rawdata.NewRegularColumn(0, 1, []float64{1, 7})
-			answer, err := rangefunc.Compute(q, rawdata.Answer{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
-			return answer, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
+			result, err := rangefunc.Compute(q, rawdata.Result{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
+			return result, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
 		})
 	for range 2 {
-		answer, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
+		result, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if values, ok := answer[0].Groups[0].Values(rangefunc.Sum); !ok || !slices.Equal(values, []float64{7}) {
+		if values, ok := result[0].Groups[0].Values(rangefunc.Sum); !ok || !slices.Equal(values, []float64{7}) {
 			t.Errorf("values=%v, want the newest, 7", values)
 		}
 	}
@@ -369,11 +369,11 @@ func TestKnownMetricWithoutSamplesInRangeIsNoError(t *testing.T) {
 	r := newRig(t)
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(aggregate.Table{SeriesKnown: true}, nil)
-	answer, err := r.aggregate(t.Context(), linearizable)
+	result, err := r.aggregate(t.Context(), linearizable)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if values := only(t, answer); !values[0].Null || values[3].Number != 0 {
+	if values := only(t, result); !values[0].Null || values[3].Number != 0 {
 		t.Errorf("values=%+v, want null and count 0", values)
 	}
 }
@@ -516,7 +516,7 @@ func TestDeadlineElsewhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Service = query.New(placement, shards, query.NewAnswerMemory(poolBytes))
+		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes))
 		_, err = r.aggregate(t.Context(), none)
 		wantFault(t, err, kind, code)
 	}
@@ -571,7 +571,7 @@ func TestOldNodesAreNotAskedForLeads(t *testing.T) {
 				}
 				return aggregate.Table{}, nil
 			})
-		_, _ = r.Aggregate(t.Context(), inbound.AggregateRequest{Question: aggregate.Question{Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Increase}}})
+		_, _ = r.Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Increase}}})
 		if !old {
 			continue
 		}
@@ -583,7 +583,7 @@ func TestOldNodesAreNotAskedForLeads(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{Question: aggregate.Question{Query: q, Aggregations: aggregate.DefaultAggregations()}})
+		_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()}})
 		wantFault(t, err, fault.Unavailable, "format_level")
 	}
 }

@@ -57,7 +57,7 @@ func TestQuantilesTakeRounds(t *testing.T) {
 			return answer(ctx, shards, q)
 		})
 	got, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
-		Question: aggregate.Question{Query: r.query, Aggregations: functions(t, "p50,p99,stddev")}, Requirement: linearizable,
+		Request: aggregate.Request{Query: r.query, Aggregations: functions(t, "p50,p99,stddev")}, Requirement: linearizable,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +83,7 @@ func TestAnErrorEndsTheRounds(t *testing.T) {
 			return answer(ctx, shards, q)
 		})
 	_, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
-		Question: aggregate.Question{Query: r.query, Aggregations: functions(t, "p50")}, Requirement: none,
+		Request: aggregate.Request{Query: r.query, Aggregations: functions(t, "p50")}, Requirement: none,
 	})
 	if !errors.Is(err, aggregate.ErrTooManySamples) {
 		t.Errorf("err=%v, want ErrTooManySamples", err)

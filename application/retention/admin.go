@@ -42,7 +42,7 @@ type AdminConfig struct {
 	Confirm func(ctx context.Context, at metric.Timestamp) error
 	// ClusterTime returns the cluster time, or false if this node does not know it.
 	ClusterTime func() (metric.Timestamp, bool)
-	Questions   inbound.Questions
+	Queries     inbound.Queries
 	Selectors   SelectorParser
 }
 

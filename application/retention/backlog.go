@@ -145,8 +145,8 @@ func (a *Admin) countOne(ctx context.Context, name metric.Metric, before metric.
 	if err != nil {
 		return 0, err
 	}
-	answer, err := a.config.Questions.Aggregate(ctx, inbound.AggregateRequest{
-		Question: aggregate.Question{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+	result, err := a.config.Queries.Aggregate(ctx, inbound.AggregateRequest{
+		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
 	})
 	if fault.KindOf(err) == fault.NotFound {
 		return 0, nil // deleted meanwhile
@@ -154,8 +154,8 @@ func (a *Admin) countOne(ctx context.Context, name metric.Metric, before metric.
 	if err != nil {
 		return 0, err
 	}
-	defer answer.Release()
-	r := answer.Read()
+	defer result.Release()
+	r := result.Read()
 	if !r.NextGroup() || !r.NextWindow() {
 		return 0, nil
 	}

@@ -167,5 +167,5 @@ func (a *Admin) metrics(ctx context.Context, part metric.Part) (inbound.Listed, 
 	if err != nil {
 		return inbound.Listed{}, err
 	}
-	return a.config.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+	return a.config.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing})
 }

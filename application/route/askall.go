@@ -10,15 +10,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// answerMax bounds the wait for a node's answer to AskAll.
-const answerMax = 2 * time.Second
+// resultMax bounds the wait for a node's answer to AskAll.
+const resultMax = 2 * time.Second
 
 // AskAll asks all nodes at the same time and returns their answers, in no order. missing has the nodes that failed, with the
 // reasons.
 func AskAll[T any](
 	ctx context.Context, peers outbound.Peers, nodes []cluster.NodeID, ask func(context.Context, outbound.Node) (T, error),
-) (answers []T, missing map[string]string) {
-	ctx, cancel := context.WithTimeout(ctx, answerMax)
+) (results []T, missing map[string]string) {
+	ctx, cancel := context.WithTimeout(ctx, resultMax)
 	defer cancel()
 	var (
 		mu     sync.Mutex
@@ -27,16 +27,16 @@ func AskAll[T any](
 	missing = map[string]string{}
 	for _, node := range nodes {
 		asking.Go(func() {
-			answer, err := ask(ctx, peers.At(node))
+			result, err := ask(ctx, peers.At(node))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				missing[node.String()] = fault.From(err).Message()
 				return
 			}
-			answers = append(answers, answer)
+			results = append(results, result)
 		})
 	}
 	asking.Wait()
-	return answers, missing
+	return results, missing
 }

@@ -50,35 +50,35 @@ func (q *Querier) Partials(ctx context.Context, read consistency.Read, query agg
 }
 
 // Samples implements outbound.ShardQuerier. If the query defers series, the nodes share its samples by their shards.
-func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawdata.Query) (rawdata.Answer, error) {
-	ask := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (rawdata.Answer, error) {
+func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawdata.Query) (rawdata.Result, error) {
+	ask := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (rawdata.Result, error) {
 		share := (query.InlineMax()*len(part.Shards) + len(read.Shards) - 1) / len(read.Shards)
 		return q.peers.At(node).Samples(ctx, part, query.Deferring(share))
 	}
-	answers, err := spread(ctx, q, read, ask)
+	results, err := spread(ctx, q, read, ask)
 	if err != nil {
 		return nil, err
 	}
-	for _, other := range answers[1:] {
-		answers[0].Merge(other)
+	for _, other := range results[1:] {
+		results[0].Merge(other)
 	}
-	return answers[0], nil
+	return results[0], nil
 }
 
 // Sweep implements outbound.ShardQuerier.
-func (q *Querier) Sweep(ctx context.Context, read consistency.Read, query rangefunc.Query) (rangefunc.Answer, error) {
-	answers, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rangefunc.Answer, error) {
+func (q *Querier) Sweep(ctx context.Context, read consistency.Read, query rangefunc.Query) (rangefunc.Result, error) {
+	results, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rangefunc.Result, error) {
 		return q.peers.At(node).Sweep(ctx, read, query)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if len(answers) == 1 {
-		return answers[0], nil
+	if len(results) == 1 {
+		return results[0], nil
 	}
 	b := rangefunc.NewBuilder(query)
-	for _, answer := range answers {
-		b.Merge(answer)
+	for _, result := range results {
+		b.Merge(result)
 	}
 	return b.Answer(), nil
 }
@@ -95,12 +95,12 @@ func (q *Querier) Latest(ctx context.Context, read consistency.Read, name metric
 		f.sample, f.ok, err = q.peers.At(node).Latest(ctx, read, name, matchers)
 		return f, err
 	}
-	answers, err := spread(ctx, q, read, ask)
+	results, err := spread(ctx, q, read, ask)
 	if err != nil {
 		return metric.Sample{}, false, err
 	}
 	newest := found{}
-	for _, f := range answers {
+	for _, f := range results {
 		if f.ok && (!newest.ok || f.sample.NewerThan(newest.sample)) {
 			newest = f
 		}

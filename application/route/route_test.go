@@ -125,22 +125,22 @@ func (n node) Partials(ctx context.Context, r consistency.Read, q aggregate.Quer
 }
 
 // samples answers with a column of as many samples as there are shards.
-func (w *town) samples(ctx context.Context, node string, shards []shard.ID) (rawdata.Answer, error) {
+func (w *town) samples(ctx context.Context, node string, shards []shard.ID) (rawdata.Result, error) {
 	column := rawdata.NewRegularColumn(0, 1, make([]float64, len(shards)))
-	return rawdata.Answer{{{Columns: []rawdata.Column{column}}}}, w.ask(ctx, node, shards)
+	return rawdata.Result{{{Columns: []rawdata.Column{column}}}}, w.ask(ctx, node, shards)
 }
 
-func (n node) Samples(ctx context.Context, r consistency.Read, _ rawdata.Query) (rawdata.Answer, error) {
+func (n node) Samples(ctx context.Context, r consistency.Read, _ rawdata.Query) (rawdata.Result, error) {
 	return n.w.samples(ctx, n.name, r.Shards)
 }
 
 // sweep answers with a value at one step, of as many series as there are shards.
-func (w *town) sweep(ctx context.Context, node string, shards []shard.ID) (rangefunc.Answer, error) {
+func (w *town) sweep(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
 	group := &rangefunc.Group{Counts: []uint32{uint32(len(shards))}}
-	return rangefunc.Answer{{Groups: []*rangefunc.Group{group}}}, w.ask(ctx, node, shards)
+	return rangefunc.Result{{Groups: []*rangefunc.Group{group}}}, w.ask(ctx, node, shards)
 }
 
-func (n node) Sweep(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Answer, error) {
+func (n node) Sweep(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Result, error) {
 	return n.w.sweep(ctx, n.name, r.Shards)
 }
 
@@ -268,9 +268,9 @@ func TestEveryShardIsAnsweredOnceWhateverFails(t *testing.T) {
 			if err != nil || !ok || latest.Timestamp() != 15 {
 				t.Fatalf("latest %v %v %v, want the sample of shard 15", latest.Timestamp(), ok, err)
 			}
-			answer, err := q.Samples(t.Context(), w.read(), rawdata.Query{})
+			result, err := q.Samples(t.Context(), w.read(), rawdata.Query{})
 			read := 0
-			for _, series := range answer[0] {
+			for _, series := range result[0] {
 				read += series.Len()
 			}
 			if err != nil || read != 16 {

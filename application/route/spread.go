@@ -42,7 +42,7 @@ func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask f
 		}
 		here = err
 	}
-	var answers []T
+	var results []T
 	deadline := q.clock.Monotonic() + patience
 	open, tried := slices.Clone(read.Shards), map[shard.ID][]cluster.NodeID{}
 	stale := map[shard.ID]bool{} // some node answered, but its replica was too old
@@ -74,7 +74,7 @@ func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask f
 		for _, r := range replies {
 			if r.err == nil {
 				q.where.answered(r.node)
-				answers = append(answers, r.value)
+				results = append(results, r.value)
 				continue
 			}
 			if !isStale(r.err) {
@@ -87,7 +87,7 @@ func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask f
 			open = append(open, r.shards...)
 		}
 		if len(open) == 0 {
-			return answers, nil
+			return results, nil
 		}
 	}
 }

@@ -43,7 +43,7 @@ type Config struct {
 	Shards    shard.Map
 	Ownership outbound.Ownership // may be nil unless Run is called
 	Recorder  inbound.Recorder
-	Questions inbound.Questions
+	Queries   inbound.Queries
 	Notifier  outbound.Notifier
 	Clock     outbound.Clock // shows the cluster's time
 	Timer     outbound.Timer

@@ -187,6 +187,6 @@ func (h *holder) tagValues(ctx context.Context, in rule.Input, key string, since
 	if err != nil {
 		return nil, err
 	}
-	listed, err := h.config.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+	listed, err := h.config.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing})
 	return listed.Items, err
 }

@@ -126,7 +126,7 @@ func (s *scenario) run(t *testing.T) string {
 	book.Set("files", []rule.Group{{Interval: time.Minute, Rules: []rule.Rule{{Record: "recorded"}}}})
 	var changes []string
 	e := rules.New(rules.Config{
-		Book: book, Engine: s, Recorder: s.node, Questions: catalogue{s.node, s}, Clock: s.node, Timer: s.node,
+		Book: book, Engine: s, Recorder: s.node, Queries: catalogue{s.node, s}, Clock: s.node, Timer: s.node,
 		Ownership: assignments{s.node, s}, Report: func(string, error) {},
 	})
 	var state *rules.State

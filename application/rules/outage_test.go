@@ -53,7 +53,7 @@ func TestAnOutageEndsNoAlert(t *testing.T) {
 			n := &node{world: w, began: begin}
 			e := rules.New(rules.Config{
 				Node: "n", Book: rules.NewBook(), Engine: scraped{engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends)},
-				Shards: shards, Ownership: n, Recorder: n, Questions: n, Notifier: n, Clock: n, Timer: n,
+				Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			})
 			var state *rules.State
 			var last rule.Alert

@@ -34,7 +34,7 @@ func TestSeriesOfRemovedRulesEnd(t *testing.T) {
 			book := rules.NewBook()
 			book.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
-				Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Questions: n, Notifier: n, Clock: n, Timer: n,
+				Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 				Timed: func() bool { return true }, Report: func(action string, err error) { t.Error(action, err) },
 			})
 			ctx, stop := context.WithCancel(t.Context())

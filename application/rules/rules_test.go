@@ -23,7 +23,7 @@ import (
 
 // world is the storage of a cluster, linearizable, and its nodes.
 type world struct {
-	inbound.Questions // none of those that evaluators do not ask
+	inbound.Queries // none of those that evaluators do not ask
 	sync.Mutex
 	random  *rand.Rand // of requests; nil: they take no time
 	draws   *rand.Rand // of what happens to the nodes
@@ -89,14 +89,14 @@ func (w *world) put(o metric.Observation) {
 	w.samples[key][s.Timestamp()] = s.Value()
 }
 
-// Samples implements inbound.Questions.
-func (n *node) Samples(_ context.Context, req inbound.SamplesRequest) (answer rawdata.Answer, release func(), err error) {
+// Samples implements inbound.Queries.
+func (n *node) Samples(_ context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
 	err = n.ask(func() {
 		for _, selector := range req.Query.Selectors() {
-			answer = append(answer, n.find(selector))
+			result = append(result, n.find(selector))
 		}
 	})
-	return answer, func() {}, err
+	return result, func() {}, err
 }
 
 func (w *world) find(selector rawdata.Selector) (found []rawdata.Series) {
@@ -263,7 +263,7 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Questions: n, Notifier: n, Clock: n, Timer: n,
+			Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			Timed: func() bool { return true }, Report: func(string, error) {},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })

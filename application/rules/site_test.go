@@ -65,7 +65,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			n := &node{world: w, began: time.Now()}
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
-				Node: name, Book: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Questions: guarded{n, s},
+				Node: name, Book: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Timed: func() bool { return true }, Report: func(string, error) {},
 			})
 			s.evaluators = append(s.evaluators, e)
@@ -126,8 +126,8 @@ func (g guarded) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 	return g.node.Record(ctx, req)
 }
 
-// Samples implements inbound.Questions.
-func (g guarded) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+// Samples implements inbound.Queries.
+func (g guarded) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	if err := g.site.refuse(req); err != nil {
 		return nil, nil, err
 	}

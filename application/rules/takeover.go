@@ -76,12 +76,12 @@ func (e *Evaluator) selected(ctx context.Context, selectors []rawdata.Selector, 
 	if err != nil {
 		return err
 	}
-	answer, release, err := e.config.Questions.Samples(ctx, inbound.SamplesRequest{Query: query})
+	result, release, err := e.config.Queries.Samples(ctx, inbound.SamplesRequest{Query: query})
 	if err != nil {
 		return err
 	}
 	defer release()
-	for i, found := range answer {
+	for i, found := range result {
 		for _, s := range found {
 			use(i, s)
 		}

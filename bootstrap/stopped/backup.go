@@ -77,14 +77,14 @@ func createBackup(ctx context.Context, call cli.Call, program Program) error {
 }
 
 func countShards(ctx context.Context, server *client.Client) (int, error) {
-	answer, err := server.Ask(ctx, client.Request{Path: "/cluster"})
+	response, err := server.Ask(ctx, client.Request{Path: "/cluster"})
 	if err != nil {
 		return 0, err
 	}
 	var cluster struct {
 		Shards []json.RawMessage `json:"shards"`
 	}
-	if err := json.Unmarshal(answer, &cluster); err != nil {
+	if err := json.Unmarshal(response, &cluster); err != nil {
 		return 0, fmt.Errorf("read the server's answer: %w", err)
 	}
 	return len(cluster.Shards), nil

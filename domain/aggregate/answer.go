@@ -37,8 +37,8 @@ type Value struct {
 	Number      float64 // unless Null; for Count a whole number below 2^53
 }
 
-// Answer is the finished result of a Query: what Read goes through, as often as it is called.
-type Answer struct {
+// Result is the finished result of a Query: what Read goes through, as often as it is called.
+type Result struct {
 	Query       Query
 	GroupCount  int   // 1 for a query without grouping, unless a ranking or limit says otherwise
 	CellCount   int   // groups × windows
@@ -50,17 +50,17 @@ type Answer struct {
 }
 
 // OnRelease has Release call f.
-func (a *Answer) OnRelease(f func()) { a.release = f }
+func (a *Result) OnRelease(f func()) { a.release = f }
 
 // Release frees the answer's memory for other questions, once it is read. The zero Answer has none.
-func (a *Answer) Release() {
+func (a *Result) Release() {
 	if a.release != nil {
 		a.release()
 	}
 }
 
 // Read begins to go through the answer.
-func (a *Answer) Read() *AnswerReader { return newAnswerReader(a.finisher) }
+func (a *Result) Read() *ResultReader { return newResultReader(a.finisher) }
 
 // evaluate computes fn of a cell of q.
 func evaluate(q *Query, fn Aggregation, c *Cell) (Value, error) {

@@ -51,7 +51,7 @@ func show(values []aggregate.Value) string {
 }
 
 // lines prints an answer, one line a group or window.
-func lines(a aggregate.Answer) (out []string) {
+func lines(a aggregate.Result) (out []string) {
 	for r := a.Read(); r.NextGroup(); {
 		var tags strings.Builder
 		for _, tag := range r.Tags {

@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// AnswerReader goes through an answer, group by group and window by window. It evaluates each window into the
+// ResultReader goes through an answer, group by group and window by window. It evaluates each window into the
 // same memory, so an answer takes no more than the table that it is made of, however many aggregations and empty windows
 // it has. It is not safe for concurrent use.
 //
@@ -15,7 +15,7 @@ import (
 //			…r.Tags, r.Start, r.Values
 //		}
 //	}
-type AnswerReader struct {
+type ResultReader struct {
 	// Tags are the keys of Query.GroupBy, in that order, and the group's values; "" where not set.
 	Tags []metric.Tag
 	// Start and End are those of the window, [Start, End); meaningless without cutting.
@@ -34,10 +34,10 @@ type AnswerReader struct {
 	filling bool             // filler is that of the next window without samples
 }
 
-func newAnswerReader(f *finisher) *AnswerReader {
+func newResultReader(f *finisher) *ResultReader {
 	n := len(f.aggregations)
 	values := make([]Value, 2*n)
-	r := &AnswerReader{finisher: f, groups: f.answered, cells: values[:n:n], filler: values[n:]}
+	r := &ResultReader{finisher: f, groups: f.answered, cells: values[:n:n], filler: values[n:]}
 	if len(f.query.groupBy) > 0 {
 		r.Tags = make([]metric.Tag, len(f.query.groupBy))
 	}
@@ -45,7 +45,7 @@ func newAnswerReader(f *finisher) *AnswerReader {
 }
 
 // NextGroup goes to the next group, before its first window; false when there is none.
-func (r *AnswerReader) NextGroup() bool {
+func (r *ResultReader) NextGroup() bool {
 	if len(r.groups) == 0 {
 		return false
 	}
@@ -61,7 +61,7 @@ func (r *AnswerReader) NextGroup() bool {
 }
 
 // NextWindow goes to the next window of the group; false when there is none. Without cutting there is exactly one.
-func (r *AnswerReader) NextWindow() bool {
+func (r *ResultReader) NextWindow() bool {
 	w, more := r.query.window, r.cell < len(r.group.Cells)
 	switch {
 	case w.IsZero() && !more && r.cell == 0:
@@ -82,10 +82,10 @@ func (r *AnswerReader) NextWindow() bool {
 
 // Ends returns the first and the last sample of the window. It must have samples, and First or Last must be among the
 // aggregations.
-func (r *AnswerReader) Ends() Ends { return *r.group.Cells[r.cell-1].Partial.more.Ends }
+func (r *ResultReader) Ends() Ends { return *r.group.Cells[r.cell-1].Partial.more.Ends }
 
 // evaluate computes the values of the next cell, of which finish checked that they can be computed.
-func (r *AnswerReader) evaluate(c *Cell) {
+func (r *ResultReader) evaluate(c *Cell) {
 	r.cell++
 	r.Values, r.filling = r.cells, false
 	var found []target
@@ -107,7 +107,7 @@ func (r *AnswerReader) evaluate(c *Cell) {
 }
 
 // fillWindow sets the values of a window without samples.
-func (r *AnswerReader) fillWindow() {
+func (r *ResultReader) fillWindow() {
 	if r.Values = r.filler; r.filling {
 		return
 	}

@@ -12,17 +12,17 @@ const earlierMax = 32
 
 // earlier finds what groups had in their last window with samples before the range, for FillPrevious.
 type earlier struct {
-	question Question
-	windows  map[string]metric.Timestamp // starts of these windows, by key of the group
-	starts   []metric.Timestamp          // of windows still to be computed, the newest first
-	search   *Search                     // of the first of them, or nil
-	values   map[string][]Value          // by key of the group
+	query   Request
+	windows map[string]metric.Timestamp // starts of these windows, by key of the group
+	starts  []metric.Timestamp          // of windows still to be computed, the newest first
+	search  *Search                     // of the first of them, or nil
+	values  map[string][]Value          // by key of the group
 }
 
 // looksBack reports whether FillPrevious needs what was before the range.
 func (s *Search) looksBack() bool {
-	q := &s.question.Query
-	if s.question.Fill != FillPrevious || s.question.WithoutLead || q.window.IsZero() || q.span.from == metric.TimestampMin {
+	q := &s.query.Query
+	if s.query.Fill != FillPrevious || s.query.WithoutLead || q.window.IsZero() || q.span.from == metric.TimestampMin {
 		return false
 	}
 	first := q.window.Start(q.span.from)
@@ -37,12 +37,12 @@ func (q Query) newestBefore() Query {
 }
 
 // newEarlier starts with the table of newestBefore.
-func newEarlier(question Question, newest Table) *earlier {
-	e := &earlier{question: question, windows: map[string]metric.Timestamp{}, values: map[string][]Value{}}
-	e.question.Fill, e.question.Ranking, e.question.Limit = FillNone, nil, GroupsComputedMax
+func newEarlier(query Request, newest Table) *earlier {
+	e := &earlier{query: query, windows: map[string]metric.Timestamp{}, values: map[string][]Value{}}
+	e.query.Fill, e.query.Ranking, e.query.Limit = FillNone, nil, GroupsComputedMax
 	for _, g := range newest.Groups {
 		last := g.Cells[0].Partial.Details().Ends.Last
-		e.windows[groupKey(g.Tags)] = question.Query.window.Start(last.At)
+		e.windows[groupKey(g.Tags)] = query.Query.window.Start(last.At)
 	}
 	e.starts = slices.Compact(slices.Sorted(maps.Values(e.windows)))
 	slices.Reverse(e.starts)
@@ -57,19 +57,19 @@ func (e *earlier) next() (q Query, more bool, err error) {
 			if len(e.starts) == 0 {
 				return Query{}, false, nil
 			}
-			question, start := e.question, e.starts[0]
-			end := min(question.Query.window.End(start), question.Query.span.from) - 1
-			question.Query.span = TimeRange{from: max(start, metric.TimestampMin), to: end, given: true}
-			e.search = NewSearch(question)
+			query, start := e.query, e.starts[0]
+			end := min(query.Query.window.End(start), query.Query.span.from) - 1
+			query.Query.span = TimeRange{from: max(start, metric.TimestampMin), to: end, given: true}
+			e.search = NewSearch(query)
 		}
 		if q, more, err = e.search.Next(); more || err != nil {
 			return q, more, err
 		}
-		answer, err := e.search.Answer()
+		result, err := e.search.Answer()
 		if err != nil {
 			return Query{}, false, err
 		}
-		for r := answer.Read(); r.NextGroup(); {
+		for r := result.Read(); r.NextGroup(); {
 			if key := groupKey(r.group.Tags); r.NextWindow() && e.windows[key] == e.starts[0] {
 				e.values[key] = slices.Clone(r.Values)
 			}

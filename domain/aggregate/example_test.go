@@ -16,7 +16,7 @@ func ExampleSearch() {
 		fmt.Println(err)
 		return
 	}
-	search := aggregate.NewSearch(aggregate.Question{
+	search := aggregate.NewSearch(aggregate.Request{
 		Query: query, Aggregations: []aggregate.Aggregation{aggregate.Avg, aggregate.Max, aggregate.Count},
 	})
 	for {
@@ -38,12 +38,12 @@ func ExampleSearch() {
 			return
 		}
 	}
-	answer, err := search.Answer()
+	result, err := search.Answer()
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	for r := answer.Read(); r.NextGroup(); {
+	for r := result.Read(); r.NextGroup(); {
 		for r.NextWindow() {
 			for _, v := range r.Values {
 				fmt.Println(v.Aggregation, v.Number)

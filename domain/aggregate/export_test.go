@@ -7,7 +7,7 @@ func LeaveSamples(b *Builder, n int64) { b.left = n }
 func LeaveRoom(b *Builder, n int) { b.room = n }
 
 // Finish is the end of a search that took one round: exact quantiles, which take more, are ErrNoDetail here.
-func Finish(q Query, t Table, aggregations []Aggregation, fill Fill) (Answer, error) {
-	f := newFinisher(Question{Query: q, Aggregations: aggregations, Fill: fill})
+func Finish(q Query, t Table, aggregations []Aggregation, fill Fill) (Result, error) {
+	f := newFinisher(Request{Query: q, Aggregations: aggregations, Fill: fill})
 	return f.finish(t, t)
 }

@@ -16,7 +16,7 @@ type finisher struct {
 	before       map[string][]Value // of the last window with samples before the range, by group; for FillPrevious
 }
 
-func newFinisher(qn Question) *finisher {
+func newFinisher(qn Request) *finisher {
 	f := &finisher{query: qn.Query, aggregations: qn.Aggregations, fill: qn.Fill, places: make([]int, len(qn.Aggregations))}
 	place := 0
 	for i, fn := range qn.Aggregations {
@@ -29,27 +29,27 @@ func newFinisher(qn Question) *finisher {
 }
 
 // finish answers with the groups of t; windows to fill span those of all.
-func (f *finisher) finish(t, all Table) (Answer, error) {
+func (f *finisher) finish(t, all Table) (Result, error) {
 	f.answered = t.Groups
 	if len(f.query.groupBy) == 0 && len(f.answered) == 0 {
 		f.answered = []Group{{}}
 	}
 	if err := f.spanWindows(all); err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
-	answer := Answer{Query: f.query, GroupCount: len(f.answered), finisher: f}
+	result := Result{Query: f.query, GroupCount: len(f.answered), finisher: f}
 	for i := range f.answered {
 		g := &f.answered[i]
 		n := f.windowCount(g)
-		answer.CellCount += n
-		answer.WindowsMost = max(answer.WindowsMost, n)
+		result.CellCount += n
+		result.WindowsMost = max(result.WindowsMost, n)
 		for j := range g.Cells {
 			if err := f.check(&g.Cells[j]); err != nil {
-				return Answer{}, err
+				return Result{}, err
 			}
 		}
 	}
-	return answer, nil
+	return result, nil
 }
 
 // check returns what evaluating the aggregations of a cell would: an answer that has begun cannot turn into an error.

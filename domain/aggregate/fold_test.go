@@ -40,12 +40,12 @@ func TestSpreadKeepsItsDigits(t *testing.T) {
 					one := &all[i%2]
 					one.times, one.values = append(one.times, int64(i)), append(one.values, v)
 				}
-				question := aggregate.Question{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: []aggregate.Aggregation{aggregate.Stddev}}
-				answer, _, err := ask(r, question, &all, func() {})
+				query := aggregate.Request{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: []aggregate.Aggregation{aggregate.Stddev}}
+				result, _, err := ask(r, query, &all, func() {})
 				if err != nil {
 					r.Fatal(err)
 				}
-				got, want := only(r, answer)[0].Number, naiveDeviation(values)
+				got, want := only(r, result)[0].Number, naiveDeviation(values)
 				// What twice the precision of float64 leaves of the variance next to the mean square.
 				far := math.Abs(c.offset/want) + 1
 				if math.Abs(got/want-1) > 1e-14+float64(len(values))*0x1p-104*far*far {

@@ -3,7 +3,7 @@
 // Several nodes compute an answer together. A Partial is the mergeable result of some samples: count, sum, minimum,
 // maximum, and on demand more. A Table has one Partial for each group and window.
 //
-//  1. The gateway makes a Question from the request and starts a Search. Search.Next returns a Query.
+//  1. The gateway makes a Request from the request and starts a Search. Search.Next returns a Query.
 //  2. Each node folds the samples that the query selects into a Builder (see Fold) and returns its Table.
 //  3. The gateway merges the tables (Builder.Merge) and passes the result to Search.Take. Exact quantiles need a few
 //     more rounds of steps 1 to 3.

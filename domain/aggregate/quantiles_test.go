@@ -74,14 +74,14 @@ func TestQuantilesOfManyValues(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				all := tracesOf(r, rapid.IntRange(4_500, 15_000).Draw(r, "n"), d.draw)
 				q := mustQuery(r, aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "by")})
-				answer, rounds, err := ask(r, aggregate.Question{Query: q, Aggregations: quantileFunctions}, &all, func() {})
+				result, rounds, err := ask(r, aggregate.Request{Query: q, Aggregations: quantileFunctions}, &all, func() {})
 				if err != nil {
 					r.Fatal(err)
 				}
 				if rounds > d.rounds {
 					r.Fatalf("took %d rounds, want at most %d", rounds, d.rounds)
 				}
-				for a := answer.Read(); a.NextGroup() && a.NextWindow(); {
+				for a := result.Read(); a.NextGroup() && a.NextWindow(); {
 					var values []float64
 					for _, one := range all {
 						if host, _ := one.series.Tags().Get("host"); len(a.Tags) == 0 || host == a.Tags[0].Value {
@@ -134,15 +134,15 @@ func TestQuantilesWhileSamplesComeAndGo(t *testing.T) {
 				}
 			}
 		}
-		question := aggregate.Question{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: aggregations}
-		answer, _, err := ask(r, question, &all, change)
+		query := aggregate.Request{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: aggregations}
+		result, _, err := ask(r, query, &all, change)
 		if err != nil {
 			if !errors.Is(err, aggregate.ErrQuantileUnsettled) {
 				r.Fatal(err)
 			}
 			return
 		}
-		v := only(r, answer)[0]
+		v := only(r, result)[0]
 		if !v.Null && !slices.Contains(possible, v.Number) {
 			r.Fatalf("found %v, want one of %v", v.Number, possible)
 		}
@@ -177,7 +177,7 @@ func TestTooManyCellsForQuantiles(t *testing.T) {
 	}
 	f := func(cells int, p aggregate.Partial, want error) {
 		t.Helper()
-		s := aggregate.NewSearch(aggregate.Question{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]}})
+		s := aggregate.NewSearch(aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]}})
 		if _, _, err := s.Next(); err != nil {
 			t.Fatal(err)
 		}

@@ -38,10 +38,10 @@ func TestSomeOfManyGroups(t *testing.T) {
 		return merged.Table()
 	}
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}})
-	f := func(question aggregate.Question, want ...string) {
+	f := func(query aggregate.Request, want ...string) {
 		t.Helper()
-		question.Query = q
-		search := aggregate.NewSearch(question)
+		query.Query = q
+		search := aggregate.NewSearch(query)
 		for {
 			q, more, err := search.Next()
 			if err == nil && more {
@@ -54,40 +54,40 @@ func TestSomeOfManyGroups(t *testing.T) {
 				break
 			}
 		}
-		answer, err := search.Answer()
+		result, err := search.Answer()
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []string
-		for r := answer.Read(); r.NextGroup(); {
+		for r := result.Read(); r.NextGroup(); {
 			got = append(got, r.Tags[0].Value)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%+v (-want +got):\n%s", question, diff)
+			t.Errorf("%+v (-want +got):\n%s", query, diff)
 		}
 	}
 	sum, median := []aggregate.Aggregation{aggregate.Sum}, []aggregate.Aggregation{p(60)}
-	f(aggregate.Question{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 3}}, name(11_999), name(11_998), name(11_997))
-	f(aggregate.Question{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 2, Least: true}}, name(0), name(1))
-	f(aggregate.Question{Aggregations: median, Ranking: &aggregate.Ranking{Count: 2}}, name(11_999), name(11_998))
-	f(aggregate.Question{Aggregations: median, Limit: 2}, name(0), name(1))
+	f(aggregate.Request{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 3}}, name(11_999), name(11_998), name(11_997))
+	f(aggregate.Request{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 2, Least: true}}, name(0), name(1))
+	f(aggregate.Request{Aggregations: median, Ranking: &aggregate.Ranking{Count: 2}}, name(11_999), name(11_998))
+	f(aggregate.Request{Aggregations: median, Limit: 2}, name(0), name(1))
 }
 
 // TestManyGroupsOnlyToChooseFrom checks that no answer has more groups than it may.
 func TestManyGroupsOnlyToChooseFrom(t *testing.T) {
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}})
 	for _, c := range []struct {
-		question aggregate.Question
-		groups   int
-		want     error
+		query  aggregate.Request
+		groups int
+		want   error
 	}{
-		{aggregate.Question{Query: q}, aggregate.GroupsMax, nil},
-		{aggregate.Question{Query: q}, aggregate.GroupsMax + 1, aggregate.ErrTooManyGroups},
-		{aggregate.Question{Query: q, Limit: 1}, aggregate.GroupsMax + 1, nil},
-		{aggregate.Question{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax, nil},
-		{aggregate.Question{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax + 1, aggregate.ErrTooManyComputed},
+		{aggregate.Request{Query: q}, aggregate.GroupsMax, nil},
+		{aggregate.Request{Query: q}, aggregate.GroupsMax + 1, aggregate.ErrTooManyGroups},
+		{aggregate.Request{Query: q, Limit: 1}, aggregate.GroupsMax + 1, nil},
+		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax, nil},
+		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax + 1, aggregate.ErrTooManyComputed},
 	} {
-		asked, _, err := aggregate.NewSearch(c.question).Next()
+		asked, _, err := aggregate.NewSearch(c.query).Next()
 		if err != nil {
 			t.Fatal(err)
 		}

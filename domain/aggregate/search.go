@@ -2,8 +2,8 @@ package aggregate
 
 import "github.com/raftmetrics/raftmetrics/domain/fault"
 
-// Question is a client's whole question: a query for partials, and how to compute the answer from them.
-type Question struct {
+// Request is a client's whole question: a query for partials, and how to compute the answer from them.
+type Request struct {
 	Query        Query
 	Aggregations []Aggregation // not empty, each once
 	Fill         Fill
@@ -14,7 +14,7 @@ type Question struct {
 }
 
 // first returns the query of the first round.
-func (qn *Question) first() Query {
+func (qn *Request) first() Query {
 	detail := DetailOf(qn.Aggregations)
 	if qn.WithoutLead {
 		detail &^= DetailLead
@@ -32,14 +32,14 @@ func (qn *Question) first() Query {
 //		…err = s.Take(table of q)
 //	}
 type Search struct {
-	question Question
-	stage    stage
-	all      Table // result of the first round
-	kept     []Group
-	exact    *quantiles // in stageRank and stageNarrow
-	base     Query      // the query whose cells exact searches
-	earlier  *earlier   // from stageEarlier on
-	read     int64      // number of samples that the tables were read from
+	query   Request
+	stage   stage
+	all     Table // result of the first round
+	kept    []Group
+	exact   *quantiles // in stageRank and stageNarrow
+	base    Query      // the query whose cells exact searches
+	earlier *earlier   // from stageEarlier on
+	read    int64      // number of samples that the tables were read from
 }
 
 // stage is the purpose of the next table.
@@ -57,9 +57,9 @@ const (
 )
 
 // NewSearch starts a search.
-func NewSearch(question Question) *Search {
-	question.Query.manyGroups = question.Ranking != nil || question.Limit > 0
-	return &Search{question: question}
+func NewSearch(query Request) *Search {
+	query.Query.manyGroups = query.Ranking != nil || query.Limit > 0
+	return &Search{query: query}
 }
 
 // Next returns the query whose table Take needs next. more is false once the answer is complete.
@@ -67,16 +67,16 @@ func (s *Search) Next() (q Query, more bool, err error) {
 	for {
 		switch s.stage {
 		case stageFirst:
-			return s.question.first(), true, nil
+			return s.query.first(), true, nil
 		case stageWhole:
-			return s.question.Query.Whole(0), true, nil
+			return s.query.Query.Whole(0), true, nil
 		case stageSettled:
 			if s.stage = stageDone; s.looksBack() {
 				s.stage = stageBefore
 			}
 			continue
 		case stageBefore:
-			return s.question.Query.newestBefore(), true, nil
+			return s.query.Query.newestBefore(), true, nil
 		case stageEarlier:
 			if q, more, err := s.earlier.next(); more || err != nil {
 				return q, more, err
@@ -94,7 +94,7 @@ func (s *Search) Next() (q Query, more bool, err error) {
 		if s.stage == stageRank {
 			s.rank(s.exactRanks())
 		}
-		if s.stage == stageRank && !s.question.Query.window.IsZero() {
+		if s.stage == stageRank && !s.query.Query.window.IsZero() {
 			if err := s.narrow(); err != nil {
 				return Query{}, false, err
 			}
@@ -110,7 +110,7 @@ func (s *Search) Bytes() int64 {
 	for i := range s.all.Groups {
 		cells += len(s.all.Groups[i].Cells)
 	}
-	q := s.question.first()
+	q := s.query.first()
 	bytes := q.tableBytes(len(s.all.Groups), cells)
 	if s.exact != nil {
 		bytes += s.exact.bytes()
@@ -132,13 +132,13 @@ func (s *Search) Take(t Table) (err error) {
 		s.all, s.kept = t, t.Groups
 		return s.choose()
 	case stageWhole:
-		s.stage, s.base = stageRank, s.question.Query.Whole(0)
-		s.exact, err = newQuantiles(s.base, t, s.question.Aggregations[:1])
+		s.stage, s.base = stageRank, s.query.Query.Whole(0)
+		s.exact, err = newQuantiles(s.base, t, s.query.Aggregations[:1])
 		return err
 	case stageRank, stageNarrow:
 		return s.exact.take(t)
 	case stageBefore:
-		s.stage, s.earlier = stageEarlier, newEarlier(s.question, t)
+		s.stage, s.earlier = stageEarlier, newEarlier(s.query, t)
 		return nil
 	case stageEarlier:
 		return s.earlier.search.Take(t)
@@ -149,14 +149,14 @@ func (s *Search) Take(t Table) (err error) {
 
 // choose selects the groups of the answer from the first table, or starts the rounds that this needs.
 func (s *Search) choose() error {
-	r := s.question.Ranking
+	r := s.query.Ranking
 	if r == nil {
 		s.limit()
 		return s.narrow()
 	}
-	first := s.question.Aggregations[0]
+	first := s.query.Aggregations[0]
 	if _, is := first.Quantile(); is {
-		if !s.question.Query.window.IsZero() {
+		if !s.query.Query.window.IsZero() {
 			s.stage = stageWhole
 			return nil
 		}
@@ -166,7 +166,7 @@ func (s *Search) choose() error {
 		s.stage = stageRank
 		return nil
 	}
-	values, query := make([]Value, len(s.kept)), s.question.Query.Whole(0)
+	values, query := make([]Value, len(s.kept)), s.query.Query.Whole(0)
 	for i, g := range s.kept {
 		var err error
 		if values[i], err = evaluate(&query, first, &Cell{Partial: whole(g)}); err != nil {
@@ -183,7 +183,7 @@ func (s *Search) exactRanks() []Value {
 	for i, g := range s.kept {
 		values[i].Null = true
 		start := g.Cells[0].Start
-		if !s.question.Query.window.IsZero() {
+		if !s.query.Query.window.IsZero() {
 			start = 0
 		}
 		if found := s.exact.values(groupKey(g.Tags), start); found != nil {
@@ -194,12 +194,12 @@ func (s *Search) exactRanks() []Value {
 }
 
 func (s *Search) rank(values []Value) {
-	s.kept = s.question.Ranking.rank(s.kept, values)
+	s.kept = s.query.Ranking.rank(s.kept, values)
 	s.limit()
 }
 
 func (s *Search) limit() {
-	if n := s.question.Limit; n > 0 && n < len(s.kept) {
+	if n := s.query.Limit; n > 0 && n < len(s.kept) {
 		s.kept = s.kept[:n]
 	}
 }
@@ -207,14 +207,14 @@ func (s *Search) limit() {
 // narrow starts the search for the exact quantiles of the kept groups, if the question has any.
 func (s *Search) narrow() (err error) {
 	var sought []Aggregation
-	for _, f := range s.question.Aggregations {
+	for _, f := range s.query.Aggregations {
 		if _, is := f.Quantile(); is {
 			sought = append(sought, f)
 		}
 	}
 	s.exact, s.stage = nil, stageSettled
 	if sought != nil {
-		s.stage, s.base = stageNarrow, s.question.Query
+		s.stage, s.base = stageNarrow, s.query.Query
 		s.exact, err = newQuantiles(s.base, Table{Groups: s.kept}, sought)
 	}
 	return err
@@ -224,16 +224,16 @@ var errSearch = fault.New(fault.Internal, "search_order", "internal error: searc
 
 // Answer returns the answer once Next has returned more = false. It returns ErrOverflow for a sum or avg out
 // of range and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.
-func (s *Search) Answer() (Answer, error) {
+func (s *Search) Answer() (Result, error) {
 	if s.stage != stageDone {
-		return Answer{}, errSearch
+		return Result{}, errSearch
 	}
-	f := newFinisher(s.question)
+	f := newFinisher(s.query)
 	f.exact = s.exact
 	if s.earlier != nil {
 		f.before = s.earlier.values
 	}
-	answer, err := f.finish(Table{SeriesKnown: s.all.SeriesKnown, Groups: s.kept}, s.all)
-	answer.SamplesRead = s.read
-	return answer, err
+	result, err := f.finish(Table{SeriesKnown: s.all.SeriesKnown, Groups: s.kept}, s.all)
+	result.SamplesRead = s.read
+	return result, err
 }

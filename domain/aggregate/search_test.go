@@ -226,19 +226,19 @@ func rounded(fn aggregate.Aggregation) bool {
 }
 
 // ask leads a question to its answer over traces; between rounds changes may come.
-func ask(r *rapid.T, question aggregate.Question, all *[]trace, between func()) (aggregate.Answer, int, error) {
-	s := aggregate.NewSearch(question)
+func ask(r *rapid.T, query aggregate.Request, all *[]trace, between func()) (aggregate.Result, int, error) {
+	s := aggregate.NewSearch(query)
 	for rounds := 0; ; rounds++ {
 		q, more, err := s.Next()
 		if err != nil {
-			return aggregate.Answer{}, rounds, err
+			return aggregate.Result{}, rounds, err
 		}
 		if !more {
 			a, err := s.Answer()
 			return a, rounds, err
 		}
 		if err := s.Take(fold(r, q, *all)); err != nil {
-			return aggregate.Answer{}, rounds, err
+			return aggregate.Result{}, rounds, err
 		}
 		between()
 	}
@@ -257,7 +257,7 @@ func p(percent float64) aggregate.Aggregation {
 	return f
 }
 
-var anyQuestion = rapid.Custom(func(r *rapid.T) aggregate.Question {
+var anyQuery = rapid.Custom(func(r *rapid.T) aggregate.Request {
 	spec := aggregate.QuerySpec{}
 	if rapid.Bool().Draw(r, "grouped") {
 		spec.GroupBy = []string{"host"}
@@ -270,46 +270,46 @@ var anyQuestion = rapid.Custom(func(r *rapid.T) aggregate.Question {
 		spec.Where, _ = aggregate.NewWhere(op, rapid.SampledFrom([]float64{0, 1, 20, 1e200}).Draw(r, "limit"))
 	}
 	aggregations := rapid.Permutation(richer).Draw(r, "aggregations")
-	question := aggregate.Question{Query: mustQuery(r, spec), Aggregations: aggregations[:rapid.IntRange(1, len(aggregations)).Draw(r, "n")]}
+	query := aggregate.Request{Query: mustQuery(r, spec), Aggregations: aggregations[:rapid.IntRange(1, len(aggregations)).Draw(r, "n")]}
 	if spec.GroupBy != nil && rapid.Bool().Draw(r, "ranked") {
-		question.Ranking = &aggregate.Ranking{Count: rapid.IntRange(1, 4).Draw(r, "top"), Least: rapid.Bool().Draw(r, "least")}
+		query.Ranking = &aggregate.Ranking{Count: rapid.IntRange(1, 4).Draw(r, "top"), Least: rapid.Bool().Draw(r, "least")}
 	}
-	question.Limit = rapid.IntRange(0, 3).Draw(r, "limit")
-	return question
+	query.Limit = rapid.IntRange(0, 3).Draw(r, "limit")
+	return query
 })
 
 // TestEveryAnswerIsThatOfOneComputation holds all aggregations, in any split of samples, against one pass.
 func TestEveryAnswerIsThatOfOneComputation(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		all := anyTraces.Draw(r, "traces")
-		question := anyQuestion.Draw(r, "question")
-		answer, _, err := ask(r, question, &all, func() {})
+		query := anyQuery.Draw(r, "question")
+		result, _, err := ask(r, query, &all, func() {})
 		if err != nil {
 			r.Fatal(err)
 		}
-		if !ranksByRounding(question, all) {
-			checkAnswer(r, question, answer, all)
+		if !ranksByRounding(query, all) {
+			checkResult(r, query, result, all)
 		}
 	})
 }
 
 // ranksByRounding reports whether groups are ranked by sums of values so large that small differences between groups
 // are lost. Their order is undefined then.
-func ranksByRounding(question aggregate.Question, all []trace) bool {
+func ranksByRounding(query aggregate.Request, all []trace) bool {
 	huge := func(v float64) bool { return math.Abs(v) > 1e100 }
-	return question.Ranking != nil && rounded(question.Aggregations[0]) &&
+	return query.Ranking != nil && rounded(query.Aggregations[0]) &&
 		slices.ContainsFunc(all, func(t trace) bool { return slices.ContainsFunc(t.values, huge) })
 }
 
-func checkAnswer(r *rapid.T, question aggregate.Question, answer aggregate.Answer, all []trace) {
-	q := question.Query
+func checkResult(r *rapid.T, query aggregate.Request, result aggregate.Result, all []trace) {
+	q := query.Query
 	cells := cellsOf(q, all)
 	width := float64(q.Window().Width()) / 1e6
-	wanted := naiveGroups(question, all)
-	if answer.GroupCount != len(wanted) {
-		r.Fatalf("%d groups, want %v", answer.GroupCount, wanted)
+	wanted := naiveGroups(query, all)
+	if result.GroupCount != len(wanted) {
+		r.Fatalf("%d groups, want %v", result.GroupCount, wanted)
 	}
-	a := answer.Read()
+	a := result.Read()
 	for _, name := range wanted {
 		if !a.NextGroup() || len(a.Tags) > 0 && a.Tags[0].Value != name {
 			r.Fatalf("a group is %v, want %v of %v", a.Tags, name, wanted)
@@ -332,10 +332,10 @@ func checkAnswer(r *rapid.T, question aggregate.Question, answer aggregate.Answe
 }
 
 // only returns the values of an answer without groups and windows.
-func only(tb rapid.TB, answer aggregate.Answer) []aggregate.Value {
-	r := answer.Read()
-	if answer.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
-		tb.Fatalf("the answer has %d groups and windows, want one", answer.CellCount)
+func only(tb rapid.TB, result aggregate.Result) []aggregate.Value {
+	r := result.Read()
+	if result.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
+		tb.Fatalf("the answer has %d groups and windows, want one", result.CellCount)
 	}
 	return r.Values
 }
@@ -363,8 +363,8 @@ func checkValues(r *rapid.T, got []aggregate.Value, cell []sought, width float64
 }
 
 // naiveGroups returns the groups that the answer must have, in order.
-func naiveGroups(question aggregate.Question, all []trace) (names []string) {
-	q := question.Query
+func naiveGroups(query aggregate.Request, all []trace) (names []string) {
+	q := query.Query
 	if len(q.GroupBy()) == 0 {
 		return []string{""}
 	}
@@ -373,9 +373,9 @@ func naiveGroups(question aggregate.Question, all []trace) (names []string) {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	if r := question.Ranking; r != nil {
+	if r := query.Ranking; r != nil {
 		value := func(name string) float64 {
-			v := naive(question.Aggregations[0], flat[name][0], 0)
+			v := naive(query.Aggregations[0], flat[name][0], 0)
 			if r.Least {
 				return v.Number
 			}
@@ -384,8 +384,8 @@ func naiveGroups(question aggregate.Question, all []trace) (names []string) {
 		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(value(a), value(b)) })
 		names = names[:min(r.Count, len(names))]
 	}
-	if question.Limit > 0 {
-		names = names[:min(question.Limit, len(names))]
+	if query.Limit > 0 {
+		names = names[:min(query.Limit, len(names))]
 	}
 	return names
 }

@@ -30,15 +30,15 @@ func TestGroupsKeepApart(t *testing.T) {
 		q := mustQuery(r, spec)
 		table := fold(r, q, anyTraces.Draw(r, "traces"))
 		fill := rapid.SampledFrom([]aggregate.Fill{aggregate.FillNone, aggregate.FillNull, aggregate.FillZero, aggregate.FillPrevious}).Draw(r, "fill")
-		finish := func(t aggregate.Table) aggregate.Answer {
-			answer, err := aggregate.Finish(q, t, aggregations, fill)
+		finish := func(t aggregate.Table) aggregate.Result {
+			result, err := aggregate.Finish(q, t, aggregations, fill)
 			if err != nil {
 				r.Skip(err) // a sum may overflow
 			}
-			return answer
+			return result
 		}
-		answer := finish(table)
-		cells, want := plain(table), lines(answer)
+		result := finish(table)
+		cells, want := plain(table), lines(result)
 
 		var alone []string
 		for _, g := range table.Groups {
@@ -48,18 +48,18 @@ func TestGroupsKeepApart(t *testing.T) {
 			r.Fatalf("groups alone differ (-together +alone):\n%s", diff)
 		}
 
-		scribble(table, answer)
+		scribble(table, result)
 		if diff := cmp.Diff(cells, plain(table)); diff != "" {
 			r.Fatalf("appending changed the table (-want +got):\n%s", diff)
 		}
-		if diff := cmp.Diff(want, lines(answer)); diff != "" {
+		if diff := cmp.Diff(want, lines(result)); diff != "" {
 			r.Fatalf("appending changed the answer (-want +got):\n%s", diff)
 		}
 	})
 }
 
 // scribble appends to everything that may be appended to.
-func scribble(t aggregate.Table, a aggregate.Answer) {
+func scribble(t aggregate.Table, a aggregate.Result) {
 	for _, g := range t.Groups {
 		_ = append(g.Tags, "scribble")
 		_ = append(g.Cells, aggregate.Cell{Start: -1})

@@ -84,7 +84,7 @@ func BenchmarkManyGroups(b *testing.B) {
 			for b.Loop() {
 				builder := aggregate.NewBuilder(q)
 				c.fill(builder)
-				answerOf(b, aggregate.Question{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, builder.Table(), benchGroups)
+				answerOf(b, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, builder.Table(), benchGroups)
 			}
 		})
 	}
@@ -100,24 +100,24 @@ func mergeAll(b *testing.B, builder *aggregate.Builder, tables []aggregate.Table
 }
 
 // answerOf leads a question of one round to its answer.
-func answerOf(b *testing.B, question aggregate.Question, t aggregate.Table, groups int) {
+func answerOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups int) {
 	b.Helper()
-	search := aggregate.NewSearch(question)
+	search := aggregate.NewSearch(query)
 	if err := search.Take(t); err != nil {
 		b.Fatal(err)
 	}
-	answer, err := search.Answer()
+	result, err := search.Answer()
 	if err != nil {
 		b.Fatal(err)
 	}
 	cells := 0
-	for r := answer.Read(); r.NextGroup(); {
+	for r := result.Read(); r.NextGroup(); {
 		for r.NextWindow() {
 			cells++
 		}
 	}
-	if answer.GroupCount != groups || cells != answer.CellCount {
-		b.Fatal(answer.GroupCount, cells)
+	if result.GroupCount != groups || cells != result.CellCount {
+		b.Fatal(result.GroupCount, cells)
 	}
 }
 
@@ -142,6 +142,6 @@ func BenchmarkFilledWindows(b *testing.B) {
 	table := builder.Table()
 	b.ReportAllocs()
 	for b.Loop() {
-		answerOf(b, aggregate.Question{Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull}, table, 1)
+		answerOf(b, aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull}, table, 1)
 	}
 }

@@ -55,8 +55,8 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// TestAPartLeavesRoomForQuestions asks with as many conditions as fit, and one more.
-func TestAPartLeavesRoomForQuestions(t *testing.T) {
+// TestAPartLeavesRoomForQueries asks with as many conditions as fit, and one more.
+func TestAPartLeavesRoomForQueries(t *testing.T) {
 	part, err := metric.NewPart([]metric.Matcher{{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}}})
 	if err != nil {
 		t.Fatal(err)

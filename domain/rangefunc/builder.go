@@ -37,7 +37,7 @@ type Series struct {
 func NewBuilder(q Query) *Builder { return &Builder{query: q, tables: make([]table, len(q.parts))} }
 
 // Compute returns the answer to q for the answer to its Samples. It ends with the error that ended returns, if any.
-func Compute(q Query, samples rawdata.Answer, ended func() error) (Answer, error) {
+func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error) {
 	b := NewBuilder(q)
 	var scratch Scratch
 	for i := range samples {
@@ -101,7 +101,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 func (b *Builder) IsRefused(part int) bool { return b.tables[part].Refused }
 
 // Merge adds an answer for other series, and takes over its groups.
-func (b *Builder) Merge(other Answer) {
+func (b *Builder) Merge(other Result) {
 	for i := range other {
 		t := &b.tables[i]
 		t.SamplesRead += other[i].SamplesRead
@@ -125,12 +125,12 @@ func (b *Builder) Merge(other Answer) {
 }
 
 // Answer returns the answer. The builder must not be used afterwards.
-func (b *Builder) Answer() Answer {
-	answer := make(Answer, len(b.tables))
+func (b *Builder) Answer() Result {
+	result := make(Result, len(b.tables))
 	for i := range b.tables {
-		answer[i] = b.tables[i].Table
+		result[i] = b.tables[i].Table
 	}
-	return answer
+	return result
 }
 
 // find returns the group with these tags, or nil.

@@ -21,8 +21,8 @@ func TestFunctions(t *testing.T) {
 		q := newQuery(t, 0, 1, rangefunc.Part{
 			Function: function, Parameter: parameter, Range: 4 * time.Second, First: 4000, Aggregation: rangefunc.Max,
 		})
-		answer, err := rangefunc.Compute(q, rawdata.Answer{{seriesOf(t, "m", values...)}}, never)
-		if got := valuesOf(t, q, answer, 0)["[]"]; err != nil || len(got) != 1 || math.Abs(got[0]-want) > 1e-12 {
+		result, err := rangefunc.Compute(q, rawdata.Result{{seriesOf(t, "m", values...)}}, never)
+		if got := valuesOf(t, q, result, 0)["[]"]; err != nil || len(got) != 1 || math.Abs(got[0]-want) > 1e-12 {
 			t.Errorf("function %d of %v: %v, %v, want %v", function, values, got, err, want)
 		}
 	}
@@ -86,16 +86,16 @@ func TestRollupsEqualTheirSamples(t *testing.T) {
 // TestSeriesOfDifferentUnitsAreRefused has series that rate makes equal, on one node and on two.
 func TestSeriesOfDifferentUnitsAreRefused(t *testing.T) {
 	q := newQuery(t, 0, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum})
-	compute := func(keys ...string) rangefunc.Answer {
-		samples := rawdata.Answer{nil}
+	compute := func(keys ...string) rangefunc.Result {
+		samples := rawdata.Result{nil}
 		for _, key := range keys {
 			samples[0] = append(samples[0], seriesOf(t, key, 1, 2))
 		}
-		answer, err := rangefunc.Compute(q, samples, never)
+		result, err := rangefunc.Compute(q, samples, never)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return answer
+		return result
 	}
 	b := rangefunc.NewBuilder(q)
 	b.Merge(compute(`m{__unit__="s"}`, `m{__unit__="s",a="1"}`))

@@ -46,10 +46,10 @@ func seriesOf(tb rapid.TB, key string, values ...float64) rawdata.Series {
 func never() error { return nil }
 
 // valuesOf returns the results of a part by the tags of their groups.
-func valuesOf(tb rapid.TB, q rangefunc.Query, answer rangefunc.Answer, part int) map[string][]float64 {
+func valuesOf(tb rapid.TB, q rangefunc.Query, result rangefunc.Result, part int) map[string][]float64 {
 	tb.Helper()
 	all := map[string][]float64{}
-	for _, g := range answer[part].Groups {
+	for _, g := range result[part].Groups {
 		values, ok := g.Values(q.Parts()[part].Aggregation)
 		if !ok {
 			tb.Fatalf("group %v has results that are not finite", g.Tags)
@@ -100,12 +100,12 @@ func TestLongRanges(t *testing.T) {
 		steps := 1 + max(0, len(values)-width)/step
 		q := newQuery(t, int64(step)*1000, steps, parts...)
 		one := []rawdata.Series{seriesOf(t, "m", values...)}
-		answer, err := rangefunc.Compute(q, rawdata.Answer{one, one, one, one}, never)
+		result, err := rangefunc.Compute(q, rawdata.Result{one, one, one, one}, never)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i, f := range functions {
-			got := valuesOf(t, q, answer, i)["[]"]
+			got := valuesOf(t, q, result, i)["[]"]
 			for k, v := range got {
 				in := values[k*step : k*step+width]
 				want := naive(f, in)
@@ -138,16 +138,16 @@ func TestNodesShareAGroup(t *testing.T) {
 	stale := metric.StaleMarker
 	here := []rawdata.Series{seriesOf(t, `m{dc="a",host="1"}`, 0.1, 2, stale), seriesOf(t, `m{dc="b",host="1"}`, 7, stale, 5)}
 	there := []rawdata.Series{seriesOf(t, `m{dc="a",host="2"}`, 0.2, -3, stale), seriesOf(t, `m{host="2"}`, 1e100, 4, 4)}
-	compute := func(series []rawdata.Series) rangefunc.Answer {
-		samples := make(rawdata.Answer, len(parts))
+	compute := func(series []rawdata.Series) rangefunc.Result {
+		samples := make(rawdata.Result, len(parts))
 		for i := range samples {
 			samples[i] = series
 		}
-		answer, err := rangefunc.Compute(q, samples, never)
+		result, err := rangefunc.Compute(q, samples, never)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return answer
+		return result
 	}
 	b := rangefunc.NewBuilder(q)
 	b.Merge(compute(here))
@@ -179,15 +179,15 @@ func TestNodesShareAGroup(t *testing.T) {
 func TestSpecialValuesAreRefused(t *testing.T) {
 	part := rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum}
 	q := newQuery(t, 0, 1, part, part, part)
-	answer, err := rangefunc.Compute(q, rawdata.Answer{
+	result, err := rangefunc.Compute(q, rawdata.Result{
 		{seriesOf(t, "m", 1, 2), seriesOf(t, `m{a="b"}`, math.Inf(1))}, {seriesOf(t, "m", 1, 2)}, {seriesOf(t, "m", math.MaxFloat64, math.MaxFloat64)},
 	}, never)
-	if err != nil || !answer[0].Refused || answer[1].Refused || !answer[2].Refused || len(answer[0].Groups) > 0 || answer[0].SamplesRead != 3 {
-		t.Errorf("answer=%+v, %v, want the first and the last part refused", answer, err)
+	if err != nil || !result[0].Refused || result[1].Refused || !result[2].Refused || len(result[0].Groups) > 0 || result[0].SamplesRead != 3 {
+		t.Errorf("answer=%+v, %v, want the first and the last part refused", result, err)
 	}
 	b := rangefunc.NewBuilder(q)
-	b.Merge(rangefunc.Answer{{}, answer[1], {}})
-	b.Merge(rangefunc.Answer{{}, {Refused: true}, {}})
+	b.Merge(rangefunc.Result{{}, result[1], {}})
+	b.Merge(rangefunc.Result{{}, {Refused: true}, {}})
 	if !b.IsRefused(1) {
 		t.Error("a part that one of two nodes refused is not refused")
 	}
@@ -200,8 +200,8 @@ func TestTheLastSampleOfAMillisecondCounts(t *testing.T) {
 		rawdata.NewColumn([]int64{-2500, -1001, -1000, -1}, []float64{1, 2, 3, 4}), rawdata.NewColumn([]int64{-1, 999, 1000}, []float64{5, 6, 7}),
 	}
 	q := newQuery(t, 1, 4, rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Millisecond, First: -3, Aggregation: rangefunc.Sum})
-	answer, err := rangefunc.Compute(q, rawdata.Answer{{s}}, never)
-	if got := fmt.Sprint(valuesOf(t, q, answer, 0)); err != nil || got != "map[[]:[1 2 5 6]]" {
+	result, err := rangefunc.Compute(q, rawdata.Result{{s}}, never)
+	if got := fmt.Sprint(valuesOf(t, q, result, 0)); err != nil || got != "map[[]:[1 2 5 6]]" {
 		t.Errorf("%s, %v, want 1, 2, 5 and 6", got, err)
 	}
 }
@@ -223,11 +223,11 @@ func TestLimits(t *testing.T) {
 	for i := range 10 {
 		series = append(series, seriesOf(t, fmt.Sprintf(`m{a="%d"}`, i), 1))
 	}
-	if _, err := rangefunc.Compute(q.Within(&few), rawdata.Answer{series}, never); fault.KindOf(err) != fault.Exhausted {
+	if _, err := rangefunc.Compute(q.Within(&few), rawdata.Result{series}, never); fault.KindOf(err) != fault.Exhausted {
 		t.Errorf("ten groups within the memory of four: %v", err)
 	}
 	ended := errors.New("ended")
-	if _, err := rangefunc.Compute(q, rawdata.Answer{series}, func() error { return ended }); !errors.Is(err, ended) {
+	if _, err := rangefunc.Compute(q, rawdata.Result{series}, func() error { return ended }); !errors.Is(err, ended) {
 		t.Errorf("error %v, want that of the caller", err)
 	}
 	name := q.Parts()[0].Metric

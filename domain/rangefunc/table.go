@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Answer has the table of each part of a query.
-type Answer []Table
+// Result has the table of each part of a query.
+type Result []Table
 
 // Table has the groups of a part, in no particular order.
 type Table struct {

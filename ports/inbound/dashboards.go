@@ -7,15 +7,15 @@ const AnyRevision = ^uint64(0)
 
 // Limits of dashboards.
 const (
-	DashboardChartsMax     = 100
-	ChartTitleBytesMax     = 1000
-	ChartQuestionsBytesMax = 20_000
+	DashboardChartsMax   = 100
+	ChartTitleBytesMax   = 1000
+	ChartQueriesBytesMax = 20_000
 )
 
 // Chart is a chart that people keep.
 type Chart struct {
-	Title     string
-	Questions string // as the console has them in its address, behind "#/explore?"
+	Title   string
+	Queries string // as the console has them in its address, behind "#/explore?"
 }
 
 // Dashboard is a page of charts, in their order.

@@ -11,7 +11,7 @@ import (
 type Notifications interface {
 	// TryNotifying sends a test alert to every receiver, from a node that would send a real one, and returns their
 	// responses. It returns Conflict (no_receiver) if there is none.
-	TryNotifying(ctx context.Context) ([]notification.Answer, error)
+	TryNotifying(ctx context.Context) ([]notification.Response, error)
 	// Silences returns all silences, those in force first. Expired ones are kept for some days.
 	Silences(ctx context.Context) ([]silence.Silence, error)
 	// Silence returns one. It returns NotFound (silence_unknown) if there is none with this id.

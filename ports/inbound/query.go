@@ -19,7 +19,7 @@ type LatestRequest struct {
 
 // AggregateRequest asks for aggregations over a metric's samples.
 type AggregateRequest struct {
-	aggregate.Question
+	aggregate.Request
 	Requirement consistency.Requirement
 }
 
@@ -78,8 +78,8 @@ func (l Listed) Ranked() []metric.Ranked {
 	return ranked
 }
 
-// Questions answers clients' questions about samples, from all nodes of the cluster.
-type Questions interface {
+// Queries answers clients' questions about samples, from all nodes of the cluster.
+type Queries interface {
 	// Latest returns the selected finite sample with the newest timestamp. If several have it, the last one in the log wins
 	// within a series, and the greater series key wins across series. It returns NotFound (metric_not_found) if no
 	// selected series has a sample.
@@ -87,16 +87,16 @@ type Questions interface {
 	// Aggregate returns a complete answer or an error, never a part of an answer. It returns NotFound
 	// (metric_not_found) if the metric has no series at all. The caller must call the answer's Release after
 	// reading it.
-	Aggregate(ctx context.Context, req AggregateRequest) (aggregate.Answer, error)
+	Aggregate(ctx context.Context, req AggregateRequest) (aggregate.Result, error)
 	// Samples returns a complete answer or an error, see outbound.ShardReader. The caller must call release once it
 	// does not use the answer any more.
-	Samples(ctx context.Context, req SamplesRequest) (answer rawdata.Answer, release func(), err error)
+	Samples(ctx context.Context, req SamplesRequest) (result rawdata.Result, release func(), err error)
 	// SamplesPage returns a complete page or an error, as Samples does. It reads little more than what the page
 	// has. Pages have every sample once if nothing is written meanwhile.
 	SamplesPage(ctx context.Context, req PageRequest) (page Page, release func(), err error)
 	// Sweep returns a complete answer or an error. Tables may be refused, see package rangefunc. The query's allowance
 	// accounts for the answer.
-	Sweep(ctx context.Context, req SweepRequest) (rangefunc.Answer, error)
+	Sweep(ctx context.Context, req SweepRequest) (rangefunc.Result, error)
 	// ListSeries returns a complete answer or an error. A listing without items is not an error. The answer counts against
 	// the memory for answers until ctx ends.
 	ListSeries(ctx context.Context, req ListRequest) (Listed, error)

@@ -12,12 +12,12 @@ type Alertmanagers interface {
 	// an alert lasts, its notice is repeated.
 	Send(notices []notification.Notice)
 	// Try sends a notice to each of them now, and returns what they answered.
-	Try(ctx context.Context, n notification.Notice) []notification.Answer
+	Try(ctx context.Context, n notification.Notice) []notification.Response
 	// Count returns, at once, how many there are.
 	Count() int
 	// Failing returns, at once, those of them that did not take what was sent last. If some are configured and none
 	// is found, it returns one item that says so.
-	Failing() []notification.Answer
+	Failing() []notification.Response
 }
 
 // Webhook is the address that gets a request for each change of an alert.

@@ -75,7 +75,7 @@ type Node interface {
 	Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error)
 	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
 	// Conflict (no_receiver) if the node has none.
-	TestAlert(ctx context.Context) ([]notification.Answer, error)
+	TestAlert(ctx context.Context) ([]notification.Response, error)
 }
 
 // ShardQuerier reads given shards. One node of the cluster offers it to the others for its own replicas, and the
@@ -87,11 +87,11 @@ type ShardQuerier interface {
 	Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error)
 	// Samples returns the samples that q selects in all of the shards, see ShardReader. Its errors are those of
 	// Partials.
-	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error)
+	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error)
 	// Sweep returns the answer to q for the series in all of the shards. Its errors are those of Samples.
-	Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error)
+	Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest selected sample of the metric in all of the shards, and whether there is one. Ties
-	// are decided as in inbound.Questions. Its errors are those of Partials.
+	// are decided as in inbound.Queries. Its errors are those of Partials.
 	Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
 	// ListSeries returns the items in all of the shards that l asks for, as ShardReader does: one more than the
 	// limit if there are more. Its errors are those of Partials.

@@ -28,9 +28,9 @@ type TableSource interface {
 	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
 	// Scan returns a scan of the selected samples. It reads nothing yet, and need not be read to its end.
 	Scan(selector rawdata.Selector) SampleScan
-	// Aggregate has the nodes aggregate samples, as inbound.Questions does, with the same errors. The caller must
+	// Aggregate has the nodes aggregate samples, as inbound.Queries does, with the same errors. The caller must
 	// release the answer.
-	Aggregate(ctx context.Context, query aggregate.Question) (aggregate.Answer, error)
+	Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error)
 	// PromQL passes each series of a query's result to use, as PromQLEvaluator does.
 	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) error
 }

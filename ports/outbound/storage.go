@@ -188,11 +188,11 @@ type ShardReader interface {
 	// those that others replaced. The selectors are read shortly one after the other: a sample that is appended during
 	// the call may be in the answer to a later one only. It returns Unprocessable (too_many_samples) for more than
 	// rawdata.SamplesMax. Columns may be shared: nobody may change them.
-	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error)
+	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error)
 	// Sweep returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
-	Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error)
+	Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
-	// are decided as in inbound.Questions.
+	// are decided as in inbound.Queries.
 	Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
 	// ListSeries returns the items in shards that l asks for, ascending bytewise and without duplicates. If there
 	// are more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.

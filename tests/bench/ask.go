@@ -62,15 +62,15 @@ func middle[T cmp.Ordered](of []T) (median T) {
 
 // askAll asks all systems every question and returns what each took, by question and system. Narrow questions come
 // first, when no other has had the systems read their series.
-func askAll(ctx context.Context, systems []*system, questions []workload.Question, rounds int) ([][]asked, error) {
-	results := make([][]asked, len(questions))
+func askAll(ctx context.Context, systems []*system, queries []workload.Query, rounds int) ([][]asked, error) {
+	results := make([][]asked, len(queries))
 	for _, narrow := range []bool{true, false} {
-		for q, question := range questions {
-			if question.Narrow != narrow {
+		for q, query := range queries {
+			if query.Narrow != narrow {
 				continue
 			}
 			var err error
-			if results[q], err = askEach(ctx, systems, question, rounds); err != nil {
+			if results[q], err = askEach(ctx, systems, query, rounds); err != nil {
 				return nil, err
 			}
 		}
@@ -79,16 +79,16 @@ func askAll(ctx context.Context, systems []*system, questions []workload.Questio
 }
 
 // askEach asks all systems a question, round by round in alternation. A narrow one is not warmed up.
-func askEach(ctx context.Context, systems []*system, question workload.Question, rounds int) ([]asked, error) {
+func askEach(ctx context.Context, systems []*system, query workload.Query, rounds int) ([]asked, error) {
 	results, counts := make([]asked, len(systems)), make([]int, len(systems))
 	for i, s := range systems {
-		if question.Narrow {
+		if query.Narrow {
 			counts[i] = narrowAsked
 			continue
 		}
-		latency, err := results[i].warmUp(ctx, s, question)
+		latency, err := results[i].warmUp(ctx, s, query)
 		if err != nil {
-			return nil, fmt.Errorf("%s of %s: %w", question.Name, s.name, err)
+			return nil, fmt.Errorf("%s of %s: %w", query.Name, s.name, err)
 		}
 		counts[i] = max(askedMin, min(askedMax, int(roundSpan/max(1, latency))))
 	}
@@ -97,21 +97,21 @@ func askEach(ctx context.Context, systems []*system, question workload.Question,
 			if !results[i].valid() {
 				continue
 			}
-			judge, err := results[i].round(ctx, s, question, counts[i])
+			judge, err := results[i].round(ctx, s, query, counts[i])
 			if err != nil {
-				return nil, fmt.Errorf("%s of %s: %w", question.Name, s.name, err)
+				return nil, fmt.Errorf("%s of %s: %w", query.Name, s.name, err)
 			}
 			judge()
 		}
 	}
 	for i, s := range systems {
-		progress("%s of %s: %v", question.Name, s.name, &results[i])
+		progress("%s of %s: %v", query.Name, s.name, &results[i])
 	}
 	return results, nil
 }
 
 // asks returns the question's form for the system.
-func (s *system) asks(q workload.Question) []workload.Ask {
+func (s *system) asks(q workload.Query) []workload.Ask {
 	if s.peer {
 		return q.Theirs
 	}
@@ -120,7 +120,7 @@ func (s *system) asks(q workload.Question) []workload.Ask {
 
 // warmUp asks every variant and checks the answers, through each node: which nodes read for a question, and
 // keep what they read, depends on the one that is asked.
-func (a *asked) warmUp(ctx context.Context, s *system, q workload.Question) (latency time.Duration, err error) {
+func (a *asked) warmUp(ctx context.Context, s *system, q workload.Query) (latency time.Duration, err error) {
 	for _, url := range s.urls {
 		if latency, err = a.warmUpAt(ctx, url, s.asks(q)); err != nil || !a.valid() {
 			break
@@ -136,21 +136,21 @@ func (a *asked) warmUpAt(ctx context.Context, url string, variants []workload.As
 	for i := 0; i < warmUps && a.valid() && (i < warmUpsMin || time.Since(began) < warmUpSpan); i++ {
 		ask := variants[i%len(variants)]
 		sent := time.Now()
-		answer, err := client.Do(ctx, http.MethodGet, ask.Path, "")
+		response, err := client.Do(ctx, http.MethodGet, ask.Path, "")
 		latency = time.Since(sent)
 		if err != nil {
 			return 0, err
 		}
-		a.judge(ask, answer)
+		a.judge(ask, response)
 	}
 	return latency, nil
 }
 
 // judge keeps what is not as it should be.
-func (a *asked) judge(ask workload.Ask, answer node.Answer) {
-	if answer.Status != http.StatusOK {
-		a.refused = fmt.Sprintf("%s answered %d: %.300s", ask.Path, answer.Status, answer.Body)
-	} else if err := ask.Check(answer.Body); err != nil {
+func (a *asked) judge(ask workload.Ask, response node.Response) {
+	if response.Status != http.StatusOK {
+		a.refused = fmt.Sprintf("%s answered %d: %.300s", ask.Path, response.Status, response.Body)
+	} else if err := ask.Check(response.Body); err != nil {
 		a.wrong = fmt.Errorf("%s: %w", ask.Path, err)
 	}
 }
@@ -159,7 +159,7 @@ func (a *asked) judge(ask workload.Ask, answer node.Answer) {
 func (a *asked) valid() bool { return a.refused == "" && a.wrong == nil }
 
 // round asks a number of times on one connection and returns what checks all answers.
-func (a *asked) round(ctx context.Context, s *system, q workload.Question, count int) (judge func(), err error) {
+func (a *asked) round(ctx context.Context, s *system, q workload.Query, count int) (judge func(), err error) {
 	client := node.NewClient(s.urls[len(a.rounds)%len(s.urls)], 1)
 	defer client.Close()
 	variants := s.asks(q)
@@ -168,12 +168,12 @@ func (a *asked) round(ctx context.Context, s *system, q workload.Question, count
 	}
 	first := a.next
 	a.next += count
-	latencies, answers := make([]time.Duration, count), make([]node.Answer, count)
+	latencies, responses := make([]time.Duration, count), make([]node.Response, count)
 	cpu := s.cpu()
 	for i := range count {
 		sent := time.Now()
-		answer, err := client.Do(ctx, http.MethodGet, variants[(first+i)%len(variants)].Path, "")
-		latencies[i], answers[i] = time.Since(sent), answer
+		response, err := client.Do(ctx, http.MethodGet, variants[(first+i)%len(variants)].Path, "")
+		latencies[i], responses[i] = time.Since(sent), response
 		if err != nil {
 			return nil, err
 		}
@@ -182,8 +182,8 @@ func (a *asked) round(ctx context.Context, s *system, q workload.Question, count
 	a.requests += count
 	a.rounds = append(a.rounds, middle(latencies))
 	return func() {
-		for i, answer := range answers {
-			a.judge(variants[(first+i)%len(variants)], answer)
+		for i, response := range responses {
+			a.judge(variants[(first+i)%len(variants)], response)
 		}
 	}, nil
 }

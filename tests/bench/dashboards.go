@@ -23,12 +23,12 @@ const (
 	repeatsMin    = 3 // of a question about everything
 	repeatsMax    = 30
 	repeatSpan    = 3 * time.Second
-	emptyAnswer   = `"result":[]`
+	emptyResponse = `"result":[]`
 	refusedFigure = "refused"
 )
 
-// question is what a kind of question took of each system.
-type question struct {
+// query is what a kind of question took of each system.
+type query struct {
 	says  string
 	times []timing
 }
@@ -116,7 +116,7 @@ func (t *trial) askAll(ctx context.Context, state string, now func() time.Time) 
 	if t.shape.ByDay {
 		return t.askByDay(ctx, state, now())
 	}
-	dashboards := question{says: fmt.Sprintf("a panel of %d dashboards, %s", viewers, state)}
+	dashboards := query{says: fmt.Sprintf("a panel of %d dashboards, %s", viewers, state)}
 	for _, s := range t.systems {
 		taken, err := t.view(ctx, s, now)
 		if err != nil {
@@ -149,7 +149,7 @@ func (t *trial) askByDay(ctx context.Context, state string, now time.Time) error
 
 // askEach sends requests to one system after the other.
 func (t *trial) askEach(ctx context.Context, says string, paths []string) error {
-	q := question{says: says}
+	q := query{says: says}
 	for _, s := range t.systems {
 		taken, err := askRepeatedly(ctx, s, paths)
 		if err != nil {
@@ -202,7 +202,7 @@ func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, er
 		if a.Status != http.StatusOK {
 			progress("%s of %s answered %d: %.300s", path, s.name, a.Status, a.Body)
 			t.refused = refusedFigure
-		} else if strings.Contains(a.Body, emptyAnswer) {
+		} else if strings.Contains(a.Body, emptyResponse) {
 			return t, fmt.Errorf("%s: %s is empty: %.300s", s.name, path, a.Body)
 		}
 	}
@@ -210,8 +210,8 @@ func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, er
 	return t, nil
 }
 
-// printQuestions prints what questions took in Markdown, if there were any.
-func (t *trial) printQuestions(out io.Writer) {
+// printQueries prints what questions took in Markdown, if there were any.
+func (t *trial) printQueries(out io.Writer) {
 	if len(t.asked) == 0 {
 		return
 	}

@@ -53,7 +53,7 @@ func measureEngine(ctx context.Context, o options, folder string, out io.Writer)
 	if err != nil {
 		return err
 	}
-	questions, err := o.questions(o.shape())
+	queries, err := o.queries(o.shape())
 	if err != nil {
 		return err
 	}
@@ -63,21 +63,21 @@ func measureEngine(ctx context.Context, o options, folder string, out io.Writer)
 	}
 	var results [][]asked
 	if err := o.profiled(ctx, "questions", systems, func() (err error) {
-		results, err = askAll(ctx, systems, questions, o.rounds)
+		results, err = askAll(ctx, systems, queries, o.rounds)
 		return err
 	}); err != nil {
 		return err
 	}
 	for i, m := range all {
-		for q := range questions {
+		for q := range queries {
 			m.asked = append(m.asked, results[q][i])
 		}
 		if m.lone, err = measureLone(ctx, m.system, o); err != nil {
 			return fmt.Errorf("lone writes to %s: %w", m.system.name, err)
 		}
 	}
-	report(out, o.shape(), questions, all)
-	return failures(questions, all)
+	report(out, o.shape(), queries, all)
+	return failures(queries, all)
 }
 
 // loadAll loads every system and returns those that run with their last load, also when it fails. They are loaded
@@ -138,14 +138,14 @@ func progress(format string, values ...any) {
 	_, _ = fmt.Fprintf(os.Stderr, format+"\n", values...)
 }
 
-// questions returns those that were asked for.
-func (o options) questions(shape workload.Shape) ([]workload.Question, error) {
-	all := shape.Questions()
+// queries returns those that were asked for.
+func (o options) queries(shape workload.Shape) ([]workload.Query, error) {
+	all := shape.Queries()
 	if o.ask == "" {
 		return all, nil
 	}
 	wanted := strings.Split(o.ask, ",")
-	chosen := slices.DeleteFunc(all, func(q workload.Question) bool { return !slices.Contains(wanted, q.Name) })
+	chosen := slices.DeleteFunc(all, func(q workload.Query) bool { return !slices.Contains(wanted, q.Name) })
 	if len(chosen) != len(wanted) && o.ask != "none" {
 		return nil, fmt.Errorf("-ask is %q, expected a comma list of Q1 to Q8, or none", o.ask)
 	}

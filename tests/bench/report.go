@@ -35,7 +35,7 @@ func of(loads []loaded, figure func(loaded) float64) float64 {
 }
 
 // report prints the tables.
-func report(out io.Writer, shape workload.Shape, questions []workload.Question, all []*measured) {
+func report(out io.Writer, shape workload.Shape, queries []workload.Query, all []*measured) {
 	for _, m := range all {
 		if m.system.version != "" {
 			_, _ = fmt.Fprintf(out, "%s is %s\n", m.system.name, m.system.version)
@@ -43,9 +43,9 @@ func report(out io.Writer, shape workload.Shape, questions []workload.Question, 
 	}
 	_, _ = fmt.Fprintf(out, "%d hosts x %d metrics x %d samples = %d samples, %d processors\n\n", shape.Hosts, len(workload.Fields), shape.Times, shape.Samples(), runtime.GOMAXPROCS(0))
 	reportLoads(out, all)
-	reportQuestions(out, questions, all)
-	reportGoals(out, questions, all)
-	reportBefore(out, questions, all)
+	reportQueries(out, queries, all)
+	reportGoals(out, queries, all)
+	reportBefore(out, queries, all)
 }
 
 // byRole returns the systems by what they are; nil for those that were not measured.
@@ -66,7 +66,7 @@ func byRole(all []*measured) (one, before, three, peer *measured) {
 }
 
 // reportBefore compares one node with the other version, if both were measured.
-func reportBefore(out io.Writer, questions []workload.Question, all []*measured) {
+func reportBefore(out io.Writer, queries []workload.Query, all []*measured) {
 	one, before, _, _ := byRole(all)
 	if one == nil || before == nil {
 		return
@@ -77,10 +77,10 @@ func reportBefore(out io.Writer, questions []workload.Question, all []*measured)
 	}
 	row("load, CPU s/million acked", of(one.loads, loaded.cpuAcked), of(before.loads, loaded.cpuAcked))
 	row("load, CPU s/million settled", of(one.loads, loaded.cpuSettled), of(before.loads, loaded.cpuSettled))
-	for q, question := range questions {
+	for q, query := range queries {
 		if now, then := one.asked[q], before.asked[q]; now.valid() && then.valid() {
-			row(question.Name+", ms", float64(now.median())/milliseconds, float64(then.median())/milliseconds)
-			row(question.Name+", CPU ms", float64(now.cpuEach())/milliseconds, float64(then.cpuEach())/milliseconds)
+			row(query.Name+", ms", float64(now.median())/milliseconds, float64(then.median())/milliseconds)
+			row(query.Name+", CPU ms", float64(now.cpuEach())/milliseconds, float64(then.cpuEach())/milliseconds)
 		}
 	}
 	row("disk, B/sample", of(one.loads, loaded.bytesASample), of(before.loads, loaded.bytesASample))
@@ -97,14 +97,14 @@ func reportLoads(out io.Writer, all []*measured) {
 	_, _ = fmt.Fprintln(out)
 }
 
-func reportQuestions(out io.Writer, questions []workload.Question, all []*measured) {
+func reportQueries(out io.Writer, queries []workload.Query, all []*measured) {
 	_, _ = fmt.Fprint(out, "question\t")
 	for _, m := range all {
 		_, _ = fmt.Fprintf(out, "%s ms\tCPU ms\t", m.system.name)
 	}
 	_, _ = fmt.Fprintln(out)
-	for q, question := range questions {
-		_, _ = fmt.Fprintf(out, "%s %s\t", question.Name, question.Says)
+	for q, query := range queries {
+		_, _ = fmt.Fprintf(out, "%s %s\t", query.Name, query.Says)
 		for _, m := range all {
 			a := &m.asked[q]
 			if !a.valid() {
@@ -127,15 +127,15 @@ func (a *asked) verdict() string {
 }
 
 // failures returns what was refused or wrong.
-func failures(questions []workload.Question, all []*measured) error {
+func failures(queries []workload.Query, all []*measured) error {
 	var errs []error
 	for _, m := range all {
 		for q, a := range m.asked {
 			if a.refused != "" {
-				errs = append(errs, fmt.Errorf("%s of %s is refused: %s", questions[q].Name, m.system.name, a.refused))
+				errs = append(errs, fmt.Errorf("%s of %s is refused: %s", queries[q].Name, m.system.name, a.refused))
 			}
 			if a.wrong != nil {
-				errs = append(errs, fmt.Errorf("%s of %s is wrong: %w", questions[q].Name, m.system.name, a.wrong))
+				errs = append(errs, fmt.Errorf("%s of %s is wrong: %w", queries[q].Name, m.system.name, a.wrong))
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func failures(questions []workload.Question, all []*measured) error {
 }
 
 // reportGoals prints what was to be reached, as far as it was measured.
-func reportGoals(out io.Writer, questions []workload.Question, all []*measured) {
+func reportGoals(out io.Writer, queries []workload.Query, all []*measured) {
 	one, _, three, peer := byRole(all)
 	_, _ = fmt.Fprintln(out, "goal\tours\tpeer\tratio\twanted\tmet\t")
 	ratio := func(name string, ours, theirs, goal float64) {
@@ -162,9 +162,9 @@ func reportGoals(out io.Writer, questions []workload.Question, all []*measured) 
 		_, _ = fmt.Fprintf(out, "ingest, three nodes, samples/s\t%.0f\t%s\t%s\t>= %d\t%s\t\n", rate, unknown, unknown, goalThreeRate, yes(rate >= goalThreeRate))
 	}
 	if one != nil && peer != nil {
-		for q, question := range questions {
+		for q, query := range queries {
 			if ours, theirs := one.asked[q], peer.asked[q]; ours.valid() && theirs.valid() {
-				ratio(question.Name+" "+question.Says+", ms", float64(ours.median())/milliseconds, float64(theirs.median())/milliseconds, question.Goal)
+				ratio(query.Name+" "+query.Says+", ms", float64(ours.median())/milliseconds, float64(theirs.median())/milliseconds, query.Goal)
 			}
 		}
 		ratio("disk, one node, B/sample settled", of(one.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)

@@ -71,7 +71,7 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folder string, out io.Writer) error {
 	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| bytes a sample and copy \t| with the log \t|")
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
-	var answers []func() // print what questions took, behind the first table
+	var responses []func() // print what questions took, behind the first table
 	for _, shape := range shapes {
 		if o.speed > 0 {
 			shape.Speed = o.speed
@@ -83,9 +83,9 @@ func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folde
 		if err := errors.Join(t.run(ctx, out), t.stop(), os.RemoveAll(t.folder)); err != nil { //nolint:contextcheck // what was started ends in any case
 			return fmt.Errorf("%s: %w", shape.Name, err)
 		}
-		answers = append(answers, func() { t.printQuestions(out) })
+		responses = append(responses, func() { t.printQueries(out) })
 	}
-	for _, show := range answers {
+	for _, show := range responses {
 		show()
 	}
 	return nil
@@ -99,7 +99,7 @@ type trial struct {
 	starters []starter
 	systems  []*system // the peer is the last one, if it is there
 	load     *scrape.Load
-	asked    []question
+	asked    []query
 }
 
 // stopSystems ends the systems that run.
@@ -334,9 +334,9 @@ func (t *trial) check(ctx context.Context) error {
 		defer client.Close()
 		var errs []error
 		for _, check := range checks {
-			answer, err := client.PromQL(ctx, check.Query, check.At)
+			response, err := client.PromQL(ctx, check.Query, check.At)
 			if err == nil {
-				err = check.Compare(answer)
+				err = check.Compare(response)
 			}
 			errs = append(errs, err)
 		}

@@ -94,14 +94,14 @@ func (w *wrongClocks) check(when string) {
 func (w *wrongClocks) await(n *fleet.Node, offset time.Duration) {
 	w.t.Helper()
 	must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error {
-		var answer struct {
+		var response struct {
 			ClusterTime time.Time `json:"cluster_time"`
 		}
-		if err := n.Client.Get(ctx, "/cluster/retention/confirm", &answer); err != nil {
+		if err := n.Client.Get(ctx, "/cluster/retention/confirm", &response); err != nil {
 			return err
 		}
-		if off := time.Until(answer.ClusterTime) - offset; off.Abs() > time.Minute {
-			return fmt.Errorf("the cluster time is %v, %v from what the clocks show", answer.ClusterTime, off)
+		if off := time.Until(response.ClusterTime) - offset; off.Abs() > time.Minute {
+			return fmt.Errorf("the cluster time is %v, %v from what the clocks show", response.ClusterTime, off)
 		}
 		return nil
 	}))

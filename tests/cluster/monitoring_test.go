@@ -42,7 +42,7 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	if err := f.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	type answer struct {
+	type response struct {
 		Data struct {
 			Alerts        []struct{ State string }
 			ActiveTargets []struct{ Health, Node string }
@@ -53,7 +53,7 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	see := func(i int) {
 		t.Helper()
 		err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
-			var alerts, targets answer
+			var alerts, targets response
 			err := errors.Join(f.Nodes[i].Client.Get(ctx, "/api/v1/alerts", &alerts), f.Nodes[i].Client.Get(ctx, "/api/v1/targets", &targets))
 			if err != nil || len(alerts.Data.Alerts) == 7 && len(targets.Data.ActiveTargets) == 1 && targets.Data.ActiveTargets[0].Health == "up" {
 				return err
@@ -69,7 +69,7 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	}
 	f.Nodes[2].Kill()
 	see(0)
-	var left answer
+	var left response
 	if err := f.Nodes[1].Client.Get(t.Context(), "/api/v1/alerts", &left); err != nil || len(left.Warnings) != 1 || !strings.Contains(left.Warnings[0], "w2") {
 		t.Errorf("without w2: %+v, %v, want a warning that names it", left, err)
 	}
@@ -84,7 +84,7 @@ func TestClusterScrapesItself(t *testing.T) {
 	expect := func(want string) {
 		t.Helper()
 		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
-			var answer struct {
+			var response struct {
 				Data struct {
 					ActiveTargets []struct {
 						Health string
@@ -92,11 +92,11 @@ func TestClusterScrapesItself(t *testing.T) {
 					}
 				}
 			}
-			if err := through.Get(ctx, "/api/v1/targets", &answer); err != nil {
+			if err := through.Get(ctx, "/api/v1/targets", &response); err != nil {
 				return err
 			}
 			var found strings.Builder
-			for _, target := range answer.Data.ActiveTargets {
+			for _, target := range response.Data.ActiveTargets {
 				fmt.Fprintln(&found, target.Labels["job"], target.Labels["instance"], target.Health)
 			}
 			if got := found.String(); got != want {

@@ -38,11 +38,11 @@ func exporter(t *testing.T) string {
 	registry := prometheus.NewRegistry()
 	sizes := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "size_bytes", Help: "Of what.", NativeHistogramBucketFactor: 1.1})
 	registry.MustRegister(sizes)
-	answer := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	var scrapes atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sizes.Observe(float64(scrapes.Add(1) % 100))
-		answer.ServeHTTP(w, r)
+		response.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://")

@@ -64,13 +64,13 @@ type points struct {
 
 // readings returns the samples of the selected series in the last hour.
 func readings(ctx context.Context, n *fleet.Node, selector string) ([]points, error) {
-	var answer struct {
+	var response struct {
 		Data struct {
 			Result []points `json:"result"`
 		} `json:"data"`
 	}
-	err := n.Client.Get(ctx, "/api/v1/query", &answer, "query", selector+"[1h]")
-	return answer.Data.Result, err
+	err := n.Client.Get(ctx, "/api/v1/query", &response, "query", selector+"[1h]")
+	return response.Data.Result, err
 }
 
 func (p points) at(i int) (at, value float64) {

@@ -88,7 +88,7 @@ func program(t *testing.T) string {
 	classic := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "size_bytes", Help: "Classic.", Buckets: []float64{1, 2.5, 1e6}})
 	summary := prometheus.NewSummary(prometheus.SummaryOpts{Name: "wait_seconds", Help: "Summary.", Objectives: map[float64]float64{0.5: 0.05, 1: 0}})
 	registry.MustRegister(requests, native, classic, summary, collectors.NewGoCollector())
-	answer := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
+	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
 	var asked atomic.Int64
 	mux := http.NewServeMux()
 	mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) {
@@ -97,7 +97,7 @@ func program(t *testing.T) string {
 		native.Observe(n)
 		classic.Observe(n)
 		summary.Observe(n)
-		answer.ServeHTTP(w, r)
+		response.ServeHTTP(w, r)
 	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
@@ -106,9 +106,9 @@ func program(t *testing.T) string {
 
 // stills is a proxy that gives both systems the same answers, until next is called.
 type stills struct {
-	mu      sync.Mutex
-	answers map[string]*still
-	targets int // that were ever asked for
+	mu        sync.Mutex
+	responses map[string]*still
+	targets   int // that were ever asked for
 }
 
 type still struct {
@@ -123,39 +123,39 @@ type still struct {
 func (s *stills) next() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.targets = max(s.targets, len(s.answers))
-	for key, a := range s.answers {
+	s.targets = max(s.targets, len(s.responses))
+	for key, a := range s.responses {
 		if len(a.asked) < 2 {
 			return fmt.Errorf("only %v asked for %s", slices.Collect(maps.Keys(a.asked)), key)
 		}
 	}
-	if len(s.answers) < s.targets {
-		return fmt.Errorf("%d of %d targets were scraped", len(s.answers), s.targets)
+	if len(s.responses) < s.targets {
+		return fmt.Errorf("%d of %d targets were scraped", len(s.responses), s.targets)
 	}
-	s.answers = map[string]*still{}
+	s.responses = map[string]*still{}
 	return nil
 }
 
 func (s *stills) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	key := r.URL.String() + r.Header.Get("Accept-Encoding") // the first to ask chooses the format
 	s.mu.Lock()
-	a := s.answers[key]
+	a := s.responses[key]
 	if a == nil {
 		a = &still{asked: map[string]bool{}}
-		s.answers[key] = a
+		s.responses[key] = a
 	}
 	a.asked[r.UserAgent()] = true
 	s.mu.Unlock()
 	a.once.Do(func() { //nolint:contextcheck // who asks next gets the same answer
 		a.status = http.StatusBadGateway
 		r.RequestURI = ""
-		answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r.Clone(context.WithoutCancel(r.Context())))
+		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r.Clone(context.WithoutCancel(r.Context())))
 		if err != nil {
 			return
 		}
-		defer func() { _ = answer.Body.Close() }()
-		if a.body, err = io.ReadAll(answer.Body); err == nil {
-			a.status, a.header = answer.StatusCode, answer.Header
+		defer func() { _ = response.Body.Close() }()
+		if a.body, err = io.ReadAll(response.Body); err == nil {
+			a.status, a.header = response.StatusCode, response.Header
 		}
 	})
 	maps.Copy(w.Header(), a.header)
@@ -190,7 +190,7 @@ func TestSameFileAsPrometheus(t *testing.T) {
 	folder := t.TempDir()
 	modules := filepath.Join(folder, "blackbox.yml")
 	must(t, os.WriteFile(modules, []byte("modules: {http_2xx: {prober: http, timeout: 5s, http: {preferred_ip_protocol: ip4}}}\n"), 0o600))
-	shown := &stills{answers: map[string]*still{}}
+	shown := &stills{responses: map[string]*still{}}
 	proxy := httptest.NewServer(shown)
 	defer proxy.Close()
 	address, err := fleet.FreeAddress(ctx, fleet.Loopback)
@@ -221,7 +221,7 @@ func TestSameFileAsPrometheus(t *testing.T) {
 	for range 3 {
 		series := 0
 		must(t, fleet.Await(ctx, time.Minute, func(ctx context.Context) (err error) {
-			if series, err = sameAnswers(ctx, theirs, ours); err != nil {
+			if series, err = sameResponses(ctx, theirs, ours); err != nil {
 				return err
 			}
 			return shown.next()
@@ -244,9 +244,9 @@ func TestSameFileAsPrometheus(t *testing.T) {
 
 // seriesSince returns the labels of all series, sorted.
 func seriesSince(ctx context.Context, c *node.Client, from time.Time) (all []string, err error) {
-	var answer struct{ Data []map[string]string }
-	err = c.Get(ctx, "/api/v1/series", &answer, "match[]", `{__name__!=""}`, "start", from.Format(time.RFC3339), "end", time.Now().Format(time.RFC3339))
-	for _, labels := range answer.Data {
+	var response struct{ Data []map[string]string }
+	err = c.Get(ctx, "/api/v1/series", &response, "match[]", `{__name__!=""}`, "start", from.Format(time.RFC3339), "end", time.Now().Format(time.RFC3339))
+	for _, labels := range response.Data {
 		name, _ := json.Marshal(labels)
 		all = append(all, string(name))
 	}
@@ -254,8 +254,8 @@ func seriesSince(ctx context.Context, c *node.Client, from time.Time) (all []str
 	return all, err
 }
 
-// sameAnswers compares what both have of all series, and returns how many there are.
-func sameAnswers(ctx context.Context, theirs, ours *node.Client) (int, error) {
+// sameResponses compares what both have of all series, and returns how many there are.
+func sameResponses(ctx context.Context, theirs, ours *node.Client) (int, error) {
 	now := time.Now()
 	var have [2]map[string]string
 	for i, c := range []*node.Client{theirs, ours} {

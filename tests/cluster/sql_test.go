@@ -38,7 +38,7 @@ func TestSQL(t *testing.T) {
 	f := form(t, 2)
 	writeForSQL(t, f.Nodes[0])
 	cpu, mem, jobs := export(t, f.Nodes[1], "cpu"), export(t, f.Nodes[2], "mem"), export(t, f.Nodes[0], "jobs")
-	for i, q := range sqlQuestions {
+	for i, q := range sqlQueries {
 		want := q.want(cpu, mem, jobs)
 		got := askSQL(t, f.Nodes[i%len(f.Nodes)], q.sql)
 		if len(want) == 0 || !slices.EqualFunc(got, want, sameRow) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// sqlQuestions are what PromQL cannot ask. Each is computed here from the exported samples as well: the values of its rows.
-var sqlQuestions = []struct {
+// sqlQueries are what PromQL cannot ask. Each is computed here from the exported samples as well: the values of its rows.
+var sqlQueries = []struct {
 	name, sql string
 	want      func(cpu, mem, jobs sqlMetric) [][]any
 }{

@@ -93,7 +93,7 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 // their samples.
 func post(t *testing.T, c *node.Client, path, body string) string {
 	t.Helper()
-	var a node.Answer
+	var a node.Response
 	err := fleet.Await(t.Context(), healMax, func(ctx context.Context) (err error) {
 		a, err = c.Do(ctx, http.MethodPost, path, body, "Content-Type", "text/plain")
 		if err == nil && a.Status == http.StatusServiceUnavailable {

@@ -29,13 +29,13 @@ func loadAt(t *testing.T, p *node.Process, at time.Time, lines ...string) {
 		t.Fatal(err)
 	}
 	r.Header.Set("Authorization", "Bearer "+node.Token)
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = answer.Body.Close()
-	if answer.StatusCode != http.StatusNoContent {
-		t.Fatalf("POST /write: %s", answer.Status)
+	_ = response.Body.Close()
+	if response.StatusCode != http.StatusNoContent {
+		t.Fatalf("POST /write: %s", response.Status)
 	}
 }
 

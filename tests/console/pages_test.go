@@ -99,8 +99,8 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 
 	command, err := browser.Evaluate[string](u.page, "[...document.querySelectorAll('pre')].at(-1).textContent")
 	u.must(err)
-	if answer := shell(t, command); !strings.Contains(answer, `"tags":{"instance":"5f5533"}`) {
-		t.Errorf("%s answers %.300s", command, answer)
+	if response := shell(t, command); !strings.Contains(response, `"tags":{"instance":"5f5533"}`) {
+		t.Errorf("%s answers %.300s", command, response)
 	}
 
 	u.click("1d")

@@ -90,7 +90,7 @@ func helpForFunctions(t *testing.T, u *user) {
 	}
 }
 
-func TestSeveralQuestionsInOneChart(t *testing.T) {
+func TestSeveralQueriesInOneChart(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	for minutes := range 5 {

@@ -410,8 +410,8 @@ func testListingsBefore(t env) {
 	check()
 }
 
-// testQuestions runs queries that need more than plain partials, with samples in memory and in files.
-func testQuestions(t env) {
+// testQueries runs queries that need more than plain partials, with samples in memory and in files.
+func testQueries(t env) {
 	s := start(t, Options{}, 1)
 	samples := ramp(t, 0, 3000)
 	where, err := aggregate.ParseWhere("value>1000")

@@ -393,9 +393,9 @@ func testPrevious(t env) {
 			{aggregate.QuerySpec{Range: rangeOf(t, -2*day, -1*day)}, ": null null 0, null null 0"},
 		} {
 			c.spec.Metric, c.spec.Window = a.Name(), windowOf(t, "1d")
-			answer := s.answer(aggregate.Question{Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious}, 0)
+			response := s.answer(aggregate.Request{Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious}, 0)
 			var groups []string
-			for r := answer.Read(); r.NextGroup(); {
+			for r := response.Read(); r.NextGroup(); {
 				name, windows := "", []string{}
 				for _, tag := range r.Tags {
 					name = tag.Value

@@ -79,7 +79,7 @@ func Run(t *testing.T, f Factory) {
 		{"Queries during deletions and replacements", testForgetConcurrency},
 		{"Listings", testListings},
 		{"Listings with an end", testListingsBefore},
-		{"Richer questions", testQuestions},
+		{"Richer questions", testQueries},
 		{"Steps that lead into a range", testLeads},
 		{"Windows before a range", testPrevious},
 		{"Gate admits small writes", testGate},

@@ -12,9 +12,9 @@ import (
 )
 
 // answer runs all rounds of a question.
-func (s *subject) answer(question aggregate.Question, shards ...shard.ID) aggregate.Answer {
+func (s *subject) answer(query aggregate.Request, shards ...shard.ID) aggregate.Result {
 	s.Helper()
-	search := aggregate.NewSearch(question)
+	search := aggregate.NewSearch(query)
 	for {
 		round, more, err := search.Next()
 		if err == nil && more {
@@ -27,20 +27,20 @@ func (s *subject) answer(question aggregate.Question, shards ...shard.ID) aggreg
 			break
 		}
 	}
-	answer, err := search.Answer()
+	response, err := search.Answer()
 	if err != nil {
 		s.Fatalf("Answer: %v", err)
 	}
-	return answer
+	return response
 }
 
 // ask compares the answer to a question with one computed from samples.
 func (s *subject) ask(spec aggregate.QuerySpec, functions []aggregate.Aggregation, samples []sample, shards ...shard.ID) {
 	s.Helper()
 	q := s.query(spec)
-	answer := s.answer(aggregate.Question{Query: q, Aggregations: functions}, shards...)
+	response := s.answer(aggregate.Request{Query: q, Aggregations: functions}, shards...)
 	cells := naive(q, samples)
-	for r := answer.Read(); r.NextGroup(); {
+	for r := response.Read(); r.NextGroup(); {
 		values := make([]string, len(r.Tags))
 		for i, tag := range r.Tags {
 			values[i] = tag.Value

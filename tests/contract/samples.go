@@ -74,7 +74,7 @@ func (s *subject) checkSamples(selectors []rawdata.Selector, samples []sample, s
 	if err != nil {
 		s.Fatalf("NewQuery: %v", err)
 	}
-	answer, err := s.store.ReadSamples(s.ctx, shards, q)
+	response, err := s.store.ReadSamples(s.ctx, shards, q)
 	if err != nil {
 		s.Fatalf("ReadSamples: %v", err)
 	}
@@ -85,10 +85,10 @@ func (s *subject) checkSamples(selectors []rawdata.Selector, samples []sample, s
 				want[e.series.Key()] = append(want[e.series.Key()], e)
 			}
 		}
-		if len(answer[i]) != len(want) {
-			s.Fatalf("selector %d: %d series, want %d", i, len(answer[i]), len(want))
+		if len(response[i]) != len(want) {
+			s.Fatalf("selector %d: %d series, want %d", i, len(response[i]), len(want))
 		}
-		for _, series := range answer[i] {
+		for _, series := range response[i] {
 			of := want[series.Series.Key()]
 			slices.SortStableFunc(of, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
 			if series.Len() != len(of) {

@@ -242,7 +242,7 @@ func (s *stack) awaitWhole(ctx context.Context, t *testing.T) {
 }
 
 // ask sends a request and expects the status; header holds further name, value pairs.
-func ask(ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string) node.Answer {
+func ask(ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string) node.Response {
 	t.Helper()
 	a, err := n.Client.Do(ctx, method, path, body, header...)
 	if err != nil {

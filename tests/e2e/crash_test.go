@@ -81,14 +81,14 @@ func (w *writer) write(ctx context.Context, c *node.Client, acked chan<- struct{
 func (w *writer) check(ctx context.Context, c *node.Client) error {
 	seen := make([]bool, len(w.acked))
 	for first := 0; first < len(w.acked); first += 10_000 {
-		var answer node.Aggregate
-		err := c.Get(ctx, "/aggregate", &answer, "metric", "crash", "tag.writer", strconv.Itoa(w.id), "window", "1s", "agg", "count,sum,min,max",
+		var response node.Aggregate
+		err := c.Get(ctx, "/aggregate", &response, "metric", "crash", "tag.writer", strconv.Itoa(w.id), "window", "1s", "agg", "count,sum,min,max",
 			"from", crashBase.Add(time.Duration(first)*time.Second).Format(time.RFC3339),
 			"to", crashBase.Add(time.Duration(first+9_999)*time.Second).Format(time.RFC3339))
 		if err != nil {
 			return err
 		}
-		for _, window := range answer.Windows {
+		for _, window := range response.Windows {
 			op := int(window.Start.Sub(crashBase) / time.Second)
 			if op >= len(w.acked) {
 				return fmt.Errorf("writer %d: operation %d was never sent but is stored", w.id, op)

@@ -148,13 +148,13 @@ func countNumbers(t *testing.T, c *node.Client, expression string, end time.Time
 		"query": {expression}, "start": {strconv.FormatInt(end.Add(-time.Minute).Unix(), 10)}, "end": {strconv.FormatInt(end.Unix(), 10)}, "step": {"15"},
 	}
 	a := do(t, c, http.StatusOK, http.MethodPost, "/api/v1/query_range", form.Encode(), "Content-Type", "application/x-www-form-urlencoded")
-	var answer struct {
+	var response struct {
 		Data struct{ Result []struct{ Values [][2]any } }
 	}
-	if err := json.Unmarshal([]byte(a.Body), &answer); err != nil {
+	if err := json.Unmarshal([]byte(a.Body), &response); err != nil {
 		t.Fatal(err)
 	}
-	for _, series := range answer.Data.Result {
+	for _, series := range response.Data.Result {
 		for _, value := range series.Values {
 			if text, _ := value[1].(string); text != "NaN" {
 				n++

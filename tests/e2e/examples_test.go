@@ -79,7 +79,7 @@ func readExamples(t *testing.T, file string, atLeast int) []example {
 // answers none. In one of sh the answer to a command is the comment right below it.
 func examples(document string) (all []example) {
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|console)\n(.*?)^```").FindAllStringSubmatch(document, -1) {
-		inAnswer, first := false, len(all)
+		inResponse, first := false, len(all)
 		for line := range strings.Lines(block[2]) {
 			typed, isCommand := strings.CutPrefix(line, "$ ")
 			text, isComment := strings.CutPrefix(line, "#")
@@ -89,15 +89,15 @@ func examples(document string) (all []example) {
 			case len(all) > first && unfinished(all[len(all)-1].typed):
 				all[len(all)-1].typed += line
 			case strings.TrimSpace(line) == "":
-				inAnswer = false
+				inResponse = false
 			case !isComment:
 				above := ""
 				if len(all) > first {
 					above = all[len(all)-1].before + all[len(all)-1].typed
 				}
 				all = append(all, example{typed: typed, before: above})
-				inAnswer = true
-			case inAnswer:
+				inResponse = true
+			case inResponse:
 				all[len(all)-1].printed += text
 			}
 		}

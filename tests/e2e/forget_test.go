@@ -252,9 +252,9 @@ func TestRetention(t *testing.T) {
 		t.Helper()
 		got := map[string]int{}
 		for _, metric := range []string{"cpu", "debug_cpu", "keep_cpu"} {
-			var answer node.Aggregate
-			ask(t, c, &answer, "metric", metric, "agg", "count")
-			got[metric] = int(*answer.Aggregations["count"])
+			var response node.Aggregate
+			ask(t, c, &response, "metric", metric, "agg", "count")
+			got[metric] = int(*response.Aggregations["count"])
 		}
 		return got
 	}

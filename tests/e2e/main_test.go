@@ -41,7 +41,7 @@ func connect(t *testing.T, p *node.Process) *node.Client {
 }
 
 // do asks and expects the status.
-func do(t *testing.T, c *node.Client, status int, method, path, body string, header ...string) node.Answer {
+func do(t *testing.T, c *node.Client, status int, method, path, body string, header ...string) node.Response {
 	t.Helper()
 	a, err := c.Do(t.Context(), method, path, body, header...)
 	if err != nil {

@@ -102,14 +102,14 @@ func compare(t *testing.T, c *node.Client, series []nab.Series) {
 func compareSeries(t *testing.T, c *node.Client, s nab.Series, all *summary, hours map[time.Time]*summary) {
 	t.Helper()
 	name := s.Metric + " " + s.Instance
-	question := []string{"metric", s.Metric, "tag.instance", s.Instance, "agg", "count,sum,min,max,avg"}
+	query := []string{"metric", s.Metric, "tag.instance", s.Instance, "agg", "count,sum,min,max,avg"}
 	var got node.Aggregate
-	if err := c.Get(t.Context(), "/aggregate", &got, question...); err != nil {
+	if err := c.Get(t.Context(), "/aggregate", &got, query...); err != nil {
 		t.Fatal(err)
 	}
 	all.check(t, name, got.Aggregations)
 	var hourly node.Aggregate
-	if err := c.Get(t.Context(), "/aggregate", &hourly, append(question, "window", "1h")...); err != nil {
+	if err := c.Get(t.Context(), "/aggregate", &hourly, append(query, "window", "1h")...); err != nil {
 		t.Fatal(err)
 	}
 	if len(hourly.Windows) != len(hours) {

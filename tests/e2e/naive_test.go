@@ -68,23 +68,23 @@ func naive(series ...history) map[string]float64 {
 			}
 		}
 	}
-	answer := map[string]float64{"count": float64(len(values)), "increase": increase, "delta": delta}
+	response := map[string]float64{"count": float64(len(values)), "increase": increase, "delta": delta}
 	if len(values) == 0 {
-		return answer
+		return response
 	}
 	slices.Sort(values)
-	answer["sum"], _ = sum.Float64()
-	mean, squares := answer["sum"]/float64(len(values)), 0.0
+	response["sum"], _ = sum.Float64()
+	mean, squares := response["sum"]/float64(len(values)), 0.0
 	for _, v := range values {
 		squares += (v - mean) * (v - mean)
 	}
-	answer["stddev"] = math.Sqrt(squares / float64(len(values)))
-	answer["min"], answer["max"] = values[0], values[len(values)-1]
-	answer["first"], answer["last"] = first.value, last.value
+	response["stddev"] = math.Sqrt(squares / float64(len(values)))
+	response["min"], response["max"] = values[0], values[len(values)-1]
+	response["first"], response["last"] = first.value, last.value
 	for name, perMille := range map[string]int{"p1": 10, "p50": 500, "p99.9": 999} {
-		answer[name] = values[max(1, (len(values)*perMille+999)/1000)-1]
+		response[name] = values[max(1, (len(values)*perMille+999)/1000)-1]
 	}
-	return answer
+	return response
 }
 
 // differences lists where got is not what naive computed: choices of a sample exactly, sums within rounding.

@@ -169,13 +169,13 @@ func typeAuthority(t *testing.T, typed []example) {
 		if err != nil {
 			return err
 		}
-		answer, err := client.Do(r)
+		response, err := client.Do(r)
 		if err != nil {
 			return err
 		}
-		defer func() { _ = answer.Body.Close() }()
-		if answer.StatusCode != http.StatusOK {
-			return errors.New(answer.Status)
+		defer func() { _ = response.Body.Close() }()
+		if response.StatusCode != http.StatusOK {
+			return errors.New(response.Status)
 		}
 		return nil
 	}); err != nil {

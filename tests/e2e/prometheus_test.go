@@ -55,7 +55,7 @@ func exporter(t *testing.T) (address string, asked func(times int64) <-chan stru
 	}
 	var scrapes atomic.Int64
 	half, all := make(chan struct{}), make(chan struct{})
-	answer := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := scrapes.Add(1)
 		switch n {
@@ -70,7 +70,7 @@ func exporter(t *testing.T) (address string, asked func(times int64) <-chan stru
 		}
 		requests.Add(float64(n) / 8)
 		observer.ObserveWithExemplar(float64(n)/10, prometheus.Labels{"trace_id": strconv.FormatInt(n, 10)})
-		answer.ServeHTTP(w, r)
+		response.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://"), func(times int64) <-chan struct{} {

@@ -100,15 +100,15 @@ func TestARetryIsAnsweredAfterTheCutoff(t *testing.T) {
 	at := time.Now().Add(-48 * time.Hour).UTC().Format(time.RFC3339)
 	one := fmt.Sprintf(`{"metric_name":"a","value":1,"timestamp":%q}`, at)
 	bodies := []string{one, "[" + one + strings.Replace(","+one+","+one, `"a"`, `"b"`, 1) + "]"}
-	var answers []string
+	var responses []string
 	for i, body := range bodies {
-		answers = append(answers, do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i)).Body)
+		responses = append(responses, do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i)).Body)
 	}
 	do(t, c, http.StatusOK, http.MethodPut, "/cluster/retention", `{"default":"1d"}`)
 	for i, body := range bodies {
 		again := do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i))
-		if again.Body != answers[i] {
-			t.Errorf("answered %s, at first %s", again.Body, answers[i])
+		if again.Body != responses[i] {
+			t.Errorf("answered %s, at first %s", again.Body, responses[i])
 		}
 		do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/metrics", body, "Idempotency-Key", "another")
 	}

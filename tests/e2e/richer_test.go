@@ -14,9 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestRicherQuestions asks about real metrics everything that section "richer questions" of the API
+// TestRicherQueries asks about real metrics everything that section "richer questions" of the API
 // names, before and after they are flushed and merged, and compares with naive computations.
-func TestRicherQuestions(t *testing.T) {
+func TestRicherQueries(t *testing.T) {
 	loaded, err := nab.Load(filepath.Join("..", "..", "adapters", "cli", "demodata"))
 	if err != nil {
 		t.Fatal(err)
@@ -201,9 +201,9 @@ func compareMetrics(t *testing.T, c *node.Client, series map[string]map[string]h
 	}
 }
 
-func ask(t *testing.T, c *node.Client, answer *node.Aggregate, query ...string) {
+func ask(t *testing.T, c *node.Client, response *node.Aggregate, query ...string) {
 	t.Helper()
-	if err := c.Get(t.Context(), "/aggregate", answer, query...); err != nil {
+	if err := c.Get(t.Context(), "/aggregate", response, query...); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -156,20 +156,20 @@ func TestSession(t *testing.T) {
 	}
 	f("backup create "+filepath.Join(folder, "backup.tar"), `8 shards with 28923 samples`)
 
-	question := open(t, environment, "rm", "cpu_usage")
-	question.await("[y/N]")
-	if _, err := question.keys.WriteString("n\n"); err != nil {
+	query := open(t, environment, "rm", "cpu_usage")
+	query.await("[y/N]")
+	if _, err := query.keys.WriteString("n\n"); err != nil {
 		t.Fatal(err)
 	}
-	if code, text := question.end(); code != 1 || !strings.Contains(text, "nothing was deleted") {
+	if code, text := query.end(); code != 1 || !strings.Contains(text, "nothing was deleted") {
 		t.Errorf("rm with the answer n: exit code %d\n%s", code, text)
 	}
-	question = open(t, environment, "rm", "cpu_usage")
-	question.await("[y/N]")
-	if err := question.cmd.Process.Signal(os.Interrupt); err != nil {
+	query = open(t, environment, "rm", "cpu_usage")
+	query.await("[y/N]")
+	if err := query.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if code, text := question.end(); code != 1 || !strings.Contains(text, "nothing was deleted") {
+	if code, text := query.end(); code != 1 || !strings.Contains(text, "nothing was deleted") {
 		t.Errorf("rm with Ctrl-C: exit code %d\n%s", code, text)
 	}
 	f("demo --remove", `The data of the demo is deleted`)

@@ -59,12 +59,12 @@ func TestCostlyPattern(t *testing.T) {
 	}
 }
 
-// questionsMemoryMax bounds the resident memory of a node whatever is asked: twice the room that answers share, and the
+// queriesMemoryMax bounds the resident memory of a node whatever is asked: twice the room that answers share, and the
 // node itself.
-const questionsMemoryMax = 1536 << 20
+const queriesMemoryMax = 1536 << 20
 
-// TestWorstQuestions asks ten questions at once that have the largest answers, and ten that would have larger ones.
-func TestWorstQuestions(t *testing.T) {
+// TestWorstQueries asks ten questions at once that have the largest answers, and ten that would have larger ones.
+func TestWorstQueries(t *testing.T) {
 	nodetest.Long(t)
 	p, c := start(t)
 	const hosts, minutes = 1000, 399 // with ten functions just below the limit on values
@@ -77,7 +77,7 @@ func TestWorstQuestions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answers := map[int]int{}
+	responses := map[int]int{}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for i := range 20 {
@@ -89,7 +89,7 @@ func TestWorstQuestions(t *testing.T) {
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			answers[status]++
+			responses[status]++
 		})
 	}
 	asking.Wait()
@@ -97,9 +97,9 @@ func TestWorstQuestions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("answers by status: %v; resident memory: %d MiB before, at most %d MiB", answers, before>>20, peak>>20)
-	if peak > questionsMemoryMax || answers[http.StatusOK] == 0 {
-		t.Errorf("the questions took %d MiB, want at most %d, and some answers", peak>>20, questionsMemoryMax>>20)
+	t.Logf("answers by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before>>20, peak>>20)
+	if peak > queriesMemoryMax || responses[http.StatusOK] == 0 {
+		t.Errorf("the questions took %d MiB, want at most %d, and some answers", peak>>20, queriesMemoryMax>>20)
 	}
 	expect(t, c, http.StatusOK, "GET", "/metrics/m", "")
 }
@@ -126,7 +126,7 @@ func ask(ctx context.Context, p *node.Process, path string) (int, error) {
 func TestSeriesOfOneMetric(t *testing.T) {
 	const most, batch = 40_000, 20_000
 	_, c := start(t, "SHARDS=1", fmt.Sprintf("SERIES_PER_METRIC_MAX=%d", most))
-	write := func(first int) node.Answer {
+	write := func(first int) node.Response {
 		t.Helper()
 		var lines strings.Builder
 		for i := range batch {

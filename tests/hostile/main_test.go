@@ -42,7 +42,7 @@ func start(t *testing.T, environment ...string) (*node.Process, *node.Client) {
 }
 
 // expect sends a request that must get this status.
-func expect(t *testing.T, c *node.Client, status int, method, path, body string, header ...string) node.Answer {
+func expect(t *testing.T, c *node.Client, status int, method, path, body string, header ...string) node.Response {
 	t.Helper()
 	a, err := c.Do(t.Context(), method, path, body, header...)
 	if err != nil || a.Status != status {

@@ -41,9 +41,9 @@ func TestPromQLMemory(t *testing.T) {
 		if strings.HasPrefix(query, "count_values") {
 			want = 2 // Its result is small, and slices of time bound what the engine allocates for it.
 		}
-		if err != nil || memoryErr != nil || a.Status/100 != want || peak > questionsMemoryMax {
+		if err != nil || memoryErr != nil || a.Status/100 != want || peak > queriesMemoryMax {
 			t.Errorf("%s: %d %.200s, %v; the node took %d MiB, want at most %d and the status %dxx: %v",
-				name, a.Status, a.Body, err, peak>>20, questionsMemoryMax>>20, want, memoryErr)
+				name, a.Status, a.Body, err, peak>>20, queriesMemoryMax>>20, want, memoryErr)
 		}
 		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body, time.Since(asked).Round(time.Millisecond), peak>>20)
 	}

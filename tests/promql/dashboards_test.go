@@ -34,20 +34,20 @@ func TestDashboards(t *testing.T) {
 	s, prometheus := openStore(t), teststorage.New(t)
 	t.Cleanup(func() { _ = s.Close() })
 	names := fillBoth(t, s, prometheus)
-	questions := []string{}
+	queries := []string{}
 	for _, name := range names {
-		questions = append(questions, fmt.Sprintf("{__name__=%q}", name))
+		queries = append(queries, fmt.Sprintf("{__name__=%q}", name))
 	}
 	for line := range strings.Lines(read(t, "dashboards")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			if asked, ok := strings.CutPrefix(line, "query_result("); ok {
 				line = strings.TrimSuffix(asked, ")")
 			}
-			questions = append(questions, chosen.Replace(line))
+			queries = append(queries, chosen.Replace(line))
 		}
 	}
 	var variables [][]string
-	questions = slices.DeleteFunc(questions, func(text string) bool {
+	queries = slices.DeleteFunc(queries, func(text string) bool {
 		found := labelValues.FindStringSubmatch(text)
 		if found != nil {
 			variables = append(variables, found)
@@ -55,11 +55,11 @@ func TestDashboards(t *testing.T) {
 		return found != nil
 	})
 	ours := adapter.New(s, adapter.Options{})
-	for _, text := range questions {
-		panel := adapter.Question{Text: text, Start: scrapeEnd.Add(-28 * time.Minute), End: scrapeEnd, Step: 47 * time.Second}
-		table := adapter.Question{Text: text, Start: scrapeEnd, End: scrapeEnd}
+	for _, text := range queries {
+		panel := adapter.Query{Text: text, Start: scrapeEnd.Add(-28 * time.Minute), End: scrapeEnd, Step: 47 * time.Second}
+		table := adapter.Query{Text: text, Start: scrapeEnd, End: scrapeEnd}
 		numbers := 0
-		for _, q := range []adapter.Question{panel, table} {
+		for _, q := range []adapter.Query{panel, table} {
 			want := askPrometheus(t.Context(), prometheus, q)
 			if want.err != nil {
 				t.Errorf("%s: %v", text, want.err)
@@ -78,7 +78,7 @@ func TestDashboards(t *testing.T) {
 	for _, v := range variables {
 		compareValues(t, v, ours, prometheus)
 	}
-	t.Logf("%d questions, %d variables", len(questions), len(variables))
+	t.Logf("%d questions, %d variables", len(queries), len(variables))
 }
 
 // labelValues finds the series and the label in a variable that lists values.

@@ -128,7 +128,7 @@ func (r random) series(t *testing.T, to storage.AppenderV2, ls labels.Labels, na
 
 func (r random) one(of ...string) string { return of[r.IntN(len(of))] }
 
-func (r random) question() adapter.Question {
+func (r random) query() adapter.Query {
 	text := r.aggregation()
 	switch r.IntN(14) {
 	case 0:
@@ -150,7 +150,7 @@ func (r random) question() adapter.Question {
 	case 10:
 		text = r.others()
 	}
-	q := adapter.Question{Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}
+	q := adapter.Query{Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}
 	q.End = q.Start
 	if r.IntN(4) > 0 {
 		q.Step = time.Duration(1+r.IntN(20*60)) * time.Second

@@ -47,7 +47,7 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 			for _, where := range []string{"in memory", "from files"} {
 				points := 0
 				for i := range *queriesFlag {
-					q := r.question()
+					q := r.query()
 					points += compare(t, q, askNode(t.Context(), nodes[i%size].Client, q), askPrometheus(t.Context(), prometheus, q))
 				}
 				if t.Logf("%s: %d queries, %d points compared", where, *queriesFlag, points); points < 10**queriesFlag {
@@ -136,7 +136,7 @@ func (w *remoteWriter) Commit() error {
 func (w *remoteWriter) Rollback() error { return nil }
 
 // askNode sends a query to the HTTP API of a node.
-func askNode(ctx context.Context, c *node.Client, q adapter.Question) response {
+func askNode(ctx context.Context, c *node.Client, q adapter.Query) response {
 	seconds := func(ms int64) string { return strconv.FormatFloat(float64(ms)/1000, 'f', 3, 64) }
 	path, form := "/api/v1/query", url.Values{"query": {q.Text}, "time": {seconds(q.Start.UnixMilli())}}
 	if q.Step > 0 {

@@ -36,7 +36,7 @@ var prometheusEngine = promql.NewEngine(promql.EngineOpts{
 })
 
 // askPrometheus evaluates a query with Prometheus' engine over its own storage.
-func askPrometheus(ctx context.Context, in storage.Queryable, q adapter.Question) response {
+func askPrometheus(ctx context.Context, in storage.Queryable, q adapter.Query) response {
 	var query promql.Query
 	var err error
 	options := promql.NewPrometheusQueryOpts(false, q.Lookback, nil)
@@ -85,7 +85,7 @@ func (l *limited) Take(bytes int64) error {
 	return nil
 }
 
-func (l *limited) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+func (l *limited) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	switch streamed := len(req.Query.Selectors()[0].Keys) > 0; {
 	case streamed && req.Query.InlineMax() == 0:
 		l.batches++
@@ -124,7 +124,7 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 	r := random{Rand: rand.New(rand.NewPCG(seed, 4)), anyOrder: true}
 	points, rejected := 0, 0
 	for range *queriesFlag {
-		q := r.question()
+		q := r.query()
 		want := askPrometheus(t.Context(), prometheus, q)
 		for name, e := range engines {
 			got := ask(t.Context(), e, q)
@@ -180,13 +180,13 @@ func TestLargeRangesAreSliced(t *testing.T) {
 		adapter.New(small, adapter.Options{MemoryBytesMax: memory}), adapter.New(busy{small}, adapter.Options{MemoryBytesMax: 4 * memory}),
 	} {
 		for _, text := range []string{"count(level > 0)", "count(level @ 7200 > 0)", "max_over_time(count(odd < 1)[10m:5s])"} {
-			q := adapter.Question{Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second}
+			q := adapter.Query{Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second}
 			if compare(t, q, ask(t.Context(), e, q), askPrometheus(t.Context(), prometheus, q)) == 0 {
 				t.Errorf("%s is empty", text)
 			}
 		}
 	}
-	all := adapter.Question{Text: "level", Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 2 * time.Second}
+	all := adapter.Query{Text: "level", Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 2 * time.Second}
 	got := ask(t.Context(), adapter.New(small, adapter.Options{MemoryBytesMax: memory}), all)
 	if got.err == nil || fault.From(got.err).Code() != "question_too_large" || small.held != 0 {
 		t.Errorf("a result that exceeds the memory: %v, and %d bytes held, want the limit of the query and none", got.err, small.held)

@@ -33,7 +33,7 @@ const (
 	tolerance = 1e-11
 )
 
-// Reserve implements inbound.Questions: there is always enough.
+// Reserve implements inbound.Queries: there is always enough.
 func (s *store) Reserve(context.Context) (aggregate.Allowance, func(), error) {
 	return outbound.NewMemoryScope(nil), func() {}, nil
 }
@@ -52,8 +52,8 @@ func TestSweptQueriesAgree(t *testing.T) {
 			swept := adapter.New(sweeper{counting, s}, adapter.Options{})
 			points := 0
 			for range randomQueries {
-				q := r.question()
-				points += compareAnswers(t, q, plain, swept)
+				q := r.query()
+				points += compareResponses(t, q, plain, swept)
 			}
 			t.Logf("%d aggregations swept, %d refused, %d points compared", counting.swept, counting.refused, points)
 			if counting.swept < randomQueries/4 || counting.refused == 0 || points < 10*randomQueries {
@@ -66,7 +66,7 @@ func TestSweptQueriesAgree(t *testing.T) {
 // whole answers all samples in the range of a selector, also where the newest is enough.
 type whole struct{ *store }
 
-func (s whole) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+func (s whole) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	selectors := slices.Clone(req.Query.Selectors())
 	for i := range selectors {
 		selectors[i].Newest = false
@@ -95,7 +95,7 @@ func TestNewestSamplesSuffice(t *testing.T) {
 			text = strings.TrimSuffix(text, ")") + "[3m:1m])"
 		}
 		at := time.UnixMilli(4*hour + r.Int64N(hour/5) - hour/7)
-		points += compareAnswers(t, adapter.Question{Text: text, Start: at, End: at, Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}, all, newest)
+		points += compareResponses(t, adapter.Query{Text: text, Start: at, End: at, Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}, all, newest)
 	}
 	if points < 3*randomQueries {
 		t.Errorf("only %d points were compared", points)
@@ -117,8 +117,8 @@ type response struct {
 	err     error
 }
 
-func ask(ctx context.Context, e *adapter.Engine, q adapter.Question) response {
-	result, err := e.Ask(ctx, q)
+func ask(ctx context.Context, e *adapter.Engine, q adapter.Query) response {
+	result, err := e.Exec(ctx, q)
 	if err != nil {
 		return response{err: err}
 	}
@@ -126,14 +126,14 @@ func ask(ctx context.Context, e *adapter.Engine, q adapter.Question) response {
 	return response{points: pointsOf(result), remarks: slices.Concat(result.Warnings, result.Infos)}
 }
 
-// compareAnswers asks both engines and returns how many points the answers have.
-func compareAnswers(t *testing.T, q adapter.Question, plain, swept *adapter.Engine) (points int) {
+// compareResponses asks both engines and returns how many points the answers have.
+func compareResponses(t *testing.T, q adapter.Query, plain, swept *adapter.Engine) (points int) {
 	t.Helper()
 	return compare(t, q, ask(t.Context(), swept, q), ask(t.Context(), plain, q))
 }
 
 // compare reports the first difference between two responses, and returns how many points they have.
-func compare(t *testing.T, q adapter.Question, got, want response) (points int) {
+func compare(t *testing.T, q adapter.Query, got, want response) (points int) {
 	t.Helper()
 	if want.err != nil || got.err != nil {
 		kind := func(err error) string { return duplicates.ReplaceAllString(fmt.Sprint(err), "") }
@@ -160,7 +160,7 @@ func compare(t *testing.T, q adapter.Question, got, want response) (points int) 
 	return len(want.points)
 }
 
-func describe(q adapter.Question) string {
+func describe(q adapter.Query) string {
 	return fmt.Sprintf("%s from %d to %d each %s", q.Text, q.Start.UnixMilli(), q.End.UnixMilli(), q.Step)
 }
 

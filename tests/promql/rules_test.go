@@ -58,7 +58,7 @@ type ruleTest struct {
 			Annotations map[string]string `yaml:"exp_annotations"`
 		} `yaml:"exp_alerts"`
 	} `yaml:"alert_rule_test"`
-	Questions []struct {
+	Queries []struct {
 		Text   string         `yaml:"expr"`
 		At     model.Duration `yaml:"eval_time"`
 		Wanted []struct {
@@ -219,7 +219,7 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 				return ruleengine.Surroundings{ExternalURL: external, ExternalLabels: rt.External}
 			},
 		}),
-		Recorder: recorder{to: s}, Questions: s, Clock: system.NewClock(),
+		Recorder: recorder{to: s}, Queries: s, Clock: system.NewClock(),
 	})
 	groups := rt.groups(t, all)
 	states, shown := make([]*rules.State, len(groups)), make([][]rule.Status, len(groups))
@@ -227,7 +227,7 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 	for _, a := range rt.Alerts {
 		last = max(last, time.Duration(a.At))
 	}
-	for _, q := range rt.Questions {
+	for _, q := range rt.Queries {
 		last = max(last, time.Duration(q.At))
 	}
 	step := time.Duration(all.Interval)
@@ -245,7 +245,7 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 		}
 		rt.checkAlerts(t, shown, at, step)
 	}
-	rt.checkQuestions(t, query, p, start)
+	rt.checkQueries(t, query, p, start)
 }
 
 // vectors returns what evaluates expressions with Prometheus' engine as its tests have it.
@@ -321,9 +321,9 @@ func (rt ruleTest) checkAlerts(t *testing.T, shown [][]rule.Status, at, step tim
 	}
 }
 
-func (rt ruleTest) checkQuestions(t *testing.T, query func(context.Context, string, time.Time) (promql.Vector, error), p parser.Parser, start time.Time) {
+func (rt ruleTest) checkQueries(t *testing.T, query func(context.Context, string, time.Time) (promql.Vector, error), p parser.Parser, start time.Time) {
 	t.Helper()
-	for _, q := range rt.Questions {
+	for _, q := range rt.Queries {
 		found, err := query(t.Context(), q.Text, start.Add(time.Duration(q.At)))
 		if err != nil {
 			t.Errorf("%s: %v", q.Text, err)

@@ -198,17 +198,17 @@ func (g *target) scrape(t *testing.T, random *rand.Rand, into ...storage.Appende
 		if grown += 0.004 * random.Float64(); scrape == g.restarted {
 			grown = 0
 		}
-		answers := scrape < g.silent[0] || scrape >= g.silent[1]
+		responses := scrape < g.silent[0] || scrape >= g.silent[1]
 		at := scrapeBegin + offset + int64(scrape)*scrapeInterval
 		for k := range all {
 			s := &all[k]
 			value := s.at(scrape, grown, g.restarted > 0 && scrape >= g.restarted)
 			switch isUp := k == len(all)-1; {
-			case isUp && !answers:
+			case isUp && !responses:
 				value = 0
-			case !answers && !was:
+			case !responses && !was:
 				continue
-			case !answers:
+			case !responses:
 				value = metric.StaleMarker
 			}
 			for _, to := range into {
@@ -217,7 +217,7 @@ func (g *target) scrape(t *testing.T, random *rand.Rand, into ...storage.Appende
 				}
 			}
 		}
-		was = answers
+		was = responses
 	}
 	for _, s := range all {
 		names = append(names, s.labels.Get(model.MetricNameLabel))

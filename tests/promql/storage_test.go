@@ -26,7 +26,7 @@ const shards = 2
 
 // store is this system's storage as Prometheus' tests want one. Some of what is written is flushed to files, by chance.
 type store struct {
-	inbound.Questions // none of those that promql does not ask
+	inbound.Queries // none of those that promql does not ask
 	storage.Queryable
 	data   outbound.Storage
 	close  func() error
@@ -79,13 +79,13 @@ func open(tb testing.TB, data outbound.Storage, closeIt func() error) *store {
 	return s
 }
 
-// Samples implements inbound.Questions.
-func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-	answer, err := s.data.ReadSamples(ctx, s.shards.All(), req.Query)
-	return answer, func() {}, err
+// Samples implements inbound.Queries.
+func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+	response, err := s.data.ReadSamples(ctx, s.shards.All(), req.Query)
+	return response, func() {}, err
 }
 
-// ListSeries implements inbound.Questions.
+// ListSeries implements inbound.Queries.
 func (s *store) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 	items, err := s.data.ListSeries(ctx, s.shards.All(), req.Listing)
 	return inbound.Listed{Items: items}, err

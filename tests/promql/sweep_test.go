@@ -23,15 +23,15 @@ type sweeping struct {
 	swept, refused int
 }
 
-// Sweep implements inbound.Questions. Each shard is another node.
-func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
+// Sweep implements inbound.Queries. Each shard is another node.
+func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
 	b := rangefunc.NewBuilder(req.Query)
 	for _, id := range s.shards.All() {
-		answer, err := s.data.Sweep(ctx, []shard.ID{id}, req.Query)
+		response, err := s.data.Sweep(ctx, []shard.ID{id}, req.Query)
 		if err != nil {
 			return nil, err
 		}
-		b.Merge(answer)
+		b.Merge(response)
 	}
 	return b.Answer(), nil
 }
@@ -51,16 +51,16 @@ type sweeper struct {
 	*store
 }
 
-func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
-	answer, err := s.store.Sweep(ctx, req)
-	for i := range answer {
-		if answer[i].Refused {
+func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
+	response, err := s.store.Sweep(ctx, req)
+	for i := range response {
+		if response[i].Refused {
 			s.engine.refused++
 		} else {
 			s.engine.swept++
 		}
 	}
-	return answer, err
+	return response, err
 }
 
 // replace has parts of a query computed by the store.

@@ -70,14 +70,14 @@ func (s *server) askAll(ctx context.Context, requests []exchange) ([]exchange, e
 	answered := slices.Clone(requests)
 	for i := range answered {
 		var err error
-		if answered[i].answer, err = s.ask(ctx, answered[i].request); err != nil {
+		if answered[i].response, err = s.ask(ctx, answered[i].request); err != nil {
 			return nil, fmt.Errorf("%s: %w", answered[i].request, err)
 		}
 	}
 	return answered, nil
 }
 
-func (s *server) ask(ctx context.Context, request string) (answer, error) {
+func (s *server) ask(ctx context.Context, request string) (response, error) {
 	basic := base64.StdEncoding.EncodeToString([]byte("any:" + s.token))
 	request = strings.NewReplacer(tokenMark, s.token, basicMark, basic).Replace(request)
 	if command, is := strings.CutPrefix(request, "$ "); is {
@@ -89,7 +89,7 @@ func (s *server) ask(ctx context.Context, request string) (answer, error) {
 var headerLine = regexp.MustCompile(`^([A-Z][A-Za-z-]+): (.*)$`)
 
 // send sends the request that text describes.
-func (s *server) send(ctx context.Context, text string) (a answer, err error) {
+func (s *server) send(ctx context.Context, text string) (a response, err error) {
 	first, rest, _ := strings.Cut(text, "\n")
 	method, target, _ := strings.Cut(first, " ")
 	header := http.Header{"Authorization": {"Bearer " + s.token}}
@@ -128,7 +128,7 @@ func (s *server) send(ctx context.Context, text string) (a answer, err error) {
 	if resp.Header.Get("X-Request-Id") == "" {
 		return a, errors.New("the answer has no X-Request-Id")
 	}
-	return answer{
+	return response{
 		status: resp.StatusCode, header: headersOf(resp.Header), body: read(resp.Header.Get("Content-Type"), string(body)),
 		absent: resp.StatusCode == http.StatusNotFound && strings.Contains(string(body), `"route_not_found"`),
 	}, nil
@@ -157,7 +157,7 @@ func headersOf(all http.Header) map[string]any {
 var unknownWord = regexp.MustCompile(`unknown (command|flag)`)
 
 // run runs the program with words, of which the first may be variables. It finds the node by PORT.
-func (s *server) run(ctx context.Context, words []string) (a answer, err error) {
+func (s *server) run(ctx context.Context, words []string) (a response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	at, err := url.Parse(s.url)

@@ -65,7 +65,7 @@ const (
 )
 
 // refused reports whether the answer says that the request was wrong.
-func (a answer) refused() bool {
+func (a response) refused() bool {
 	return a.status == exitUsage || a.status >= http.StatusBadRequest && a.status < http.StatusInternalServerError
 }
 
@@ -140,7 +140,7 @@ func lost(place string, was, is any, report func(place, difference string)) {
 }
 
 // compare calls report for what today's answer lacks. What was refused may be taken today.
-func compare(was, is answer, report func(place, difference string)) {
+func compare(was, is response, report func(place, difference string)) {
 	if was.refused() && !is.refused() && is.status < http.StatusInternalServerError && is.status != exitFailed {
 		return
 	}
@@ -159,11 +159,11 @@ func compare(was, is answer, report func(place, difference string)) {
 func TestCompare(t *testing.T) {
 	f := func(was, is, want string) {
 		t.Helper()
-		a, err := parseAnswer(was)
+		a, err := parseResponse(was)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := parseAnswer(is)
+		b, err := parseResponse(is)
 		if err != nil {
 			t.Fatal(err)
 		}

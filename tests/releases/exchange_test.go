@@ -14,20 +14,20 @@ import (
 
 // exchange is a request or a run of the program, as it is written in a file, and the answer.
 type exchange struct {
-	request string
-	answer  answer
+	request  string
+	response response
 }
 
-// answer is what came back, in the form that encoding/json decodes, with json.Number.
-type answer struct {
+// response is what came back, in the form that encoding/json decodes, with json.Number.
+type response struct {
 	status int // the exit code of a run
 	header map[string]any
 	body   any
 	absent bool // there is no such route or command, so no program uses it; not in files
 }
 
-// answerMark begins the lines of an answer: its status and headers, then the body.
-const answerMark = "= "
+// responseMark begins the lines of an answer: its status and headers, then the body.
+const responseMark = "= "
 
 // parse reads exchanges from the text of a file. Blank lines separate them, and # begins a comment.
 func parse(text string) (list []exchange, err error) {
@@ -36,9 +36,9 @@ func parse(text string) (list []exchange, err error) {
 			continue
 		}
 		var e exchange
-		request, answered, _ := strings.Cut(block, "\n"+answerMark)
+		request, answered, _ := strings.Cut(block, "\n"+responseMark)
 		if e.request = request; answered != "" {
-			if e.answer, err = parseAnswer(answered); err != nil {
+			if e.response, err = parseResponse(answered); err != nil {
 				return nil, fmt.Errorf("%s: %w", request, err)
 			}
 		}
@@ -47,7 +47,7 @@ func parse(text string) (list []exchange, err error) {
 	return list, nil
 }
 
-func parseAnswer(text string) (a answer, err error) {
+func parseResponse(text string) (a response, err error) {
 	head, body, _ := strings.Cut(text, "\n")
 	status, header, _ := strings.Cut(head, " ")
 	if a.status, err = strconv.Atoi(status); err != nil {
@@ -68,12 +68,12 @@ func parseAnswer(text string) (a answer, err error) {
 
 // String returns the exchange as parse reads it.
 func (e exchange) String() string {
-	text := e.request + "\n" + answerMark + strconv.Itoa(e.answer.status)
-	if len(e.answer.header) > 0 {
-		text += " " + encode(e.answer.header)
+	text := e.request + "\n" + responseMark + strconv.Itoa(e.response.status)
+	if len(e.response.header) > 0 {
+		text += " " + encode(e.response.header)
 	}
-	if e.answer.body != nil {
-		text += "\n" + encode(e.answer.body)
+	if e.response.body != nil {
+		text += "\n" + encode(e.response.body)
 	}
 	return text + "\n"
 }

@@ -60,7 +60,7 @@ func TestReleases(t *testing.T) {
 			}
 			unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
 			for i, was := range recorded {
-				compare(was.answer, answered[i].answer, func(place, difference string) {
+				compare(was.response, answered[i].response, func(place, difference string) {
 					unseen = slices.DeleteFunc(unseen, func(d permitted) bool { return d.covers(release, was.request, place) })
 					if !slices.ContainsFunc(allowed, func(d permitted) bool { return d.covers(release, was.request, place) }) {
 						t.Errorf("%s\n%s %s", was.request, place, difference)
@@ -89,31 +89,31 @@ var errNoReport = errors.New("the node shows no report")
 func write(t *testing.T, release string) {
 	t.Helper()
 	_, requests := load(t, requestsFile)
-	var answers [2][]exchange
+	var responses [2][]exchange
 	var token string
-	for i := range answers {
+	for i := range responses {
 		s := start(t)
 		var err error
 		if token, err = s.findToken(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		must(t, fleet.Await(t.Context(), askMax, s.hasReported))
-		if answers[i], err = s.askAll(t.Context(), requests); err != nil {
+		if responses[i], err = s.askAll(t.Context(), requests); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var text strings.Builder
 	text.WriteString(tokenLine + token + "\n")
-	for i, e := range answers[0] {
-		first, second := e.answer, answers[1][i].answer
+	for i, e := range responses[0] {
+		first, second := e.response, responses[1][i].response
 		if first.status != second.status {
 			t.Errorf("%s: %d and %d, want the same each time", e.request, first.status, second.status)
 		}
 		if first.absent {
 			continue
 		}
-		e.answer.header, _ = merged(first.header, second.header).(map[string]any)
-		e.answer.body = lasting(merged(first.body, second.body), first.refused() || first.status == exitFailed, "")
+		e.response.header, _ = merged(first.header, second.header).(map[string]any)
+		e.response.body = lasting(merged(first.body, second.body), first.refused() || first.status == exitFailed, "")
 		text.WriteString("\n" + e.String())
 	}
 	if err := os.WriteFile(filepath.Join("testdata", release+".txt"), []byte(text.String()), 0o600); err != nil {

@@ -171,7 +171,7 @@ func checkStored(t *testing.T, data string, answered []exchange, monitored *moni
 			now, err := s.askAll(t.Context(), answered)
 			must(t, err)
 			for i, was := range answered {
-				compare(was.answer, now[i].answer, func(place, difference string) { t.Errorf("%s: %s\n%s %s", when, was.request, place, difference) })
+				compare(was.response, now[i].response, func(place, difference string) { t.Errorf("%s: %s\n%s %s", when, was.request, place, difference) })
 			}
 		}
 		check("after the start")
@@ -223,7 +223,7 @@ func store(t *testing.T, folder string) {
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
 	awaitExpiry(t, c)
-	for _, path := range questions(t, c) {
+	for _, path := range queries(t, c) {
 		ask("GET " + path)
 	}
 	must(t, os.WriteFile(filepath.Join(folder, exchangesFile), []byte(strings.Join(kept, "\n")), 0o600))
@@ -255,8 +255,8 @@ func awaitExpiry(t *testing.T, c *node.Client) {
 	}))
 }
 
-// questions returns paths whose answers have all that is stored.
-func questions(t *testing.T, c *node.Client) []string {
+// queries returns paths whose answers have all that is stored.
+func queries(t *testing.T, c *node.Client) []string {
 	t.Helper()
 	var stored struct{ Metrics []string }
 	must(t, c.Get(t.Context(), "/series", &stored, "list", "metrics"))

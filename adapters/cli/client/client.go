@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// answerMax bounds the wait for the begin of an answer. The first shard of a backup may take so long.
-	answerMax = 10 * time.Minute
+	// responseMax bounds the wait for the begin of an answer. The first shard of a backup may take so long.
+	responseMax = 10 * time.Minute
 	// errorBytesMax is how much is read of an answer that reports an error.
 	errorBytesMax = 64 << 10
 )
@@ -61,7 +61,7 @@ type Client struct {
 // New returns a client of server. Call Close when it is not needed any more.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: answerMax},
+		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseMax},
 	}}
 	c.token.Store(&server.Token)
 	return c
@@ -80,12 +80,12 @@ func (c *Client) Get(ctx context.Context, path string, use func(io.Reader) error
 }
 
 // Ask returns the whole answer to a request, see Do.
-func (c *Client) Ask(ctx context.Context, r Request) (answer []byte, err error) {
+func (c *Client) Ask(ctx context.Context, r Request) (response []byte, err error) {
 	_, err = c.Do(ctx, r, func(body io.Reader) (err error) {
-		answer, err = io.ReadAll(body)
+		response, err = io.ReadAll(body)
 		return err
 	})
-	return answer, err
+	return response, err
 }
 
 // Do sends a request, passes the answer's body to use, and returns the answer's status. For a status that reports an
@@ -220,15 +220,15 @@ func faultOf(resp *http.Response) error {
 		Samples              int64
 		Refused              int
 	}
-	var answer struct {
+	var response struct {
 		Error     json.RawMessage
 		ErrorType string
 		report
 	}
 	found := report{}
-	if json.Unmarshal(text, &answer) == nil && json.Unmarshal(answer.Error, &found) != nil {
-		if found = answer.report; json.Unmarshal(answer.Error, &found.Message) == nil {
-			found.Code = answer.ErrorType
+	if json.Unmarshal(text, &response) == nil && json.Unmarshal(response.Error, &found) != nil {
+		if found = response.report; json.Unmarshal(response.Error, &found.Message) == nil {
+			found.Code = response.ErrorType
 		}
 	}
 	if found.Message == "" {

@@ -55,11 +55,11 @@ func runNodeAdd(ctx context.Context, s *session) error {
 }
 
 func (s *session) nodeIDs(ctx context.Context) (ids []string, err error) {
-	cluster, err := ask[clusterAnswer](ctx, s, client.Request{Path: "/cluster"})
+	cluster, err := ask[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
 	return cluster.nodeIDs(), err
 }
 
-func (c clusterAnswer) nodeIDs() (ids []string) {
+func (c clusterResponse) nodeIDs() (ids []string) {
 	for _, n := range c.Nodes {
 		ids = append(ids, n.ID)
 	}
@@ -67,7 +67,7 @@ func (c clusterAnswer) nodeIDs() (ids []string) {
 }
 
 // without says how many copies of each sample will be left once a node is removed, and how many nodes may fail then.
-func (c clusterAnswer) without(node string) string {
+func (c clusterResponse) without(node string) string {
 	copies, own, others := 0, 0, 0
 	for _, shard := range c.Shards {
 		copies = max(copies, len(shard.Replicas))
@@ -98,7 +98,7 @@ func (c clusterAnswer) without(node string) string {
 
 func runNodeRemove(ctx context.Context, s *session) error {
 	node := s.Arguments[0]
-	cluster, err := ask[clusterAnswer](ctx, s, client.Request{Path: "/cluster"})
+	cluster, err := ask[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func pause(ctx context.Context, d time.Duration) error {
 
 // The retention policy, as the server sends and reads it.
 type (
-	retentionAnswer struct {
+	retentionResponse struct {
 		Default string          `json:"default"`
 		Rules   []retentionRule `json:"rules"`
 	}
@@ -188,7 +188,7 @@ func (c connector) retention() cli.Command {
 	}
 }
 
-func retentionTable(r retentionAnswer) *show.Table {
+func retentionTable(r retentionResponse) *show.Table {
 	t := &show.Table{Columns: []string{"metrics", "kept_for"}}
 	for _, rule := range append(r.Rules, retentionRule{Metric: "all others", Keep: r.Default}) {
 		if rule.Keep == "0" {
@@ -200,7 +200,7 @@ func retentionTable(r retentionAnswer) *show.Table {
 }
 
 func runSetRetention(ctx context.Context, s *session) error {
-	policy := retentionAnswer{Default: s.Arguments[0], Rules: []retentionRule{}}
+	policy := retentionResponse{Default: s.Arguments[0], Rules: []retentionRule{}}
 	for _, rule := range s.Arguments[1:] {
 		cut := strings.LastIndexByte(rule, '=')
 		if cut < 0 {
@@ -221,7 +221,7 @@ func runSetRetention(ctx context.Context, s *session) error {
 
 // previewRetention says what a new policy deletes at once, and asks in a terminal, if that is anything or unknown.
 func (s *session) previewRetention(ctx context.Context, policy []byte) error {
-	b, err := ask[backlogAnswer](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
+	b, err := ask[backlogResponse](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
 	for _, pattern := range b.Unmatched {
 		s.note("The rule %s applies to no metric.", show.Plain(pattern))
 	}
@@ -254,8 +254,8 @@ func countOf(samples int, exact bool) string {
 	return "at least " + plural(samples, "sample")
 }
 
-// backlogAnswer is what is kept only because nobody has confirmed the clocks.
-type backlogAnswer struct {
+// backlogResponse is what is kept only because nobody has confirmed the clocks.
+type backlogResponse struct {
 	ClusterTime   string `json:"cluster_time"`
 	RetentionTime string `json:"retention_time"`
 	Samples       int
@@ -273,7 +273,7 @@ type backlogAnswer struct {
 
 func runConfirmRetention(ctx context.Context, s *session) error {
 	const path = "/cluster/retention/confirm"
-	b, err := ask[backlogAnswer](ctx, s, client.Request{Path: path})
+	b, err := ask[backlogResponse](ctx, s, client.Request{Path: path})
 	if err != nil {
 		return err
 	}

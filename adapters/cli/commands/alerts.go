@@ -15,15 +15,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// alertsAnswer is the part that is shown of the answer of GET /api/v1/alerts.
-type alertsAnswer struct {
+// alertsResponse is the part that is shown of the answer of GET /api/v1/alerts.
+type alertsResponse struct {
 	Data struct {
-		Alerts []alertAnswer
+		Alerts []alertResponse
 	}
 	Warnings []string
 }
 
-type alertAnswer struct {
+type alertResponse struct {
 	Labels, Annotations map[string]string
 	State               string
 	ActiveAt            time.Time
@@ -38,30 +38,30 @@ func (c connector) showAlerts() cli.Command {
 }
 
 func runAlerts(ctx context.Context, s *session) error {
-	answer, err := printed(ctx, s, client.Request{Path: "/api/v1/alerts"}, alertTable)
+	response, err := printed(ctx, s, client.Request{Path: "/api/v1/alerts"}, alertTable)
 	if err != nil {
 		return err
 	}
 	firing := 0
-	for _, a := range answer.Data.Alerts {
+	for _, a := range response.Data.Alerts {
 		if a.State == "firing" {
 			firing++
 		}
 	}
-	s.warn(answer.Warnings)
+	s.warn(response.Warnings)
 	switch {
 	case firing > 0:
 		return cli.FoundError(pluralOf(firing, "alert fires", "alerts fire"))
-	case len(answer.Warnings) > 0:
+	case len(response.Warnings) > 0:
 		return fault.New(fault.Unavailable, "alerts_unseen", "no alert is known to fire, but some nodes did not answer")
 	}
 	return nil
 }
 
 // alertTable has the firing alerts first, of each state the oldest ones.
-func alertTable(answer alertsAnswer) *show.Table {
-	alerts := answer.Data.Alerts
-	slices.SortStableFunc(alerts, func(a, b alertAnswer) int {
+func alertTable(response alertsResponse) *show.Table {
+	alerts := response.Data.Alerts
+	slices.SortStableFunc(alerts, func(a, b alertResponse) int {
 		return cmp.Or(cmp.Compare(a.State, b.State), a.ActiveAt.Compare(b.ActiveAt))
 	})
 	t := &show.Table{Columns: []string{"state", "alert", "labels", "active_since", "value", "summary"}}

@@ -123,18 +123,18 @@ func (s *session) say(format string, args ...any) error {
 }
 
 // printed sends a request, and prints the answer: as the server sent it, or as the table that rows makes of it.
-func printed[T any](ctx context.Context, s *session, r client.Request, rows func(T) *show.Table) (answer T, err error) {
+func printed[T any](ctx context.Context, s *session, r client.Request, rows func(T) *show.Table) (response T, err error) {
 	if _, err := s.form(); err != nil {
-		return answer, err
+		return response, err
 	}
 	text, err := s.Ask(ctx, r)
 	if err != nil {
-		return answer, err
+		return response, err
 	}
-	if err := json.Unmarshal(text, &answer); err != nil {
-		return answer, fmt.Errorf("read the server's answer: %w", err)
+	if err := json.Unmarshal(text, &response); err != nil {
+		return response, fmt.Errorf("read the server's answer: %w", err)
 	}
-	return answer, s.print(text, func() *show.Table { return rows(answer) })
+	return response, s.print(text, func() *show.Table { return rows(response) })
 }
 
 // print prints an answer in JSON, or as the table that shows it.
@@ -152,9 +152,9 @@ func (s *session) print(text []byte, table func() *show.Table) error {
 }
 
 // ask sends a request and decodes the answer.
-func ask[T any](ctx context.Context, s *session, r client.Request) (answer T, err error) {
-	_, err = s.Do(ctx, r, decodeInto(&answer))
-	return answer, err
+func ask[T any](ctx context.Context, s *session, r client.Request) (response T, err error) {
+	_, err = s.Do(ctx, r, decodeInto(&response))
+	return response, err
 }
 
 // decodeInto reads an answer into value, unless it is empty.

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fake is a server that answers requests, given as "METHOD /path", with texts: first the status if it is not 200.
 type fake struct {
 	t        *testing.T
-	answers  map[string]string
+	results  map[string]string
 	requests []string // with query and body
 	keys     []string
 	header   http.Header // of each answer
@@ -42,18 +42,18 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f.requests = append(f.requests, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 	f.keys = append(f.keys, r.Header.Get("Idempotency-Key"))
-	answer, known := f.answers[r.Method+" "+r.URL.EscapedPath()]
+	response, known := f.results[r.Method+" "+r.URL.EscapedPath()]
 	if !known {
 		f.t.Errorf("unexpected %s %s", r.Method, r.URL)
 	}
 	maps.Copy(w.Header(), f.header)
 	for status, text := range map[int]string{202: "202 ", 204: "204 ", 400: "400 ", 403: "403 ", 404: "404 ", 409: "409 ", 422: "422 ", 503: "503 "} {
-		if rest, is := strings.CutPrefix(answer, text); is {
+		if rest, is := strings.CutPrefix(response, text); is {
 			w.WriteHeader(status)
-			answer = rest
+			response = rest
 		}
 	}
-	_, _ = io.WriteString(w, answer)
+	_, _ = io.WriteString(w, response)
 }
 
 // run executes a command line against the server.
@@ -88,7 +88,7 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 "shards":[{"leader":"a","replicas":[{"node":"a","lag":0},{"node":"b","lag":7}]},{"leader":null,"replicas":[{"node":"a"}]}]}`
 
 func TestStatus(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
+	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
 	f.expect("status -o table", 0, `HEALTHY   2 nodes (1 silent), 2 shards in 2 copies, samples are kept for 30d
 
 NODE  ROLE     STATE   VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
@@ -97,7 +97,7 @@ b     worker   silent           b:1           1      0    7          -  -`, "GET
 	f.expect("node ls -o csv", 0, `node,role,state,version,address,copies,leads,lag,disk_free,clock
 a,control,alive,v1,a:1,2,1,0,1610612736,-3
 b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
-	f.answers["GET /health"] = `503 {"status":"degraded","problems":[{"message":"the disk is full","since":"2026-01-02T03:04:05Z"}]}`
+	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"message":"the disk is full","since":"2026-01-02T03:04:05Z"}]}`
 	f.expect("status", 1, "the cluster is degraded", "GET /health", "GET /cluster")
 	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out, "since 2026-01-02 03:04: the disk is full") {
 		t.Errorf("no problem in %s", out)
@@ -105,18 +105,18 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 }
 
 func TestQuery(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{
+	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate": `{"metric":"cpu","groups":[{"tags":{"host":"a"},"aggregations":{"avg":1.23456,"p99":null}},{"tags":{"host":"b"},"aggregations":{"avg":123456.7,"p99":2}}]}`,
 	}}
 	const asked = "GET /aggregate?agg=avg%2Cp99&from=-1h&group_by=host&metric=cpu&tag.az=x&tag.az=y&where=value%3E90"
 	const line = "query cpu --agg avg,p99 --by host --since 1h --where >90 --tag az=x --tag az=y"
-	f.expect(line, 0, f.answers["GET /aggregate"], asked)
+	f.expect(line, 0, f.results["GET /aggregate"], asked)
 	f.expect(line+" -o table", 0, "HOST     AVG  P99\na      1.235    -\nb     123457    2", asked)
 	f.expect(line+" -o csv", 0, "host,avg,p99\na,1.23456,\nb,123456.7,2", asked)
-	f.answers["GET /aggregate"] = `{"windows":[{"start":"2026-01-02T03:00:00Z","aggregations":{"avg":1,"min":1,"max":1,"count":1}}]}`
+	f.results["GET /aggregate"] = `{"windows":[{"start":"2026-01-02T03:00:00Z","aggregations":{"avg":1,"min":1,"max":1,"count":1}}]}`
 	f.expect("query cpu --window 1h --from 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu&window=1h")
 	f.expect("query cpu --since 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu")
-	f.answers["GET /aggregate"] = `400 {"error":{"code":"invalid_argument","message":"agg: is \"mode\""}}`
+	f.results["GET /aggregate"] = `400 {"error":{"code":"invalid_argument","message":"agg: is \"mode\""}}`
 	f.expect("query cpu --agg mode", 2, `agg: is "mode"`, "GET /aggregate?agg=mode&metric=cpu")
 	f.expect("query cpu --since 1h --from 2026-01-02", 2, "--since: is given with --from")
 	f.expect("query cpu --since soon", 2, "--since: is soon; expected a span")
@@ -127,19 +127,19 @@ func TestQuery(t *testing.T) {
 }
 
 func TestSQL(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"POST /sql": "host,mean\na,1.23456\n,2\n"}}
+	f := &fake{t: t, results: map[string]string{"POST /sql": "host,mean\na,1.23456\n,2\n"}}
 	f.expect("sql TABLE/**/cpu -o table", 0, "HOST   MEAN\na     1.235\n-         2", "POST /sql?format=csv TABLE/**/cpu")
-	f.expect("sql TABLE/**/cpu -o parquet", 0, f.answers["POST /sql"], "POST /sql?format=parquet TABLE/**/cpu")
-	f.expect("sql TABLE/**/cpu -o arrow", 0, f.answers["POST /sql"], "POST /sql?format=arrow TABLE/**/cpu")
-	f.answers["POST /sql"] = "explain_key,explain_value\nscan,samples\nphysical_plan,\"one\ntwo\x1b\"\n"
+	f.expect("sql TABLE/**/cpu -o parquet", 0, f.results["POST /sql"], "POST /sql?format=parquet TABLE/**/cpu")
+	f.expect("sql TABLE/**/cpu -o arrow", 0, f.results["POST /sql"], "POST /sql?format=arrow TABLE/**/cpu")
+	f.results["POST /sql"] = "explain_key,explain_value\nscan,samples\nphysical_plan,\"one\ntwo\x1b\"\n"
 	f.expect("sql EXPLAIN -o table", 0, "samples\none\ntwo\ufffd", "POST /sql?format=csv EXPLAIN")
-	f.answers["POST /sql"] = `400 {"error":{"code":"invalid_statement","message":"syntax error","position":3}}`
+	f.results["POST /sql"] = `400 {"error":{"code":"invalid_statement","message":"syntax error","position":3}}`
 	f.expect("sql TBALE", 2, "syntax error", "POST /sql?format=json TBALE")
 	f.expect("sql x -o xml", 2, "table, json or csv")
 }
 
 func TestWriteAndRemove(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"POST /metrics": `{"stored":1}`, "GET /health": `{"time":"2026-01-02T03:04:05Z"}`}}
+	f := &fake{t: t, results: map[string]string{"POST /metrics": `{"stored":1}`, "GET /health": `{"time":"2026-01-02T03:04:05Z"}`}}
 	f.expect("write a=b=7.5 host=web=1", 0, "stored a=b=7.5 host=web=1", `POST /metrics {"metric_name":"a=b","value":7.5,"tags":{"host":"web=1"}}`)
 	f.expect("write a=1 --time 2026-01-02T03:04:05Z", 0, "stored a=1", `POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T03:04:05Z"}`)
 	f.expect("write a", 2, "NAME=VALUE")
@@ -148,14 +148,14 @@ func TestWriteAndRemove(t *testing.T) {
 	f.expect("write a=1 host", 2, "NAME=VALUE")
 	f.expect("write a=1 --time -1h", 0, "stored a=1", "GET /health", `POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T02:04:05Z"}`)
 	f.expect("write a=1 --time 202601", 2, "expected 2026-01 or 1970-01-03T08:16:41Z")
-	f.answers["POST /metrics"] = `403 {"error":{"code":"missing_scope","message":"the token may only read"}}`
+	f.results["POST /metrics"] = `403 {"error":{"code":"missing_scope","message":"the token may only read"}}`
 	f.expect("write a=1", 1, "the token may only read", `POST /metrics {"metric_name":"a","value":1}`)
 }
 
 // TestRemoveSaysWhatItUnderstood expects the whole span and the number of samples before anything is deleted, by the clock of
 // the cluster, and that exactly this span is deleted.
 func TestRemoveSaysWhatItUnderstood(t *testing.T) {
-	f := &fake{t: t, header: http.Header{"X-Raftmetrics-Deleted": {"7"}}, answers: map[string]string{
+	f := &fake{t: t, header: http.Header{"X-Raftmetrics-Deleted": {"7"}}, results: map[string]string{
 		"GET /health":           `{"time":"2026-01-02T03:04:05Z"}`,
 		"GET /aggregate":        `{"aggregations":{"count":6}}`,
 		"GET /samples":          `{"metric_name":"a/b","value":1,"timestamp":"2023-01-01T00:00:00Z"}`,
@@ -179,29 +179,29 @@ func TestRemoveSaysWhatItUnderstood(t *testing.T) {
 	f.expect("rm a/b --yes --to -30d", 0, "deleted the samples of a/b from the oldest at 2023-01-01T00:00:00Z to 2025-12-03T03:04:05Z", "GET /health",
 		"GET /aggregate?agg=count&metric=a%2Fb&"+to, "GET /samples?limit=1&metric=a%2Fb&"+to, "DELETE /metrics/a%2Fb?"+to)
 	f.expect("rm a/b --yes --from 01/02/2025", 2, "expected 2025-02-01 or 2025-01-02, whichever is meant")
-	f.answers["GET /aggregate"] = `{"aggregations":{"count":0}}`
+	f.results["GET /aggregate"] = `{"aggregations":{"count":0}}`
 	f.expect("rm a/b --yes --from 2025", 0, "a/b has no samples in that range, from 2025-01-01T00:00:00Z; nothing was deleted", "GET /aggregate?agg=count&from=2025-01-01T00%3A00%3A00Z&metric=a%2Fb")
-	f.answers["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
+	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
 	f.expect("rm a/b --yes", 1, "no such metric", "GET /aggregate?agg=count&metric=a%2Fb")
 }
 
 func TestLists(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"GET /series": `{"metrics":["cpu","a\u001bb"],"truncated":true}`}}
+	f := &fake{t: t, results: map[string]string{"GET /series": `{"metrics":["cpu","a\u001bb"],"truncated":true}`}}
 	f.expect("ls -o table", 0, "METRIC\ncpu\na\ufffdb", "GET /series?list=metrics")
-	f.answers["GET /series"] = `{"tag_keys":["host"]}`
+	f.results["GET /series"] = `{"tag_keys":["host"]}`
 	f.expect("ls tags --metric cpu -o csv", 0, "tag_key\nhost", "GET /series?list=tag_keys&metric=cpu")
-	f.answers["GET /series"] = `{"tag_values":["a"]}`
+	f.results["GET /series"] = `{"tag_values":["a"]}`
 	f.expect("ls tags --key host -o csv", 0, "tag_value\na", "GET /series?key=host&list=tag_values")
-	f.answers["GET /series"] = `{"series":[{"metric_name":"cpu","tags":{"host":"a"}},{"metric_name":"cpu","tags":{"az":"x"}}]}`
+	f.results["GET /series"] = `{"series":[{"metric_name":"cpu","tags":{"host":"a"}},{"metric_name":"cpu","tags":{"az":"x"}}]}`
 	f.expect("ls series --limit 2 -o csv", 0, "metric,az,host\ncpu,,a\ncpu,x,", "GET /series?limit=2&list=series")
-	f.answers["GET /series/top"] = `{"metrics":[{"metric_name":"cpu","series":7}]}`
+	f.results["GET /series/top"] = `{"metrics":[{"metric_name":"cpu","series":7}]}`
 	f.expect("ls --top -o table", 0, "METRIC  SERIES\ncpu          7", "GET /series/top?by=metric")
-	f.answers["GET /series/top"] = `{"tags":[{"tag":"host","values_per_shard":7}]}`
+	f.results["GET /series/top"] = `{"tags":[{"tag":"host","values_per_shard":7}]}`
 	f.expect("ls tags --top -o csv", 0, "tag,values_per_shard\nhost,7", "GET /series/top?by=tag")
 	f.expect("ls nodes", 2, "metrics, tags or series")
 	f.expect("ls series --top", 2, "metrics or tags")
 	f.expect("ls --top --metric cpu", 2, "ls tags --top --metric NAME")
-	f.answers["GET /series"] = `{"tag_keys":["az","host"],"tag_values":["a","b"]}` // for both questions
+	f.results["GET /series"] = `{"tag_keys":["az","host"],"tag_values":["a","b"]}` // for both questions
 	asked := []string{
 		"GET /series?list=tag_keys&metric=cpu",
 		"GET /series?key=az&limit=100000&list=tag_values&metric=cpu", "GET /series?key=host&limit=100000&list=tag_values&metric=cpu",
@@ -213,10 +213,10 @@ func TestLists(t *testing.T) {
 
 // TestNodeRemovalSaysWhatIsLeft counts the copies that the other nodes can have.
 func TestNodeRemovalSaysWhatIsLeft(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"DELETE /cluster/nodes/c": "204 "}}
+	f := &fake{t: t, results: map[string]string{"DELETE /cluster/nodes/c": "204 "}}
 	says := func(nodes, want string) {
 		t.Helper()
-		f.answers["GET /cluster"] = `{"nodes":[{"id":"c","state":"alive"}` + nodes + `],"shards":[{"replicas":[{"node":"a"},{"node":"b"},{"node":"c"}]},{"replicas":[{"node":"c"}]}]}`
+		f.results["GET /cluster"] = `{"nodes":[{"id":"c","state":"alive"}` + nodes + `],"shards":[{"replicas":[{"node":"a"},{"node":"b"},{"node":"c"}]},{"replicas":[{"node":"c"}]}]}`
 		if code, _, errs := f.run("node", "rm", "c", "--yes"); code != 0 || !strings.HasPrefix(errs, want) {
 			t.Errorf("exit code %d and %q, want %q", code, errs, want)
 		}
@@ -229,7 +229,7 @@ func TestNodeRemovalSaysWhatIsLeft(t *testing.T) {
 }
 
 func TestAdministration(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{
+	f := &fake{t: t, results: map[string]string{
 		"GET /cluster":             `{"nodes":[{"id":"a"},{"id":"b"},{"id":"c"}]}`,
 		"GET /cluster/retention":   `{"default":"0","rules":[{"metric":"debug_*","keep":"7d"}]}`,
 		"PUT /cluster/retention":   `{"default":"30d","rules":[]}`,
@@ -244,25 +244,25 @@ func TestAdministration(t *testing.T) {
 	}}
 	f.expect("retention show -o table", 0, "METRICS     KEPT FOR\ndebug_*     7d\nall others  ever", "GET /cluster/retention")
 	const preview, policy = "POST /cluster/retention/preview", ` {"default":"30d","rules":[{"metric":"debug_*","keep":"7d"}]}`
-	for answer, want := range map[string]string{
+	for response, want := range map[string]string{
 		`{"samples":0,"exact":true,"spans":[]}`: "No sample is too old by then.",
 		`{"samples":7,"exact":true,"spans":[{"metric":"debug_*","keep":"7d","to":"2026-01-02T03:00:00Z","samples":7}]}`: "debug_*: 7 samples from before 2026-01-02T03:00:00Z will be deleted.",
 		`{"samples":7,"exact":false,"spans":[{"metric":"*","keep":"30d","to":"2026-01-02T03:00:00Z","samples":7}]}`:     "*: at least 7 samples from before",
 		`404 {"error":{"code":"route_not_found","message":"no such path"}}`:                                             "How many samples are too old by then is unknown",
 	} {
-		f.answers[preview] = answer
+		f.results[preview] = response
 		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d", preview+policy, "PUT /cluster/retention"+policy)
 		if _, _, errs := f.run("retention", "set", "30d", "debug_*=7d", "--yes"); !strings.HasPrefix(errs, want) {
-			t.Errorf("%s: says %q, want %q", answer, errs, want)
+			t.Errorf("%s: says %q, want %q", response, errs, want)
 		}
 	}
-	f.answers[preview] = `400 {"error":{"code":"invalid_argument","message":"default: is 30"}}`
+	f.results[preview] = `400 {"error":{"code":"invalid_argument","message":"default: is 30"}}`
 	f.expect("retention set 30", 2, "default: is 30", preview+` {"default":"30","rules":[]}`)
 	f.expect("retention set 30d debug", 2, "PATTERN=KEEP")
 	const backlog, span = "/cluster/retention/confirm", `"cluster_time":"2026-03-04T05:06:07Z"`
-	f.answers["GET "+backlog] = `{` + span + `,"retention_time":"2026-01-02T03:04:05Z","samples":7,"exact":false,"spans":[
+	f.results["GET "+backlog] = `{` + span + `,"retention_time":"2026-01-02T03:04:05Z","samples":7,"exact":false,"spans":[
 {"metric":"*","keep":"1h","from":"2026-01-02T02:00:00Z","to":"2026-03-04T04:00:00Z","samples":7}]}`
-	f.answers["POST "+backlog] = "204 "
+	f.results["POST "+backlog] = "204 "
 	f.expect("retention confirm", 2, "--yes", "GET "+backlog)
 	f.expect("retention confirm --yes", 0, `The cluster's clocks show 2026-03-04T05:06:07Z. Samples are deleted as if it were 2026-01-02T03:04:05Z.
 If the clocks are right, these go for good; they are at least 7 samples:
@@ -275,7 +275,7 @@ Samples are deleted by the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+
 	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1", `POST /cluster/nodes {"address":"c:1"}`)
 	f.expect("node rm d", 1, "no node d in the cluster; it has a, b, c", "GET /cluster")
 	f.expect("node rm c", 0, "c is being removed: it still has 3 copies to give to others; --wait waits for that", "GET /cluster", "DELETE /cluster/nodes/c")
-	f.answers["DELETE /cluster/nodes/c"] = "204 "
+	f.results["DELETE /cluster/nodes/c"] = "204 "
 	f.expect("node rm c --wait", 0, "c is removed; its process ends by itself, and its data directory may be deleted", "GET /cluster", "DELETE /cluster/nodes/c")
 	f.expect("queries -o table", 0, "ID   NODE  STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     2026-01-02 03:04:05  1.5s  -             /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
 	f.expect("queries --slow -o csv", 0, "id,node,started,took,samples_read,query\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: load + 1 > 5", "GET /queries")
@@ -284,7 +284,7 @@ Samples are deleted by the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+
 }
 
 func TestExport(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"GET /samples": "{}\n", "GET /series": `{"metrics":["a","b"],"series":[{"metric_name":"a"}]}`}}
+	f := &fake{t: t, results: map[string]string{"GET /samples": "{}\n", "GET /series": `{"metrics":["a","b"],"series":[{"metric_name":"a"}]}`}}
 	const known = "GET /series?limit=1&metric=a"
 	f.expect("export a --since 7d", 0, "{}", known, "GET /samples?from=-7d&metric=a")
 	f.expect("export a --since 2025", 0, "{}", known, "GET /samples?from=2025&metric=a")
@@ -295,9 +295,9 @@ func TestExport(t *testing.T) {
 	f.expect("export", 2, "the name of a metric, or --all")
 	f.expect("export a --all", 2, "the name of a metric, or --all")
 	f.expect("export a --spreadsheet", 2, "without -o csv")
-	f.answers["GET /samples"] = "timestamp,value,host\n2026-01-02T03:04:05Z,-1,=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"\n"
+	f.results["GET /samples"] = "timestamp,value,host\n2026-01-02T03:04:05Z,-1,=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"\n"
 	f.expect("export a -o csv --spreadsheet", 0, "timestamp,value,host\n2026-01-02T03:04:05Z,-1,'=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"", known, "GET /samples?format=csv&metric=a")
-	f.answers["GET /series"] = `{"series":[]}`
+	f.results["GET /series"] = `{"series":[]}`
 	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?limit=1&metric=nosuch")
 }
 
@@ -350,14 +350,14 @@ func TestExportIsWhole(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{"GET /series": `{"metrics":["cpu_user","load","cpu_system"],"tag_keys":["host"]}`, "GET /cluster": clusterJSON}}
+	f := &fake{t: t, results: map[string]string{"GET /series": `{"metrics":["cpu_user","load","cpu_system"],"tag_keys":["host"]}`, "GET /cluster": clusterJSON}}
 	f.expect("__complete query cpu", 0, "cpu_user\ncpu_system\n:4", "GET /series?limit=100000&list=metrics")
 	f.expect("__complete query cpu --by h", 0, "host\n:4", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --by az,h", 0, "az,host\n:4", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --tag h", 0, "host=\n:6", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --agg avg,s", 0, "avg,sum\navg,stddev\n:4")
 	f.expect("__complete ls --output c", 0, "csv\n:4")
-	f.answers["GET /series"] = `403 {}`
+	f.results["GET /series"] = `403 {}`
 	f.expect("__complete query cpu", 0, ":4", "GET /series?limit=100000&list=metrics")
 	if code, out, _ := f.run("__complete", "node", "rm", ""); code != 0 || out != "a\nb\n:4\n" {
 		t.Errorf("nodes: %d %s", code, out)
@@ -386,7 +386,7 @@ func TestHelpHasOnlyOwnOptions(t *testing.T) {
 
 // TestMissingNames: what does not exist is named, with what may be meant, and the output stays as it is.
 func TestMissingNames(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{
+	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate":         `{"aggregations":{"avg":null,"count":0}}`,
 		"GET /series":            `{"metrics":["cpu_usage","mem"],"tag_keys":["host","zone"],"tag_values":["web-1","db"],"truncated":false}`,
 		"GET /metrics/cpu_usage": `{"timestamp":"2025-01-02T03:04:05Z"}`,
@@ -398,11 +398,11 @@ func TestMissingNames(t *testing.T) {
 		"query cpu_usage --tag host=db -o json":              "",
 		"query cpu_usage --from 2026 -o json":                "no such samples in this time; the newest of cpu_usage is of 2025-01-02T03:04:05Z\n",
 	} {
-		if code, out, errs := f.run(strings.Fields(line)...); code != 0 || out != f.answers["GET /aggregate"] || errs != want {
+		if code, out, errs := f.run(strings.Fields(line)...); code != 0 || out != f.results["GET /aggregate"] || errs != want {
 			t.Errorf("%s: exit code %d\n%s%s\nwant\n%s", line, code, out, errs, want)
 		}
 	}
-	f.answers["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
+	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
 	if code, _, errs := f.run("query", "cpu_usege"); code != 1 || !strings.Contains(errs, `there is no metric "cpu_usege"; the nearest is cpu_usage`) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 func TestDemo(t *testing.T) {
-	f := &fake{t: t, answers: map[string]string{
+	f := &fake{t: t, results: map[string]string{
 		"GET /series": `{"metrics":["cpu","demo_network_in"]}`, "DELETE /metrics/demo_network_in": "204 ", "GET /health": `{"time":"2026-01-02T03:04:05Z"}`, "POST /metrics": `{"stored":1}`,
 	}}
 	code, out, errs := f.run("demo")
@@ -18,11 +18,11 @@ func TestDemo(t *testing.T) {
 		t.Errorf("asked %.300q", f.requests)
 	}
 	f.expect("demo --remove", 0, "The data of the demo is deleted.", "GET /series?limit=100000&list=metrics", "DELETE /metrics/demo_network_in")
-	f.answers["POST /metrics"] = `422 {"error":{"code":"timestamp_expired","message":"too old"}}`
+	f.results["POST /metrics"] = `422 {"error":{"code":"timestamp_expired","message":"too old"}}`
 	if code, out, _ := f.run("demo"); code != 0 || !strings.Contains(out, "Stored 0 samples") {
 		t.Errorf("with a short retention: %d %s", code, out)
 	}
-	f.answers["POST /metrics"] = `403 {"error":{"code":"missing_scope","message":"the token may only read"}}`
+	f.results["POST /metrics"] = `403 {"error":{"code":"missing_scope","message":"the token may only read"}}`
 	if code, _, errs := f.run("demo"); code != 1 || !strings.Contains(errs, "may only read") {
 		t.Errorf("without the right to write: %d %s", code, errs)
 	}

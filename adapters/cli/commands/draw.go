@@ -54,7 +54,7 @@ func windowFor(span time.Duration) string {
 func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	whole := maps.Clone(query)
 	whole.Del("window")
-	total, err := ask[aggregateAnswer](ctx, s, client.Request{Path: "/aggregate", Query: whole})
+	total, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: whole})
 	if err != nil {
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
@@ -81,7 +81,7 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 }
 
 // lines returns a line for each group of total, in its order; none if the query has no range of time to draw.
-func (s *session) lines(ctx context.Context, query url.Values, total aggregateAnswer, name string) (lines []show.Line, from, to time.Time, err error) {
+func (s *session) lines(ctx context.Context, query url.Values, total aggregateResponse, name string) (lines []show.Line, from, to time.Time, err error) {
 	query = maps.Clone(query)
 	if !query.Has("window") {
 		span, known, err := s.span(ctx)
@@ -93,7 +93,7 @@ func (s *session) lines(ctx context.Context, query url.Values, total aggregateAn
 	query.Set("fill", "null")
 	query.Set("agg", name)
 	query.Del("top") // the groups may have changed
-	trend, err := ask[aggregateAnswer](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	trend, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
 	if err != nil {
 		return nil, from, to, err
 	}
@@ -133,7 +133,7 @@ func (s *session) lines(ctx context.Context, query url.Values, total aggregateAn
 }
 
 // name returns the values of the group's tags.
-func (g groupAnswer) name() string {
+func (g groupResponse) name() string {
 	values := make([]string, 0, len(g.Tags))
 	for _, key := range sortedKeys(g.Tags) {
 		values = append(values, g.Tags[key])

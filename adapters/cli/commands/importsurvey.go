@@ -43,11 +43,11 @@ func (s *survey) isExpired(one metric.Sample) bool {
 // cutoffs returns which samples are too old to be stored. Where that can't be asked for, none is.
 func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 	var policy metric.RetentionPolicy
-	answer, err := ask[retentionAnswer](ctx, s, client.Request{Path: "/cluster/retention"})
+	response, err := ask[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
 	now, errNow := s.now(ctx)
 	if err == nil && errNow == nil {
-		rules := []string{answer.Default}
-		for _, rule := range answer.Rules {
+		rules := []string{response.Default}
+		for _, rule := range response.Rules {
 			rules = append(rules, rule.Metric+"="+rule.Keep)
 		}
 		if read, err := metric.ParseRetentionPolicy("retention", strings.Join(rules, ",")); err == nil {

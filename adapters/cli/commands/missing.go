@@ -87,7 +87,7 @@ func (s *session) oldMetric(ctx context.Context, expression string) (reason stri
 }
 
 // explain says which tags and values in a question no series has, if the answer lacks something for that reason.
-func (s *session) explain(ctx context.Context, query url.Values, a aggregateAnswer) {
+func (s *session) explain(ctx context.Context, query url.Values, a aggregateResponse) {
 	by := groupKeys(query)
 	if !a.isEmpty() && !slices.ContainsFunc(by, func(key string) bool { return !a.hasTag(key) }) {
 		return
@@ -139,8 +139,8 @@ func (s *session) explain(ctx context.Context, query url.Values, a aggregateAnsw
 }
 
 // isEmpty reports whether the answer is made of no samples.
-func (a aggregateAnswer) isEmpty() bool {
-	return !slices.ContainsFunc(a.all(), func(g groupAnswer) bool {
+func (a aggregateResponse) isEmpty() bool {
+	return !slices.ContainsFunc(a.all(), func(g groupResponse) bool {
 		if len(g.Windows) > 0 {
 			return true
 		}
@@ -154,8 +154,8 @@ func (a aggregateAnswer) isEmpty() bool {
 }
 
 // hasTag reports whether a group has a value of a tag.
-func (a aggregateAnswer) hasTag(key string) bool {
-	return slices.ContainsFunc(a.all(), func(g groupAnswer) bool { return g.Tags[key] != "" })
+func (a aggregateResponse) hasTag(key string) bool {
+	return slices.ContainsFunc(a.all(), func(g groupResponse) bool { return g.Tags[key] != "" })
 }
 
 // nearest returns the name that takes the fewest changes of single characters to become text, or "" if all take many.

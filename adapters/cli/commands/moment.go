@@ -13,8 +13,8 @@ import (
 
 // now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report it.
 func (s *session) now(ctx context.Context) (time.Time, error) {
-	type answer struct{ Time time.Time }
-	health, err := ask[answer](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	type response struct{ Time time.Time }
+	health, err := ask[response](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
 	if err == nil && health.Time.IsZero() {
 		return time.Now().UTC(), nil
 	}

@@ -31,7 +31,7 @@ func (c connector) monitor() cli.Command {
 				}
 				return s.say("the cluster does not scrape itself")
 			}
-			there, err := ask[ruleFilesAnswer](ctx, s, client.Request{Path: "/rules"})
+			there, err := ask[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
 			if err != nil {
 				return err
 			}

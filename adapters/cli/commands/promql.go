@@ -20,8 +20,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// promAnswer is an answer of Prometheus' HTTP API to an expression.
-type promAnswer struct {
+// promResponse is an answer of Prometheus' HTTP API to an expression.
+type promResponse struct {
 	Data struct {
 		Type   string          `json:"resultType"`
 		Result json.RawMessage `json:"result"`
@@ -84,7 +84,7 @@ func (s promSeries) points() []promPoint {
 }
 
 // read fills series.
-func (a *promAnswer) read() error {
+func (a *promResponse) read() error {
 	switch a.Data.Type {
 	case "scalar", "string":
 		var one promPoint
@@ -95,7 +95,7 @@ func (a *promAnswer) read() error {
 }
 
 // table has a column for each label, and a row for each value.
-func (a *promAnswer) table(timed bool) *show.Table {
+func (a *promResponse) table(timed bool) *show.Table {
 	names := map[string]bool{}
 	for _, s := range a.series {
 		for name := range s.Labels {
@@ -163,17 +163,17 @@ func runPromQL(ctx context.Context, s *session) error {
 	if form == formJSON {
 		return s.print(text, nil)
 	}
-	var answer promAnswer
-	if err := json.Unmarshal(text, &answer); err != nil {
+	var response promResponse
+	if err := json.Unmarshal(text, &response); err != nil {
 		return fmt.Errorf("read the server's answer: %w", err)
 	}
-	if err := answer.read(); err != nil {
+	if err := response.read(); err != nil {
 		return fmt.Errorf("read the server's answer: %w", err)
 	}
-	for _, remark := range append(answer.Warnings, answer.Infos...) {
+	for _, remark := range append(response.Warnings, response.Infos...) {
 		s.note("%s", remark)
 	}
-	if len(answer.series) == 0 {
+	if len(response.series) == 0 {
 		reason := s.unknownMetric(ctx, s.Arguments[0])
 		if _, moment := s.Flags["TIME"]; reason == "" && span == 0 && !moment {
 			reason = s.oldMetric(ctx, s.Arguments[0])
@@ -181,11 +181,11 @@ func runPromQL(ctx context.Context, s *session) error {
 		s.note("no series match%s", reason)
 	}
 	if span > 0 && s.Flags["OUTPUT"] == "" {
-		if drawn, err := s.drawPromQL(answer, query); drawn || err != nil {
+		if drawn, err := s.drawPromQL(response, query); drawn || err != nil {
 			return err
 		}
 	}
-	return s.print(text, func() *show.Table { return answer.table(span > 0) })
+	return s.print(text, func() *show.Table { return response.table(span > 0) })
 }
 
 // promRange returns the parameters of the times that the user asks for, and how long they are; 0: a moment.
@@ -247,12 +247,12 @@ func seconds(at time.Time) string {
 }
 
 // drawPromQL prints a chart of a few series of numbers, or a row with a small chart for each of many.
-func (s *session) drawPromQL(a promAnswer, query url.Values) (drawn bool, err error) {
+func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err error) {
 	start, _ := strconv.ParseFloat(query.Get("start"), 64) // written by promRange
 	end, _ := strconv.ParseFloat(query.Get("end"), 64)
 	step, _ := strconv.ParseFloat(query.Get("step"), 64)
 	lines := make([]show.Line, len(a.series))
-	newest := promAnswer{series: make([]promSeries, len(a.series))}
+	newest := promResponse{series: make([]promSeries, len(a.series))}
 	for i, one := range a.series {
 		values := slices.Repeat([]float64{math.NaN()}, int((end-start)/step)+1)
 		points := one.points()

@@ -116,10 +116,10 @@ func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proveRemoveMax)
 	defer cancel()
 	_, err = s.Do(ctx, client.Request{Path: "/health", Accept: client.AnyStatus}, func(body io.Reader) error {
-		var answer struct {
+		var response struct {
 			ID string `json:"cluster_id"`
 		}
-		own = json.NewDecoder(body).Decode(&answer) == nil && answer.ID != ""
+		own = json.NewDecoder(body).Decode(&response) == nil && response.ID != ""
 		return nil
 	})
 	return own, err
@@ -127,7 +127,7 @@ func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 
 func (s *session) sayProof(r prove.Result) error {
 	lines := fmt.Sprintf("acknowledged    %d samples\nmissing         %d\ncounted twice   %d\n", r.Acknowledged, r.Missing, r.Twice)
-	lines += fmt.Sprintf("contradictions  %d in %d answers\n", r.Contradictions, r.Questions)
+	lines += fmt.Sprintf("contradictions  %d in %d answers\n", r.Contradictions, r.Queries)
 	if n := len(r.Seen); n > 0 {
 		late, _ := slices.BinarySearch(r.Seen, 1)
 		lines += fmt.Sprintf("seen at once    %d of %d times", late, n)

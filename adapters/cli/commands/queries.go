@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 )
 
-type queryAnswer struct {
+type queryResponse struct {
 	ID       string
 	Node     string
 	Route    string
@@ -23,13 +23,13 @@ type queryAnswer struct {
 	Samples  *int64 `json:"samples_read"`
 }
 
-type queriesAnswer struct {
-	Running, Slowest []queryAnswer
+type queriesResponse struct {
+	Running, Slowest []queryResponse
 }
 
 func (c connector) queries() cli.Command {
 	running := c.completes(func(ctx context.Context, s *session, _ string) (ids []string, err error) {
-		found, err := ask[queriesAnswer](ctx, s, client.Request{Path: "/queries"})
+		found, err := ask[queriesResponse](ctx, s, client.Request{Path: "/queries"})
 		for _, q := range found.Running {
 			ids = append(ids, q.ID)
 		}
@@ -39,7 +39,7 @@ func (c connector) queries() cli.Command {
 		Name: "queries", Short: "show the running queries, or the slowest ones; end one",
 		Options: shown(cli.Option{Name: "SLOW", Flag: true, Switch: true, Help: "the slowest queries of the last half hour or so"}),
 		Run: c.run(func(ctx context.Context, s *session) error {
-			_, err := printed(ctx, s, client.Request{Path: "/queries"}, func(q queriesAnswer) *show.Table {
+			_, err := printed(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
 				if s.Flags["SLOW"] != "" {
 					return queryTable(q.Slowest)
 				}
@@ -59,7 +59,7 @@ func (c connector) queries() cli.Command {
 	}
 }
 
-func queryTable(queries []queryAnswer) *show.Table {
+func queryTable(queries []queryResponse) *show.Table {
 	t := &show.Table{Columns: []string{"id", "node", "started", "took", "samples_read", "query"}}
 	for _, q := range queries {
 		samples := any(nil)
@@ -71,7 +71,7 @@ func queryTable(queries []queryAnswer) *show.Table {
 	return t
 }
 
-func (q queryAnswer) text() string {
+func (q queryResponse) text() string {
 	if !strings.HasPrefix(q.Route, "/") { // of a rule: an expression, and when it was due
 		return q.Route + " at " + q.Span + ": " + q.Query
 	}

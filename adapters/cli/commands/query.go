@@ -16,13 +16,13 @@ import (
 // watchShortest is the least time between two queries of --watch.
 const watchShortest = 100 * time.Millisecond
 
-// aggregateAnswer is the answer of GET /aggregate in any of its forms.
+// aggregateResponse is the answer of GET /aggregate in any of its forms.
 type (
-	aggregateAnswer struct {
-		groupAnswer
-		Groups []groupAnswer `json:"groups"`
+	aggregateResponse struct {
+		groupResponse
+		Groups []groupResponse `json:"groups"`
 	}
-	groupAnswer struct {
+	groupResponse struct {
 		Tags         map[string]string   `json:"tags"`
 		Aggregations map[string]*float64 `json:"aggregations"`
 		Windows      []struct {
@@ -34,9 +34,9 @@ type (
 )
 
 // all returns the groups, or the whole answer as the only one.
-func (a aggregateAnswer) all() []groupAnswer {
+func (a aggregateResponse) all() []groupResponse {
 	if a.Groups == nil {
-		return []groupAnswer{a.groupAnswer}
+		return []groupResponse{a.groupResponse}
 	}
 	return a.Groups
 }
@@ -157,7 +157,7 @@ func runQuery(ctx context.Context, s *session) error {
 
 // answerQuery prints a row for each group and window.
 func (s *session) answerQuery(ctx context.Context, query url.Values) error {
-	answer, err := printed(ctx, s, client.Request{Path: "/aggregate", Query: query}, func(a aggregateAnswer) *show.Table {
+	response, err := printed(ctx, s, client.Request{Path: "/aggregate", Query: query}, func(a aggregateResponse) *show.Table {
 		t := windowTable(a, groupKeys(query), aggregations(query))
 		t.Zone = zoneOfTimes(query)
 		return t
@@ -165,7 +165,7 @@ func (s *session) answerQuery(ctx context.Context, query url.Values) error {
 	if err != nil {
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
-	s.explain(ctx, query, answer)
+	s.explain(ctx, query, response)
 	return nil
 }
 
@@ -193,7 +193,7 @@ func aggregations(query url.Values) []string {
 	return strings.Split(query.Get("agg"), ",")
 }
 
-func windowTable(a aggregateAnswer, keys, names []string) *show.Table {
+func windowTable(a aggregateResponse, keys, names []string) *show.Table {
 	t := &show.Table{Columns: append([]string{}, keys...)}
 	windowed := false
 	for _, g := range a.all() {
@@ -214,7 +214,7 @@ func windowTable(a aggregateAnswer, keys, names []string) *show.Table {
 	return t
 }
 
-func tagCells(g groupAnswer, keys []string) []any {
+func tagCells(g groupResponse, keys []string) []any {
 	row := make([]any, len(keys))
 	for i, key := range keys {
 		row[i] = g.Tags[key]

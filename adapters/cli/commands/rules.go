@@ -25,15 +25,15 @@ type ruleFile struct {
 	}
 }
 
-type ruleFilesAnswer struct{ Files []ruleFile }
+type ruleFilesResponse struct{ Files []ruleFile }
 
 func (c connector) rules() cli.Command {
 	names := c.completes(func(ctx context.Context, s *session, _ string) (names []string, err error) {
 		if len(s.Arguments) > 0 {
 			return nil, nil
 		}
-		answer, err := ask[ruleFilesAnswer](ctx, s, client.Request{Path: "/rules"})
-		for _, f := range answer.Files {
+		response, err := ask[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
+		for _, f := range response.Files {
 			names = append(names, f.Name)
 		}
 		return names, err
@@ -108,8 +108,8 @@ func (c connector) setRules(ctx context.Context, s *session) (err error) {
 	return s.recordPast(ctx, name)
 }
 
-// pastAnswer says how far the past of rules is there.
-type pastAnswer struct {
+// pastResponse says how far the past of rules is there.
+type pastResponse struct {
 	Samples  int
 	Complete bool
 	Next     string
@@ -135,7 +135,7 @@ func (s *session) recordPast(ctx context.Context, name string) error {
 	p := cli.NewProgress(s.Progress, -1)
 	defer p.End()
 	for samples := 0; ; {
-		answer, err := ask[pastAnswer](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
+		response, err := ask[pastResponse](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
 		switch f := fault.From(err); {
 		case err != nil && f.Code() == "samples_of_others" && query.Get("overwrite") == "":
 			others := samplesIn(f)
@@ -149,16 +149,16 @@ func (s *session) recordPast(ctx context.Context, name string) error {
 		case err != nil:
 			return fmt.Errorf("compute the past from %s on (the same command does no harm): %w", query.Get("from"), err)
 		}
-		samples += answer.Samples
-		if answer.Complete {
+		samples += response.Samples
+		if response.Complete {
 			p.End()
-			for _, l := range answer.Later {
+			for _, l := range response.Later {
 				s.note("%s begins at %s: earlier samples that it reads have expired", l.Record, l.From)
 			}
 			return s.say("stored %s of the past", plural(samples, "sample"))
 		}
-		p.Step("the past is there until %s", answer.Next)
-		query.Set("from", answer.Next)
+		p.Step("the past is there until %s", response.Next)
+		query.Set("from", response.Next)
 	}
 }
 
@@ -175,9 +175,9 @@ func runShowRules(ctx context.Context, s *session) error {
 	return err
 }
 
-func ruleFileTable(answer ruleFilesAnswer) *show.Table {
+func ruleFileTable(response ruleFilesResponse) *show.Table {
 	t := &show.Table{Columns: []string{"file", "group", "every", "rules"}}
-	for _, f := range answer.Files {
+	for _, f := range response.Files {
 		for _, g := range f.Groups {
 			t.Add(f.Name, g.Name, fmt.Sprintf("%gs", g.Interval), g.Rules)
 		}

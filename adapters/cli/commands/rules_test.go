@@ -14,7 +14,7 @@ func TestRules(t *testing.T) {
 		}
 	}
 	const one = `{"name":"a/b","groups":[{"name":"g","interval":15,"rules":2}]}`
-	f := &fake{t: t, answers: map[string]string{
+	f := &fake{t: t, results: map[string]string{
 		"GET /rules": `{"files":[` + one + `]}`, "PUT /rules/a%2Fb": one, "GET /rules/a%2Fb": "groups: []", "DELETE /rules/a%2Fb": "204 ",
 	}}
 	f.expect("rules check "+good, 0, good+": 3 rules in 1 group")
@@ -23,10 +23,10 @@ func TestRules(t *testing.T) {
 	f.expect("rules set a/b "+good, 0, "the cluster follows a/b: 1 group", "PUT /rules/a%2Fb groups: []")
 	f.expect("rules show -o csv", 0, "file,group,every,rules\na/b,g,15s,2", "GET /rules")
 	f.expect("rules show a/b", 0, "groups: []", "GET /rules/a%2Fb")
-	f.answers["POST /rules/a%2Fb/evaluate"] = `{"samples":5,"complete":true}`
+	f.results["POST /rules/a%2Fb/evaluate"] = `{"samples":5,"complete":true}`
 	f.expect("rules set a/b "+good+" --history 30d", 0, "the cluster follows a/b: 1 group\nstored 5 samples of the past",
 		"PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
-	f.answers["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
+	f.results["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
 	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
 	f.expect("rules rm a/b", 0, "removed a/b; what its rules have recorded stays", "DELETE /rules/a%2Fb")
 }

@@ -16,15 +16,15 @@ import (
 
 // These are the parts that commands show of the answers of GET /health and GET /cluster.
 type (
-	healthAnswer struct {
+	healthResponse struct {
 		Status   string `json:"status"`
 		Problems []struct {
 			Message string    `json:"message"`
 			Since   time.Time `json:"since"`
 		} `json:"problems"`
 	}
-	clusterAnswer struct {
-		Retention retentionAnswer `json:"retention"`
+	clusterResponse struct {
+		Retention retentionResponse `json:"retention"`
 		Nodes     []struct {
 			ID       string      `json:"id"`
 			Role     string      `json:"role"`
@@ -59,7 +59,7 @@ func runStatus(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	var h healthAnswer
+	var h healthResponse
 	if err := json.Unmarshal(health, &h); err != nil {
 		return fmt.Errorf("read the server's answer: %w", err)
 	}
@@ -67,7 +67,7 @@ func runStatus(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	var c clusterAnswer
+	var c clusterResponse
 	if err := json.Unmarshal(cluster, &c); err != nil {
 		return fmt.Errorf("read the server's answer: %w", err)
 	}
@@ -85,7 +85,7 @@ func runStatus(ctx context.Context, s *session) error {
 	return err
 }
 
-func (s *session) showStatus(h healthAnswer, c clusterAnswer) error {
+func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	copies := 0
 	for _, shard := range c.Shards {
 		copies = max(copies, len(shard.Replicas))
@@ -119,7 +119,7 @@ func (s *session) showStatus(h healthAnswer, c clusterAnswer) error {
 }
 
 // nodeTable lists the nodes with their replicas.
-func nodeTable(c clusterAnswer) *show.Table {
+func nodeTable(c clusterResponse) *show.Table {
 	copies, leads, lag := map[string]int{}, map[string]int{}, map[string]uint64{}
 	for _, shard := range c.Shards {
 		leads[shard.Leader]++

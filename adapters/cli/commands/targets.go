@@ -12,15 +12,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// targetsAnswer is the part that is shown of the answer of GET /api/v1/targets.
-type targetsAnswer struct {
+// targetsResponse is the part that is shown of the answer of GET /api/v1/targets.
+type targetsResponse struct {
 	Data struct {
-		ActiveTargets []targetAnswer
+		ActiveTargets []targetResponse
 	}
 	Warnings []string
 }
 
-type targetAnswer struct {
+type targetResponse struct {
 	Labels                                 map[string]string
 	ScrapePool, ScrapeURL, LastError, Node string
 	Health                                 string
@@ -33,21 +33,21 @@ func (c connector) targets() cli.Command {
 	return cli.Command{
 		Name: "targets", Short: "show what is scraped; exit code 0 when nothing is down, 3 when something is", Options: shown(),
 		Run: c.run(func(ctx context.Context, s *session) error {
-			answer, err := printed(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
+			response, err := printed(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
 			if err != nil {
 				return err
 			}
 			down := 0
-			for _, t := range answer.Data.ActiveTargets {
+			for _, t := range response.Data.ActiveTargets {
 				if t.Health == "down" {
 					down++
 				}
 			}
-			s.warn(answer.Warnings)
+			s.warn(response.Warnings)
 			switch {
 			case down > 0:
 				return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
-			case len(answer.Warnings) > 0:
+			case len(response.Warnings) > 0:
 				return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not answer")
 			}
 			return nil
@@ -56,9 +56,9 @@ func (c connector) targets() cli.Command {
 }
 
 // targetTable has the targets that are down first.
-func targetTable(answer targetsAnswer) *show.Table {
-	targets := answer.Data.ActiveTargets
-	slices.SortStableFunc(targets, func(a, b targetAnswer) int { return cmp.Compare(a.Health, b.Health) })
+func targetTable(response targetsResponse) *show.Table {
+	targets := response.Data.ActiveTargets
+	slices.SortStableFunc(targets, func(a, b targetResponse) int { return cmp.Compare(a.Health, b.Health) })
 	t := &show.Table{Columns: []string{"health", "job", "instance", "since", "last_scrape", "took", "node", "error"}}
 	for _, one := range targets {
 		var since, last, took any

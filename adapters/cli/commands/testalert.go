@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// receiversAnswer is the answer of POST /alerts/test.
-type receiversAnswer struct {
+// receiversResponse is the answer of POST /alerts/test.
+type receiversResponse struct {
 	Receivers []struct {
 		Receiver string
 		Accepted bool
@@ -23,11 +23,11 @@ func (c connector) testAlert() cli.Command {
 	return cli.Command{
 		Name: "test", Short: "send an alert for a test to all receivers, and show what each answers", Options: shown(),
 		Run: c.run(func(ctx context.Context, s *session) error {
-			answer, err := printed(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
+			response, err := printed(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
 			if err != nil {
 				return err
 			}
-			for _, r := range answer.Receivers {
+			for _, r := range response.Receivers {
 				if !r.Accepted {
 					return fault.New(fault.Unavailable, "alert_refused", "a receiver did not take the alert")
 				}
@@ -37,9 +37,9 @@ func (c connector) testAlert() cli.Command {
 	}
 }
 
-func receiverTable(answer receiversAnswer) *show.Table {
+func receiverTable(response receiversResponse) *show.Table {
 	t := &show.Table{Columns: []string{"receiver", "answer"}}
-	for _, r := range answer.Receivers {
+	for _, r := range response.Receivers {
 		said := "took the alert"
 		if r.Error != nil {
 			said = *r.Error

@@ -136,8 +136,8 @@ func (s *session) countSamples(ctx context.Context, name string, query url.Value
 	query = maps.Clone(query)
 	query.Set("metric", name)
 	query.Set("agg", "count")
-	answer, err := ask[aggregateAnswer](ctx, s, client.Request{Path: "/aggregate", Query: query})
-	if count := answer.Aggregations["count"]; count != nil {
+	response, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	if count := response.Aggregations["count"]; count != nil {
 		return int(*count), err
 	}
 	return 0, err
@@ -171,33 +171,33 @@ func yes() cli.Option {
 }
 
 // confirmHere is confirm for commands that scripts run without --yes: it asks in a terminal only.
-func (s *session) confirmHere(ctx context.Context, question string) error {
+func (s *session) confirmHere(ctx context.Context, query string) error {
 	if !cli.IsTerminal(s.In) {
 		return nil
 	}
-	return s.confirm(ctx, question)
+	return s.confirm(ctx, query)
 }
 
 // confirm asks a question before something is deleted, unless --yes is given. It returns an error unless the answer is yes.
-func (s *session) confirm(ctx context.Context, question string) error {
+func (s *session) confirm(ctx context.Context, query string) error {
 	if s.Flags["YES"] != "" {
 		return nil
 	}
 	if !cli.IsTerminal(s.In) {
 		return fault.Field("--yes", "is missing", "it, because nobody can be asked here")
 	}
-	s.note("%s [y/N]", question)
+	s.note("%s [y/N]", query)
 	typed := make(chan string, 1)
 	go func() { // ends with the program, since nothing ends the wait for a key
-		answer, _ := bufio.NewReader(s.In).ReadString('\n') // the end of the input is a no
-		typed <- strings.ToLower(strings.TrimSpace(answer))
+		response, _ := bufio.NewReader(s.In).ReadString('\n') // the end of the input is a no
+		typed <- strings.ToLower(strings.TrimSpace(response))
 	}()
-	answer := ""
+	response := ""
 	select {
-	case answer = <-typed:
+	case response = <-typed:
 	case <-ctx.Done(): // by Ctrl-C
 	}
-	if answer != "y" && answer != "yes" {
+	if response != "y" && response != "yes" {
 		return fault.New(fault.Canceled, "not_confirmed", "nothing was deleted")
 	}
 	return nil

@@ -45,7 +45,7 @@ type Result struct {
 	Twice          int           // samples that count more than once
 	Failures       int           // requests that failed and were repeated
 	LongestPause   time.Duration // in which no batch of a series was acknowledged
-	Questions      int
+	Queries        int
 	Contradictions int             // answers that lacked what an earlier answer had
 	Seen           []time.Duration // how long after their acknowledgement samples were not seen yet, in order; 0: seen at once
 	Unknown        error           // why samples could not be counted; nil if they were
@@ -178,7 +178,7 @@ func (p *Proof) ask(ctx context.Context, w *writer) {
 				at = asked
 			}
 			p.count(func(r *Result) {
-				r.Questions++
+				r.Queries++
 				if found < seen {
 					r.Contradictions++
 				}

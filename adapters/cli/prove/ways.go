@@ -80,7 +80,7 @@ func (w remoteWrite) values(ctx context.Context, c *client.Client, expression st
 		return nil, err
 	}
 	type point [2]any
-	var answer struct {
+	var response struct {
 		Data struct {
 			Result []struct {
 				Value  *point  `json:"value"`
@@ -88,10 +88,10 @@ func (w remoteWrite) values(ctx context.Context, c *client.Client, expression st
 			} `json:"result"`
 		} `json:"data"`
 	}
-	if err := json.Unmarshal(text, &answer); err != nil {
+	if err := json.Unmarshal(text, &response); err != nil {
 		return nil, fmt.Errorf("read the answer to %s: %w", expression, err)
 	}
-	for _, one := range answer.Data.Result {
+	for _, one := range response.Data.Result {
 		if one.Value != nil {
 			one.Values = append(one.Values, *one.Value)
 		}
@@ -174,9 +174,9 @@ func (w keyedWrite) newest(ctx context.Context, c *client.Client, series int) (i
 	if err != nil {
 		return 0, err
 	}
-	var answer struct{ Aggregations struct{ Max float64 } }
-	err = json.Unmarshal(text, &answer)
-	return int(answer.Aggregations.Max), err
+	var response struct{ Aggregations struct{ Max float64 } }
+	err = json.Unmarshal(text, &response)
+	return int(response.Aggregations.Max), err
 }
 
 func (w keyedWrite) stored(ctx context.Context, c *client.Client, series int, _, _ time.Time) (all []int, err error) {

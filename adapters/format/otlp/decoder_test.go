@@ -214,11 +214,11 @@ func TestBadBodies(t *testing.T) {
 }
 
 func TestAnswer(t *testing.T) {
-	var answer struct {
+	var result struct {
 		PartialSuccess struct{ RejectedDataPoints, ErrorMessage string }
 	}
-	if err := json.Unmarshal(otlp.Answer(3, `a "b"`, true), &answer); err != nil || answer.PartialSuccess.RejectedDataPoints != "3" || answer.PartialSuccess.ErrorMessage != `a "b"` {
-		t.Errorf("%v, %v", answer, err)
+	if err := json.Unmarshal(otlp.Answer(3, `a "b"`, true), &result); err != nil || result.PartialSuccess.RejectedDataPoints != "3" || result.PartialSuccess.ErrorMessage != `a "b"` {
+		t.Errorf("%v, %v", result, err)
 	}
 	if got := otlp.Answer(3, "ab", false); string(got) != "\n\x06\x08\x03\x12\x02ab" {
 		t.Errorf("%q", got)

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// answer is what Prometheus answers to a query, as curl saves it, or one series of it, as promtool query writes them.
-type answer struct {
+// result is what Prometheus answers to a query, as curl saves it, or one series of it, as promtool query writes them.
+type result struct {
 	answeredSeries
 	Data struct {
 		Result []answeredSeries `json:"result"`
@@ -48,7 +48,7 @@ func (v *answeredValue) UnmarshalJSON(text []byte) error {
 
 // answered adds the samples of an answer to pending. It returns false if the object is none.
 func (o *objectForm) answered() (bool, error) {
-	var a answer
+	var a result
 	if is := json.Unmarshal(o.object, &a) == nil; !is {
 		return false, nil
 	}
@@ -88,8 +88,8 @@ func (o *objectForm) answered() (bool, error) {
 	return is, nil
 }
 
-// isAnswer reports whether the members of an object are those of an answer, or of a series of one.
-func isAnswer(members map[string]json.RawMessage) bool {
+// isResult reports whether the members of an object are those of an answer, or of a series of one.
+func isResult(members map[string]json.RawMessage) bool {
 	_, err := strconv.Unquote(string(members["status"]))
 	return err == nil && members["data"] != nil || len(members["metric"]) > 0 && members["metric"][0] == '{' && (members["value"] != nil || members["values"] != nil)
 }

@@ -32,7 +32,7 @@ func areRecords(head string) bool {
 		return false
 	}
 	has := func(name string) bool { return members[name] != nil }
-	return !has("metric_name") && !has("timestamps") && !isAnswer(members) && len(members) > 1
+	return !has("metric_name") && !has("timestamps") && !isResult(members) && len(members) > 1
 }
 
 // recordsLayout looks through all records of a text for the names of their members.

@@ -34,7 +34,7 @@ func (a *API) annotations(x *response.Exchange, r *http.Request, p params.Params
 		return err
 	}
 	defer found.Close()
-	x.SamplesRead = int64(rawdata.Answer{found.Series}.Len())
+	x.SamplesRead = int64(rawdata.Result{found.Series}.Len())
 	return x.SendMade(ctx, r, response.ShortBytes, func(t *response.Text) {
 		t.Text = append(t.Text, success...)
 		write(t, found.Series)

@@ -28,11 +28,11 @@ type Config struct {
 
 // Ports are the use cases behind the API.
 type Ports struct {
-	Recorder  inbound.Recorder
-	Questions inbound.Questions
-	Rules     inbound.Rules
-	Targets   inbound.Targets
-	Now       func() time.Time
+	Recorder inbound.Recorder
+	Queries  inbound.Queries
+	Rules    inbound.Rules
+	Targets  inbound.Targets
+	Now      func() time.Time
 	// Reading returns the context of a read, which is watched until end is called with its error; end returns the error to
 	// answer with.
 	Reading func(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (ctx context.Context, end func(error) error, err error)
@@ -60,7 +60,7 @@ func New(config Config) (*API, error) {
 // SetPorts connects the use cases.
 func (a *API) SetPorts(ports Ports) {
 	a.ports = ports
-	a.promql = promql.New(ports.Questions, a.config.PromQL)
+	a.promql = promql.New(ports.Queries, a.config.PromQL)
 }
 
 // Routes returns the table of routes. ready makes an endpoint wait for the ports.

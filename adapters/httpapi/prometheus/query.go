@@ -108,7 +108,7 @@ func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) 
 	if err != nil {
 		return err
 	}
-	return a.ask(x, r, p, promql.Question{Start: at, End: at})
+	return a.ask(x, r, p, promql.Query{Start: at, End: at})
 }
 
 // queryRange answers a question in PromQL at each step of a range.
@@ -117,7 +117,7 @@ func (a *API) queryRange(x *response.Exchange, r *http.Request, _ map[string]str
 	if err != nil {
 		return err
 	}
-	var q promql.Question
+	var q promql.Query
 	for _, end := range []struct {
 		name string
 		at   *time.Time
@@ -142,7 +142,7 @@ func (a *API) queryRange(x *response.Exchange, r *http.Request, _ map[string]str
 }
 
 // ask completes and answers a question.
-func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q promql.Question) (err error) {
+func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q promql.Query) (err error) {
 	q.Text, _ = p.Get("query")
 	if q.Lookback, err = p.Span("lookback_delta"); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q prom
 		return err
 	}
 	defer func() { err = end(err) }()
-	result, err := a.promql.Ask(ctx, q)
+	result, err := a.promql.Exec(ctx, q)
 	if err != nil {
 		return err
 	}

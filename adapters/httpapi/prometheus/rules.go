@@ -133,11 +133,11 @@ func (a *API) rules(x *response.Exchange, r *http.Request, _ map[string]string) 
 	if err != nil {
 		return err
 	}
-	answer := rulesJSON{Groups: make([]groupJSON, len(groups)), Next: next}
+	response := rulesJSON{Groups: make([]groupJSON, len(groups)), Next: next}
 	for i := range groups {
-		answer.Groups[i] = a.groupJSONOf(&groups[i], !asked.withoutAlerts)
+		response.Groups[i] = a.groupJSONOf(&groups[i], !asked.withoutAlerts)
 	}
-	return sendOfAll(x, r, all.Missing, "evaluates", answer)
+	return sendOfAll(x, r, all.Missing, "evaluates", response)
 }
 
 // alerts answers which alerts are pending or fire.
@@ -173,14 +173,14 @@ func (a *API) alertmanagers(x *response.Exchange, r *http.Request, _ map[string]
 
 // sendOfAll sends what all nodes know, with a warning for each that did not answer. does is what it does, and nobody knows of.
 func sendOfAll(x *response.Exchange, r *http.Request, missing map[string]string, does string, data any) error {
-	answer := struct {
+	response := struct {
 		Status   string   `json:"status"`
 		Data     any      `json:"data"`
 		Warnings []string `json:"warnings,omitempty"`
 	}{Status: "success", Data: data}
 	for node, reason := range missing {
-		answer.Warnings = append(answer.Warnings, "what node "+node+" "+does+" is missing: "+reason)
+		response.Warnings = append(response.Warnings, "what node "+node+" "+does+" is missing: "+reason)
 	}
-	slices.Sort(answer.Warnings)
-	return x.SendValue(r, http.StatusOK, answer)
+	slices.Sort(response.Warnings)
+	return x.SendValue(r, http.StatusOK, response)
 }

@@ -54,14 +54,14 @@ type (
 const unknown = "unknown"
 
 func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
-	answer := groupJSON{
+	response := groupJSON{
 		Name: g.Name, File: g.File, Rules: make([]any, len(g.Rules)), Interval: g.Interval.Seconds(), Limit: g.Limit,
 		EvaluationTime: g.Took.Seconds(), LastEvaluation: g.LastEvaluation,
 	}
 	for i := range g.Rules {
-		answer.Rules[i] = a.ruleJSONOf(&g.Rules[i], withAlerts)
+		response.Rules[i] = a.ruleJSONOf(&g.Rules[i], withAlerts)
 	}
-	return answer
+	return response
 }
 
 func (a *API) ruleJSONOf(s *rule.Status, withAlerts bool) any {

@@ -137,5 +137,5 @@ func (a *API) listed(ctx context.Context, spec metric.ListingSpec, requirement c
 	if err != nil {
 		return inbound.Listed{}, err
 	}
-	return a.ports.Questions.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
+	return a.ports.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
 }

@@ -53,23 +53,23 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 	job, _ := p.Get("scrapePool")
 	state, _ := p.Get("state")
 	state = strings.ToLower(state)
-	answer := targetsJSON{Active: []targetJSON{}, Dropped: []droppedJSON{}}
+	response := targetsJSON{Active: []targetJSON{}, Dropped: []droppedJSON{}}
 	if state == "" || state == "any" || state == "active" {
 		for _, t := range all.Active {
 			if job == "" || t.Job == job {
-				answer.Active = append(answer.Active, targetJSONOf(t))
+				response.Active = append(response.Active, targetJSONOf(t))
 			}
 		}
 	}
 	if state == "" || state == "any" || state == "dropped" {
-		answer.DroppedCounts = all.DroppedCount
+		response.DroppedCounts = all.DroppedCount
 		for _, d := range all.Dropped {
 			if job == "" || d.Job == job {
-				answer.Dropped = append(answer.Dropped, droppedJSON{notNull(d.Discovered), d.Job})
+				response.Dropped = append(response.Dropped, droppedJSON{notNull(d.Discovered), d.Job})
 			}
 		}
 	}
-	return sendOfAll(x, r, all.Missing, "scrapes", answer)
+	return sendOfAll(x, r, all.Missing, "scrapes", response)
 }
 
 func targetJSONOf(t target.Status) targetJSON {

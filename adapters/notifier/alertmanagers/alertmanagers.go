@@ -135,31 +135,31 @@ func (s *Sender) Send(notices []notification.Notice) {
 }
 
 // Try implements outbound.Alertmanagers.
-func (s *Sender) Try(ctx context.Context, n notification.Notice) []notification.Answer {
+func (s *Sender) Try(ctx context.Context, n notification.Notice) []notification.Response {
 	feeds := s.feeds()
-	answers := make([]notification.Answer, len(feeds))
+	results := make([]notification.Response, len(feeds))
 	var all sync.WaitGroup
 	for i, f := range feeds {
 		all.Go(func() {
-			answers[i] = notification.Answer{Receiver: f.server.Name(), Err: f.server.post(ctx, []notification.Notice{n})}
+			results[i] = notification.Response{Receiver: f.server.Name(), Err: f.server.post(ctx, []notification.Notice{n})}
 		})
 	}
 	all.Wait()
-	return answers
+	return results
 }
 
 // Count implements outbound.Alertmanagers.
 func (s *Sender) Count() int { return len(s.feeds()) }
 
 // Failing implements outbound.Alertmanagers.
-func (s *Sender) Failing() (failing []notification.Answer) {
+func (s *Sender) Failing() (failing []notification.Response) {
 	if missing, ok := s.missing(); ok {
 		err := fault.New(fault.Unavailable, "alertmanager_missing", missing.Reason)
-		return []notification.Answer{{Receiver: "the Alertmanagers", Err: err}}
+		return []notification.Response{{Receiver: "the Alertmanagers", Err: err}}
 	}
 	for _, f := range s.feeds() {
 		if err := f.failure.Load(); err != nil {
-			failing = append(failing, notification.Answer{Receiver: f.server.Name(), Err: *err})
+			failing = append(failing, notification.Response{Receiver: f.server.Name(), Err: *err})
 		}
 	}
 	return failing

@@ -21,8 +21,8 @@ const (
 	// The time between two tries grows from the first to the second.
 	retryLeast = time.Second
 	retryMost  = 30 * time.Second
-	// answerBytesMax bounds what is read of an answer.
-	answerBytesMax = 64 << 10
+	// responseBytesMax bounds what is read of an answer.
+	responseBytesMax = 64 << 10
 )
 
 // Relabel returns the labels that an Alertmanager gets, or false if it does not get the alert.
@@ -86,7 +86,7 @@ func (s Server) post(ctx context.Context, notices []notification.Notice) error {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "RaftMetrics")
-	answer, err := s.Client.Do(req)
+	response, err := s.Client.Do(req)
 	if err != nil {
 		if wrapped, ok := errors.AsType[*url.Error](err); ok {
 			err = wrapped.Err // without the address, which may have a password
@@ -97,9 +97,9 @@ func (s Server) post(ctx context.Context, notices []notification.Notice) error {
 		return fault.Newf(fault.Unavailable, "alertmanager_silent", "%s is not reached: %s", s.Name(),
 			target.ErrorText(err.Error()))
 	}
-	defer func() { _ = answer.Body.Close() }()
-	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, answerBytesMax)) // so that the connection is used again
-	switch code := answer.StatusCode; {
+	defer func() { _ = response.Body.Close() }()
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, responseBytesMax)) // so that the connection is used again
+	switch code := response.StatusCode; {
 	case code/100 == 2:
 		return nil
 	case code >= http.StatusInternalServerError || code == http.StatusTooManyRequests:

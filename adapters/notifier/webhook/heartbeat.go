@@ -17,11 +17,11 @@ func (w *Webhook) Call(ctx context.Context) error {
 		return fault.New(fault.Unprocessable, "webhook_refused", w.Name()+" cannot be called")
 	}
 	req.Header.Set("User-Agent", "RaftMetrics")
-	answer, err := w.client.Do(req)
+	response, err := w.client.Do(req)
 	if err != nil {
 		return w.unreached(ctx, err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytesMax)) // the status counts
-	return w.judge(answer, said)
+	defer func() { _ = response.Body.Close() }()
+	said, _ := io.ReadAll(io.LimitReader(response.Body, responseBytesMax)) // the status counts
+	return w.judge(response, said)
 }

@@ -29,9 +29,9 @@ var _ outbound.Webhook = (*Webhook)(nil)
 const (
 	// postMax is how long the receiver may take to answer.
 	postMax = 10 * time.Second
-	// answerBytesMax bounds what is read of an answer. Errors show as much of it as answerShownMax.
-	answerBytesMax = 64 << 10
-	answerShownMax = 200
+	// responseBytesMax bounds what is read of an answer. Errors show as much of it as responseShownMax.
+	responseBytesMax = 64 << 10
+	responseShownMax = 200
 	// retryAfterMax bounds how long a receiver may ask to be left alone.
 	retryAfterMax = time.Hour
 	// hiddenLeast is the length from which on a part of the address may be a secret.
@@ -86,13 +86,13 @@ func (w *Webhook) Post(ctx context.Context, n notification.Notice) error {
 	req.Header.Set("Content-Type", kind)
 	req.Header.Set("User-Agent", "RaftMetrics")
 	req.Header.Set("Idempotency-Key", n.Key())
-	answer, err := w.client.Do(req)
+	response, err := w.client.Do(req)
 	if err != nil {
 		return w.unreached(ctx, err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytesMax)) // the status counts
-	return w.judge(answer, said)
+	defer func() { _ = response.Body.Close() }()
+	said, _ := io.ReadAll(io.LimitReader(response.Body, responseBytesMax)) // the status counts
+	return w.judge(response, said)
 }
 
 // unreached returns the error for a receiver that did not answer, without its address.
@@ -107,14 +107,14 @@ func (w *Webhook) unreached(ctx context.Context, err error) error {
 }
 
 // judge returns nil if the receiver took the notice.
-func (w *Webhook) judge(answer *http.Response, said []byte) error {
-	code := answer.StatusCode
+func (w *Webhook) judge(response *http.Response, said []byte) error {
+	code := response.StatusCode
 	if code/100 == 2 {
 		return nil
 	}
 	shown := strings.TrimSpace(w.hide(string(said)))
-	if len(shown) > answerShownMax {
-		shown = strings.ToValidUTF8(shown[:answerShownMax], "") + "…"
+	if len(shown) > responseShownMax {
+		shown = strings.ToValidUTF8(shown[:responseShownMax], "") + "…"
 	}
 	if shown != "" {
 		shown = ": " + strconv.Quote(shown)
@@ -129,7 +129,7 @@ func (w *Webhook) judge(answer *http.Response, said []byte) error {
 		kind = fault.Unavailable
 	}
 	refusal := fault.Newf(kind, "webhook_refused", "%s answered %d %s%s", w.Name(), code, http.StatusText(code), shown)
-	if seconds, err := strconv.Atoi(answer.Header.Get("Retry-After")); err == nil && seconds > 0 {
+	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds > 0 {
 		return refusal.WithRetryAfter(min(time.Duration(min(seconds, 1<<20))*time.Second, retryAfterMax))
 	}
 	return refusal

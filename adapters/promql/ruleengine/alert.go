@@ -60,25 +60,25 @@ func (e *Engine) Blind(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 	if err != nil {
 		return false, err
 	}
-	var questions []string
+	var queries []string
 	parser.Inspect(expression, func(node parser.Node, path []parser.Node) error {
 		switch n := node.(type) {
 		case *parser.MatrixSelector:
-			questions = append(questions, "group(last_over_time("+n.String()+"))")
+			queries = append(queries, "group(last_over_time("+n.String()+"))")
 		case *parser.VectorSelector:
 			if len(path) == 0 || !isRange(path[len(path)-1]) {
-				questions = append(questions, "group("+n.String()+")")
+				queries = append(queries, "group("+n.String()+")")
 			}
 		}
 		return nil
 	})
-	for _, question := range questions {
-		found, err := e.config.Query(ctx, question, at.Add(-g.QueryOffset))
+	for _, query := range queries {
+		found, err := e.config.Query(ctx, query, at.Add(-g.QueryOffset))
 		if err != nil || len(found) > 0 {
 			return false, err
 		}
 	}
-	return len(questions) > 0, nil
+	return len(queries) > 0, nil
 }
 
 func isRange(node parser.Node) bool {

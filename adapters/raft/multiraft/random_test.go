@@ -225,7 +225,7 @@ func (s *storm) check() {
 		}
 	}
 	for _, r := range s.reads {
-		if answer, ok := r.reads[r.ticket]; !ok || answer.Err != nil {
+		if result, ok := r.reads[r.ticket]; !ok || result.Err != nil {
 			continue
 		}
 		s.answered++

@@ -40,13 +40,13 @@ func (n *Node) propose(ctx context.Context, id GroupID, command []byte) ([]byte,
 func (n *Node) request(ctx context.Context, g *group, event func(Ticket) Event) ([]byte, error) {
 	n.inFlight.Add(1)
 	defer n.proposalEnded()
-	w := &waiter{answers: make(chan answer, 1)}
+	w := &waiter{results: make(chan result, 1)}
 	ticket := Ticket(n.tickets.Add(1))
 	if err := n.offer(g, event(ticket), ticket, w); err != nil {
 		return nil, err
 	}
 	select {
-	case a := <-w.answers:
+	case a := <-w.results:
 		return a.outcome, a.err
 	case <-ctx.Done():
 		g.forget(ticket)
@@ -71,7 +71,7 @@ func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(i int, outcome []byte, err error)) {
 	since := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, since)
-	w := &waiter{answers: make(chan answer, len(commands))}
+	w := &waiter{results: make(chan result, len(commands))}
 	first := Ticket(n.tickets.Add(uint64(len(commands)))) - Ticket(len(commands)) + 1
 	open := make(map[GroupID]int, len(commands))
 	end := func(i int, outcome []byte, err error) {
@@ -94,7 +94,7 @@ func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand
 	}
 	for len(open) > 0 {
 		select {
-		case a := <-w.answers:
+		case a := <-w.results:
 			i := open[a.group]
 			delete(open, a.group)
 			end(i, a.outcome, a.err)
@@ -159,7 +159,7 @@ func (n *Node) fence(ctx context.Context, asked []*group) error {
 	}
 	now := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, now)
-	w := &waiter{answers: make(chan answer, len(asked))}
+	w := &waiter{results: make(chan result, len(asked))}
 	first := Ticket(n.tickets.Add(uint64(len(asked)))) - Ticket(len(asked)) + 1
 	waiting := make(map[GroupID]Ticket, len(asked))
 	defer func() {
@@ -183,7 +183,7 @@ func (n *Node) fence(ctx context.Context, asked []*group) error {
 	}
 	for len(waiting) > 0 {
 		select {
-		case a := <-w.answers:
+		case a := <-w.results:
 			delete(waiting, a.group)
 			if a.err != nil {
 				id, _ := a.group.Shard()

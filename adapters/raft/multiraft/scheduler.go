@@ -204,10 +204,10 @@ func (g *group) dispatch(out *Effects) {
 		g.addApplies(out)
 	}
 	for _, d := range out.Done {
-		g.answer(d.Ticket, answer{group: g.id, outcome: d.Outcome, err: d.Err})
+		g.answer(d.Ticket, result{group: g.id, outcome: d.Outcome, err: d.Err})
 	}
 	for _, r := range out.Reads {
-		g.answer(r.Ticket, answer{group: g.id, err: r.Err})
+		g.answer(r.Ticket, result{group: g.id, err: r.Err})
 	}
 	for _, b := range out.Batches {
 		n.cfg.Observer.BatchProposed(b.Commands, b.Bytes)
@@ -217,23 +217,23 @@ func (g *group) dispatch(out *Effects) {
 
 // waiter is a caller that waits for answers.
 type waiter struct {
-	answers chan answer // with room for all of them
+	results chan result // with room for all of them
 }
 
-type answer struct {
+type result struct {
 	group   GroupID
 	outcome []byte
 	err     error
 }
 
 // answer wakes the caller that waits for the ticket, unless it canceled.
-func (g *group) answer(t Ticket, a answer) {
+func (g *group) answer(t Ticket, a result) {
 	g.mu.Lock()
 	w := g.mu.waiters[t]
 	delete(g.mu.waiters, t)
 	g.mu.Unlock()
 	if w != nil {
-		w.answers <- a
+		w.results <- a
 	}
 }
 
@@ -257,7 +257,7 @@ func (g *group) close() {
 	defer g.mu.Unlock()
 	g.closed.Store(true)
 	for _, w := range g.mu.waiters {
-		w.answers <- answer{group: g.id, err: errAbandoned}
+		w.results <- result{group: g.id, err: errAbandoned}
 	}
 	clear(g.mu.waiters)
 	g.solo.Store(false)

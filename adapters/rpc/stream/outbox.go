@@ -42,8 +42,8 @@ const (
 )
 
 var (
-	requestLimits = frame.Limits{frame.Propose: proposalBytesMax, frame.Claim: claimBytesMax, frame.CancelProposal: binary.MaxVarintLen64}
-	answerLimits  = frame.Limits{frame.ProposalOutcome: proposalBytesMax, frame.ProposalFailure: proposalBytesMax, frame.Alive: 0}
+	requestLimits  = frame.Limits{frame.Propose: proposalBytesMax, frame.Claim: claimBytesMax, frame.CancelProposal: binary.MaxVarintLen64}
+	responseLimits = frame.Limits{frame.ProposalOutcome: proposalBytesMax, frame.ProposalFailure: proposalBytesMax, frame.Alive: 0}
 )
 
 // outbox collects the frames of many callers; one goroutine flushes it, with one write for all that wait.

@@ -29,11 +29,11 @@ type Proposals struct {
 		sync.Mutex
 		err     error // why it ended
 		last    uint64
-		pending map[uint64]chan answer
+		pending map[uint64]chan response
 	}
 }
 
-type answer struct {
+type response struct {
 	number  uint64
 	outcome []byte
 	err     error // what the other node returned, or why there is no answer
@@ -48,7 +48,7 @@ var (
 func NewProposals(conn net.Conn) *Proposals {
 	timed := timedConn{conn, ProposerSilenceMax}
 	p := &Proposals{conn: conn, outbox: newOutbox(timed), ended: make(chan struct{})}
-	p.mu.pending = map[uint64]chan answer{}
+	p.mu.pending = map[uint64]chan response{}
 	p.work.Go(func() { p.fail(p.read(timed)) })
 	p.work.Go(func() { p.fail(p.write()) })
 	return p
@@ -82,7 +82,7 @@ func (p *Proposals) fail(err error) {
 	_ = p.conn.Close() // nothing is read from it any more
 	close(p.ended)
 	for number, waiting := range p.mu.pending {
-		waiting <- answer{number: number, err: err}
+		waiting <- response{number: number, err: err}
 		delete(p.mu.pending, number)
 	}
 }
@@ -133,8 +133,8 @@ func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, commands []outboun
 }
 
 // register returns the numbers of so many new proposals, and where their answers arrive.
-func (p *Proposals) register(count int) ([]uint64, <-chan answer, error) {
-	numbers, waiting := make([]uint64, count), make(chan answer, count)
+func (p *Proposals) register(count int) ([]uint64, <-chan response, error) {
+	numbers, waiting := make([]uint64, count), make(chan response, count)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.err != nil {
@@ -174,7 +174,7 @@ func (p *Proposals) write() error {
 
 // read delivers answers until the connection ends. The other end sends Alive when it has none.
 func (p *Proposals) read(conn timedConn) error {
-	r := frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), answerLimits)
+	r := frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), responseLimits)
 	for {
 		kind, payload, err := r.Next()
 		if err != nil {
@@ -187,7 +187,7 @@ func (p *Proposals) read(conn timedConn) error {
 		if n <= 0 {
 			return fmt.Errorf("receive an answer: number: %w", frame.ErrInvalid)
 		}
-		a := answer{number: number}
+		a := response{number: number}
 		if kind == frame.ProposalOutcome {
 			a.outcome = bytes.Clone(payload[n:])
 		} else {

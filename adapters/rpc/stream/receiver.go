@@ -25,7 +25,7 @@ func (t *Transport) Serve(ctx context.Context, from cluster.NodeID, conn net.Con
 
 func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
 	r := frame.NewReader(bufio.NewReaderSize(timedConn{conn, PeerSilenceMax}, readBufferBytes), raftLimits)
-	answers := timedConn{conn, pongMax}
+	results := timedConn{conn, pongMax}
 	var pong []byte
 	for {
 		kind, payload, err := r.Next()
@@ -43,7 +43,7 @@ func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
 		case frame.Ping:
 			pong = append(frame.Begin(pong[:0], frame.Pong), payload...)
 			frame.Seal(pong)
-			if _, err := answers.Write(pong); err != nil {
+			if _, err := results.Write(pong); err != nil {
 				return err
 			}
 		default:

@@ -28,10 +28,10 @@ const sumMax = math.MaxFloat64 / aggregate.CellsMax
 func (c *conversation) sendPartials(
 	ctx context.Context, a *wire.Aggregate, bytesMax int64,
 ) (declined string, err error) {
-	var answer aggregate.Answer
+	var result aggregate.Result
 	query, err := queryOf(a)
 	if err == nil {
-		answer, err = c.source.Aggregate(ctx, query)
+		result, err = c.source.Aggregate(ctx, query)
 	}
 	if err != nil {
 		switch e := fault.From(err); e.Kind() {
@@ -43,9 +43,9 @@ func (c *conversation) sendPartials(
 			return "", err
 		}
 	}
-	defer answer.Release()
+	defer result.Release()
 	b := newPartialsBuilder(a, query)
-	for r := answer.Read(); r.NextGroup(); {
+	for r := result.Read(); r.NextGroup(); {
 		group, fits := b.group(r)
 		bytesMax -= group.Bytes()
 		switch {
@@ -64,7 +64,7 @@ func (c *conversation) sendPartials(
 }
 
 // queryOf returns the query for partial aggregates. Its first aggregation is the minimum.
-func queryOf(a *wire.Aggregate) (query aggregate.Question, err error) {
+func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 	selector, err := selectorOf(a.Select)
 	if err != nil {
 		return query, err
@@ -81,7 +81,7 @@ func queryOf(a *wire.Aggregate) (query aggregate.Question, err error) {
 		}
 	}
 	// A limit allows more groups than a response of the HTTP API has. The query fails before it would cut any off.
-	query = aggregate.Question{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}
+	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}
 	for _, m := range a.Measures {
 		f, known := aggregations[m]
 		if !known {
@@ -106,7 +106,7 @@ type partialsBuilder struct {
 	measures [][]uint64
 }
 
-func newPartialsBuilder(a *wire.Aggregate, query aggregate.Question) *partialsBuilder {
+func newPartialsBuilder(a *wire.Aggregate, query aggregate.Request) *partialsBuilder {
 	b := &partialsBuilder{request: a, span: query.Query.Range(), measures: make([][]uint64, len(a.Measures))}
 	for _, m := range a.Measures {
 		b.places = append(b.places, slices.Index(query.Aggregations, aggregations[m]))
@@ -115,7 +115,7 @@ func newPartialsBuilder(a *wire.Aggregate, query aggregate.Question) *partialsBu
 }
 
 // group returns the rows of the reader's group. fits is false if a sum exceeds sumMax.
-func (b *partialsBuilder) group(r *aggregate.AnswerReader) (_ wire.Series, fits bool) {
+func (b *partialsBuilder) group(r *aggregate.ResultReader) (_ wire.Series, fits bool) {
 	b.times, b.minimums = b.times[:0], b.minimums[:0]
 	for i := range b.measures {
 		b.measures[i] = b.measures[i][:0]

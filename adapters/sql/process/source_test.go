@@ -54,11 +54,11 @@ func (s *scan) Next(_ context.Context, use func(*rawdata.Series) error) (more bo
 	return len(s.pages) > 0, err
 }
 
-func (s source) Aggregate(_ context.Context, question aggregate.Question) (none aggregate.Answer, err error) {
+func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggregate.Result, err error) {
 	if s.aggregateFailure != nil {
 		return none, s.aggregateFailure
 	}
-	search := aggregate.NewSearch(question)
+	search := aggregate.NewSearch(query)
 	q, _, err := search.Next()
 	if err != nil {
 		return none, err

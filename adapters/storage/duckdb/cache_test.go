@@ -91,12 +91,12 @@ func refills(t *testing.T, now int64, others ...int64) {
 			t.Fatal(err)
 		}
 		_, before, _ := s.CacheUse()
-		answer, err := s.ReadSamples(t.Context(), []shard.ID{0}, q)
+		result, err := s.ReadSamples(t.Context(), []shard.ID{0}, q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, misses, _ := s.CacheUse(); answer.Len() != c.want || (misses == before) != c.known {
-			t.Errorf("%d h: %d samples, want %d; %d misses", c.hours, answer.Len(), c.want, misses-before)
+		if _, misses, _ := s.CacheUse(); result.Len() != c.want || (misses == before) != c.known {
+			t.Errorf("%d h: %d samples, want %d; %d misses", c.hours, result.Len(), c.want, misses-before)
 		}
 	}
 }
@@ -221,11 +221,11 @@ func (p *twins) compareSamples(t *testing.T) {
 	}
 	var found [2][]map[string][]point
 	for i, s := range p.stores {
-		answer, err := s.ReadSamples(t.Context(), []shard.ID{0}, q)
+		result, err := s.ReadSamples(t.Context(), []shard.ID{0}, q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, of := range answer {
+		for _, of := range result {
 			found[i] = append(found[i], samplesByKey(of))
 		}
 	}
@@ -243,11 +243,11 @@ func (p *twins) compareNewest(t *testing.T, all rawdata.Selector) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := p.stores[p.random.IntN(2)].ReadSamples(t.Context(), []shard.ID{0}, q)
+	result, err := p.stores[p.random.IntN(2)].ReadSamples(t.Context(), []shard.ID{0}, q)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, got := samplesByKey(answer[0]), samplesByKey(answer[1])
+	want, got := samplesByKey(result[0]), samplesByKey(result[1])
 	for key, samples := range want {
 		if n := len(got[key]); n == 0 || got[key][n-1] != samples[len(samples)-1] {
 			t.Fatalf("%+v: newest sample of %s: %v, want %v", all, key, got[key], samples[len(samples)-1])
@@ -330,11 +330,11 @@ func (p *twins) compare(t *testing.T, spec aggregate.QuerySpec) {
 			t.Fatal(err)
 		}
 	}
-	sameAnswers(t, spec, tables[0], tables[1])
+	sameResults(t, spec, tables[0], tables[1])
 }
 
-// sameAnswers fails the test unless both tables have the same groups and cells.
-func sameAnswers(t *testing.T, spec aggregate.QuerySpec, a, b aggregate.Table) {
+// sameResults fails the test unless both tables have the same groups and cells.
+func sameResults(t *testing.T, spec aggregate.QuerySpec, a, b aggregate.Table) {
 	t.Helper()
 	if len(a.Groups) != len(b.Groups) || a.SeriesKnown != b.SeriesKnown {
 		t.Fatalf("%+v: %d groups, want %d", spec, len(a.Groups), len(b.Groups))

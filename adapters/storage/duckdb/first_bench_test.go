@@ -92,11 +92,11 @@ func (d scraped) samplesOf(b *testing.B, s *duckdb.Store, first, metrics int, la
 	if err != nil {
 		b.Fatal(err)
 	}
-	answer, err := s.ReadSamples(context.Background(), benchShardIDs(), q)
+	result, err := s.ReadSamples(context.Background(), benchShardIDs(), q)
 	if err != nil {
 		b.Fatal(err)
 	}
-	return answer.Len()
+	return result.Len()
 }
 
 // restarted returns a node that was started again after it had stored the samples.

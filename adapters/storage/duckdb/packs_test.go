@@ -81,12 +81,12 @@ func (p *pair) compare(from int64) {
 		p.t.Fatal(err)
 	}
 	read := func(s outbound.ShardReader) map[string]chunk.Samples {
-		answer, err := s.ReadSamples(p.t.Context(), []shard.ID{0}, q)
+		result, err := s.ReadSamples(p.t.Context(), []shard.ID{0}, q)
 		if err != nil {
 			p.t.Fatal(err)
 		}
 		found := map[string]chunk.Samples{}
-		for _, series := range answer[0] {
+		for _, series := range result[0] {
 			var all chunk.Samples
 			for _, c := range series.Columns {
 				all.Append(chunk.Samples{Times: c.Times(0, c.Len(), nil), Values: c.Values()})

@@ -15,7 +15,7 @@ func TestManyWorkersAnswerAlike(t *testing.T) {
 	specs := []aggregate.QuerySpec{
 		{}, {Window: window(t, "10s")}, {Window: window(t, "1m")}, {Window: window(t, "1h")}, {GroupBy: []string{"host"}}, {Detail: aggregate.DetailEnds},
 	}
-	ask := func(options duckdb.Options) (answers []aggregate.Table) {
+	ask := func(options duckdb.Options) (results []aggregate.Table) {
 		n := newNode(t, options)
 		s := start(t, n)
 		for _, id := range ids {
@@ -33,15 +33,15 @@ func TestManyWorkersAnswerAlike(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				answers = append(answers, table)
+				results = append(results, table)
 			}
 		}
-		return answers
+		return results
 	}
 	want := ask(duckdb.Options{Threads: 1, CacheBytesMax: -1})
 	for _, options := range []duckdb.Options{{Threads: 4, CacheBytesMax: -1}, {Threads: 4}} {
 		for i, table := range ask(options) {
-			sameAnswers(t, specs[i/2], table, want[i])
+			sameResults(t, specs[i/2], table, want[i])
 		}
 	}
 }

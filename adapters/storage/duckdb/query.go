@@ -29,21 +29,21 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 }
 
 // ReadSamples implements outbound.ShardReader.
-func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (answer rawdata.Answer, err error) {
+func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (result rawdata.Result, err error) {
 	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		answer, err = s.reader.Samples(running, open, q.Within(memory), how.Hold)
+		result, err = s.reader.Samples(running, open, q.Within(memory), how.Hold)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
 // Sweep implements outbound.ShardReader.
-func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (answer rangefunc.Answer, err error) {
+func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
 	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		answer, err = s.reader.Sweep(running, open, q.Within(memory), how.Hold)
+		result, err = s.reader.Sweep(running, open, q.Within(memory), how.Hold)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
 // attempts calls answer with the open shards, ascending, until no file was replaced and no row removed meanwhile. Failed

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// question is a query of the benchmark, as storage gets it.
-type question struct {
+// request is a query of the benchmark, as storage gets it.
+type request struct {
 	name string
 	ask  func(b *testing.B, s *duckdb.Store) (samples uint64)
 }
@@ -75,8 +75,8 @@ func benchWindow(b *testing.B, text string) aggregate.Window {
 	return w
 }
 
-// questions are Q1 to Q8. n selects the metric or host of a query that has one.
-func questions(b *testing.B) []question {
+// queries are Q1 to Q8. n selects the metric or host of a query that has one.
+func queries(b *testing.B) []request {
 	b.Helper()
 	one := benchMatchers(b, 42)
 	few := benchMatchers(b, 1, 12, 23, 34, 45, 56, 67, 78)
@@ -98,7 +98,7 @@ func questions(b *testing.B) []question {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return []question{
+	return []request{
 		{"Q1 latest of one series", func(b *testing.B, s *duckdb.Store) uint64 {
 			b.Helper()
 			if _, ok, err := s.Latest(context.Background(), benchShardIDs(), benchName(b, 3), one); err != nil || !ok {
@@ -134,7 +134,7 @@ func askQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	search := aggregate.NewSearch(aggregate.Question{Query: q, Aggregations: functions})
+	search := aggregate.NewSearch(aggregate.Request{Query: q, Aggregations: functions})
 	for {
 		next, more, err := search.Next()
 		if err != nil {
@@ -154,9 +154,9 @@ func askQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
 	}
 }
 
-// BenchmarkQuestions runs the queries on 10 million flushed samples: from the cache, without a cache, and for the first
+// BenchmarkQueries runs the queries on 10 million flushed samples: from the cache, without a cache, and for the first
 // time.
-func BenchmarkQuestions(b *testing.B) {
+func BenchmarkQueries(b *testing.B) {
 	n := newNode(b, duckdb.Options{})
 	store, err := duckdb.New(n.options)
 	if err != nil {
@@ -175,14 +175,14 @@ func BenchmarkQuestions(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			openAll(b, n)
 			b.Cleanup(func() { _ = n.store.Close() })
-			for _, q := range questions(b) {
+			for _, q := range queries(b) {
 				b.Run(q.name, func(b *testing.B) { answer(b, n.store, q) })
 			}
 		})
 	}
 }
 
-func answer(b *testing.B, s *duckdb.Store, q question) {
+func answer(b *testing.B, s *duckdb.Store, q request) {
 	b.Helper()
 	want := q.ask(b, s)
 	for range 3 {
@@ -228,7 +228,7 @@ func BenchmarkMinutes(b *testing.B) {
 				{"one metric by host and 5m", aggregate.QuerySpec{Metric: benchName(b, 4), Window: five, GroupBy: []string{"host"}}},
 				{"8 hosts by 1m", aggregate.QuerySpec{Metric: benchName(b, 5), Window: minute, Matchers: few}},
 			} {
-				q := question{name: spec.name, ask: func(b *testing.B, s *duckdb.Store) uint64 {
+				q := request{name: spec.name, ask: func(b *testing.B, s *duckdb.Store) uint64 {
 					b.Helper()
 					_, count := partials(b, s, spec.QuerySpec)
 					return count

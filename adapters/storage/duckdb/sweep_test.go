@@ -33,12 +33,12 @@ func sweepOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step int
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := s.Sweep(t.Context(), []shard.ID{0}, q)
-	if err != nil || answer[0].Refused {
-		t.Fatalf("Sweep: %+v, %v", answer, err)
+	result, err := s.Sweep(t.Context(), []shard.ID{0}, q)
+	if err != nil || result[0].Refused {
+		t.Fatalf("Sweep: %+v, %v", result, err)
 	}
 	found := map[string][]uint64{}
-	for _, g := range answer[0].Groups {
+	for _, g := range result[0].Groups {
 		values, _ := g.Values(rangefunc.Max)
 		for _, v := range values {
 			found[fmt.Sprint(g.Tags)] = append(found[fmt.Sprint(g.Tags)], math.Float64bits(v))
@@ -141,10 +141,10 @@ func TestScanOfSeveralBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range []outbound.ShardReader{p.duck, p.memory} {
-		answer, err := s.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(1000))
+		result, err := s.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(1000))
 		want := rawdata.Summary{Samples: 700_000, First: 0, Last: 699_999 * 100_000}
-		if err != nil || len(answer[0]) != 2 || answer[0][0].Deferred != want || answer.Len() != 10 {
-			t.Errorf("%T: %d samples, %v, want a series of 10 and one deferred as %+v", s, answer.Len(), err, want)
+		if err != nil || len(result[0]) != 2 || result[0][0].Deferred != want || result.Len() != 10 {
+			t.Errorf("%T: %d samples, %v, want a series of 10 and one deferred as %+v", s, result.Len(), err, want)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestShortPiecesOfPacksAreNotDeferred(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(100)); err != nil || answer.Len() != 3*30 {
-		t.Errorf("%d samples, %v, want half an hour of three series", answer.Len(), err)
+	if result, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(100)); err != nil || result.Len() != 3*30 {
+		t.Errorf("%d samples, %v, want half an hour of three series", result.Len(), err)
 	}
 }

@@ -325,7 +325,7 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 }
 
 // Sweep implements outbound.ShardReader.
-func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
+func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 	memory := outbound.NewMemoryScope(q.Allowance())
 	defer memory.Release()
 	samples, err := s.ReadSamples(ctx, shards, q.Samples().Within(memory))
@@ -336,8 +336,8 @@ func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query)
 }
 
 // ReadSamples implements outbound.ShardReader.
-func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
-	answer, budget := make(rawdata.Answer, len(q.Selectors())), q.Budget()
+func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
+	result, budget := make(rawdata.Result, len(q.Selectors())), q.Budget()
 	for i, selector := range q.Selectors() {
 		asked, err := selector.Query()
 		if err != nil {
@@ -356,10 +356,10 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 			if err != nil {
 				return nil, fmt.Errorf("read shard %d: %w", id, err)
 			}
-			answer[i] = append(answer[i], found...)
+			result[i] = append(result[i], found...)
 		}
 	}
-	return answer, nil
+	return result, nil
 }
 
 // Latest implements outbound.ShardReader.

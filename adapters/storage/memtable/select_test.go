@@ -62,8 +62,8 @@ func TestMatchingHoldsNobodyUp(t *testing.T) {
 	}
 }
 
-// TestIndexesAreBuiltBetweenQuestions asks for some of many series: a question wants an index, but does not build it.
-func TestIndexesAreBuiltBetweenQuestions(t *testing.T) {
+// TestIndexesAreBuiltBetweenQueries asks for some of many series: a question wants an index, but does not build it.
+func TestIndexesAreBuiltBetweenQueries(t *testing.T) {
 	table := memtable.New(0, 0)
 	for i := range 100 {
 		mustAppend(t, table, one(fmt.Sprintf(`cpu{host="%d"}`, i), memtable.Point{At: 1, Value: 1}))

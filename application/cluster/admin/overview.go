@@ -34,12 +34,12 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 	}
 	for _, n := range state.Nodes() {
 		r, known := heard[n.ID()]
-		answers := r.Age <= lead.SilentAfter
+		results := r.Age <= lead.SilentAfter
 		if !leads {
-			answers, r.Age, known = s.contact(n.ID())
+			results, r.Age, known = s.contact(n.ID())
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
-			Node: n, State: stateOf(n, answers, known), LastHeard: r.Age, DiskFree: r.DiskFree, ClockOffset: r.ClockOffset, Version: r.Version,
+			Node: n, State: stateOf(n, results, known), LastHeard: r.Age, DiskFree: r.DiskFree, ClockOffset: r.ClockOffset, Version: r.Version,
 		})
 	}
 	own := heard[s.Self]
@@ -52,18 +52,18 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 }
 
 // contact is Contact for all nodes.
-func (s *Service) contact(id cluster.NodeID) (answers bool, age time.Duration, known bool) {
+func (s *Service) contact(id cluster.NodeID) (results bool, age time.Duration, known bool) {
 	if id == s.Self {
 		return true, 0, true
 	}
 	return s.Contact(id)
 }
 
-func stateOf(n cluster.Node, answers, known bool) inbound.NodeState {
+func stateOf(n cluster.Node, results, known bool) inbound.NodeState {
 	switch {
 	case !known:
 		return inbound.NodeUnknown
-	case !answers:
+	case !results:
 		return inbound.NodeSilent
 	case n.Draining():
 		return inbound.NodeDraining

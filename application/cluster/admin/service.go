@@ -43,7 +43,7 @@ type Config struct {
 	Prober    outbound.MemberProber
 	// Contact returns what this node itself knows of another one: whether it answers, and since when. It returns false if
 	// that was not tried yet.
-	Contact func(cluster.NodeID) (answers bool, age time.Duration, known bool)
+	Contact func(cluster.NodeID) (results bool, age time.Duration, known bool)
 	// RepairAfter is the time after which the cluster replaces the replicas of a silent node.
 	RepairAfter time.Duration
 	Timer       outbound.Timer

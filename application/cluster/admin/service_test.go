@@ -36,7 +36,7 @@ func service(t *testing.T) (*admin.Service, *meta.View, *outboundmock.MockNode) 
 	view := meta.NewView(states.New(t, "a", "b", "c", "d"))
 	return admin.New(admin.Config{
 		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Shards: shards.Shards, RepairAfter: time.Minute, Timer: states.Clock{},
-		Contact: func(id cluster.NodeID) (answers bool, age time.Duration, known bool) {
+		Contact: func(id cluster.NodeID) (results bool, age time.Duration, known bool) {
 			return id == states.ID(t, "a"), time.Minute, id != states.ID(t, "c")
 		},
 	}), view, node

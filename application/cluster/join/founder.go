@@ -71,8 +71,8 @@ func (f *Founder) Run(ctx context.Context) (*cluster.State, error) {
 	}
 }
 
-// answer is what the node at one address said about itself.
-type answer struct {
+// result is what the node at one address said about itself.
+type result struct {
 	address string
 	who     outbound.Introduction
 	err     error
@@ -154,19 +154,19 @@ func (f *Founder) refuse(ctx context.Context, address string, err error) error {
 }
 
 // introduce contacts all hosts concurrently.
-func (f *Founder) introduce(ctx context.Context) []answer {
+func (f *Founder) introduce(ctx context.Context) []result {
 	ctx, cancel := context.WithTimeout(ctx, ContactMax)
 	defer cancel()
-	answers := make([]answer, len(f.hosts))
+	results := make([]result, len(f.hosts))
 	var wg sync.WaitGroup
 	for i, address := range f.hosts {
 		wg.Go(func() {
 			who, err := f.contact.Introduce(ctx, address)
-			answers[i] = answer{address: address, who: who, err: err}
+			results[i] = result{address: address, who: who, err: err}
 		})
 	}
 	wg.Wait()
-	return answers
+	return results
 }
 
 // reasonOf returns in few words why a host did not answer.

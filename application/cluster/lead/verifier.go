@@ -122,9 +122,9 @@ func (v *Verifier) verify(ctx context.Context, id shard.ID, replicas []cluster.R
 			}
 			return result
 		}
-		answers := v.compare(ctx, id, mark, replicas, absent)
-		result = judge(id, answers)
-		if !slices.ContainsFunc(answers, func(a digestAnswer) bool {
+		results := v.compare(ctx, id, mark, replicas, absent)
+		result = judge(id, results)
+		if !slices.ContainsFunc(results, func(a digestResult) bool {
 			return fault.From(a.err) != nil && fault.From(a.err).Code() == "mark_unknown"
 		}) {
 			break
@@ -162,27 +162,27 @@ func markOutcome(data []byte) error {
 	return err
 }
 
-// digestAnswer is the answer of one replica.
-type digestAnswer struct {
+// digestResult is the answer of one replica.
+type digestResult struct {
 	node   cluster.NodeID
 	digest outbound.ReplicaDigest
 	err    error
 }
 
 // compare gets the digests of all replicas at the mark concurrently.
-func (v *Verifier) compare(ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *absentees) []digestAnswer {
+func (v *Verifier) compare(ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *absentees) []digestResult {
 	ctx, cancel := context.WithTimeout(ctx, v.digestTimeout(ctx))
 	defer cancel()
-	answers := make([]digestAnswer, len(replicas))
+	results := make([]digestResult, len(replicas))
 	var wg sync.WaitGroup
 	for at, r := range replicas {
 		wg.Go(func() {
 			digest, err := v.digest(ctx, r.Node, id, mark, absent)
-			answers[at] = digestAnswer{node: r.Node, digest: digest, err: err}
+			results[at] = digestResult{node: r.Node, digest: digest, err: err}
 		})
 	}
 	wg.Wait()
-	return answers
+	return results
 }
 
 // worse returns the worse of two results.
@@ -196,10 +196,10 @@ func worse(a, b inbound.VerificationResult) inbound.VerificationResult {
 }
 
 // judge compares the digests. Missing answers make the result incomplete, not different.
-func judge(id shard.ID, answers []digestAnswer) inbound.ShardVerification {
+func judge(id shard.ID, results []digestResult) inbound.ShardVerification {
 	v := inbound.ShardVerification{Shard: id, Result: inbound.ReplicasEqual}
 	var first *outbound.ReplicaDigest
-	for _, a := range answers {
+	for _, a := range results {
 		r := inbound.ReplicaVerification{Node: a.node}
 		switch {
 		case a.err != nil:

@@ -33,8 +33,8 @@ func (h *Heartbeat) HasLeader() bool {
 // Without a leader it reports whether the node does not answer this one.
 func (h *Heartbeat) Silent(id cluster.NodeID) bool {
 	if !h.HasLeader() && id != h.Self.Node {
-		if answers, _, known := h.Contact(id); known {
-			return !answers
+		if results, _, known := h.Contact(id); known {
+			return !results
 		}
 	}
 	h.mu.Lock()

@@ -76,7 +76,7 @@ type HeartbeatConfig struct {
 	Unreached func(address string, unreached bool)
 	// Contact returns what this node itself knows of another one: whether it answers, and since when. It returns false if
 	// that was not tried yet. Suspect has it tried soon. Nil means that there are no others.
-	Contact func(cluster.NodeID) (answers bool, age time.Duration, known bool)
+	Contact func(cluster.NodeID) (results bool, age time.Duration, known bool)
 	Suspect func(cluster.NodeID)
 	// Severed returns the shards whose leader other nodes follow but this one does not reach, with the leader's node. It must
 	// not block. Nil means that there are none.
@@ -228,11 +228,11 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	var errs []error
 	refusal := ""                    // by a node that may not be the leader
 	called, answered := false, false // other nodes
-	defer func() { h.countAnswers(!called || answered) }()
+	defer func() { h.countResults(!called || answered) }()
 	for _, node := range h.candidates(state) {
 		reply, err := h.send(ctx, node, report)
 		if node != h.Self.Node {
-			called, answered = true, answered || isAnswer(err)
+			called, answered = true, answered || isResult(err)
 		}
 		if err == nil {
 			h.leader, answered = node, true
@@ -308,8 +308,8 @@ func (h *Heartbeat) send(ctx context.Context, node cluster.NodeID, report outbou
 	return h.Peers.At(node).Report(ctx, report)
 }
 
-// isAnswer reports whether the other node was reached, whatever it returned.
-func isAnswer(err error) bool {
+// isResult reports whether the other node was reached, whatever it returned.
+func isResult(err error) bool {
 	return err == nil || errors.Is(err, outbound.ErrNotProposed) ||
 		fault.KindOf(err) == fault.NotFound || fault.KindOf(err) == fault.Conflict
 }
@@ -363,7 +363,7 @@ func (h *Heartbeat) setRefusal(reason string) {
 	h.mu.refusal = reason
 }
 
-func (h *Heartbeat) countAnswers(answered bool) {
+func (h *Heartbeat) countResults(answered bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.mu.unanswered++

@@ -110,7 +110,7 @@ func TestHeartbeatForgetsWhatAFormerLeaderKnew(t *testing.T) {
 		a, b, c := states.ID(t, "a"), states.ID(t, "b"), states.ID(t, "c")
 		suspects, probed := map[cluster.NodeID]int{}, false
 		h.Suspect = func(id cluster.NodeID) { suspects[id]++ }
-		h.Contact = func(id cluster.NodeID) (answers bool, age time.Duration, known bool) { return id == b, 0, probed }
+		h.Contact = func(id cluster.NodeID) (results bool, age time.Duration, known bool) { return id == b, 0, probed }
 		check := func(when string, leader, silentA, silentB bool) {
 			t.Helper()
 			if h.HasLeader() != leader || h.Silent(a) != silentA || h.Silent(b) != silentB || h.Silent(c) {

@@ -13,13 +13,13 @@ import (
 // TryNotifying is the method of inbound.Notifications. The test alert takes the path of a real one: it is sent by the
 // node that would own its group, and by the next one if no receiver accepts it from there. Alerting rules whose alerts
 // cannot go out at all add a failure to the result.
-func (t *Tracker) TryNotifying(ctx context.Context) (answers []notification.Answer, err error) {
+func (t *Tracker) TryNotifying(ctx context.Context) (results []notification.Response, err error) {
 	for i, id := range t.Senders() {
 		got, failure := t.c.Peers.At(id).TestAlert(ctx)
 		if i == 0 || failure == nil && (err != nil || anyAccepted(got)) {
-			answers, err = got, failure
+			results, err = got, failure
 		}
-		if anyAccepted(answers) || ctx.Err() != nil {
+		if anyAccepted(results) || ctx.Err() != nil {
 			break
 		}
 	}
@@ -29,11 +29,11 @@ func (t *Tracker) TryNotifying(ctx context.Context) (answers []notification.Answ
 	gaps := slices.DeleteFunc(t.View().Gaps(), func(g ownership.Gap) bool { return g.Tasks[ownership.AlertingGroup] == 0 })
 	if len(gaps) > 0 {
 		unassigned := fault.New(fault.Unavailable, "monitoring_unassigned", health.Unassigned(gaps))
-		answers = append(answers, notification.Answer{Receiver: "the cluster", Err: unassigned})
+		results = append(results, notification.Response{Receiver: "the cluster", Err: unassigned})
 	}
-	return answers, nil
+	return results, nil
 }
 
-func anyAccepted(answers []notification.Answer) bool {
-	return slices.ContainsFunc(answers, func(a notification.Answer) bool { return a.Err == nil })
+func anyAccepted(results []notification.Response) bool {
+	return slices.ContainsFunc(results, func(a notification.Response) bool { return a.Err == nil })
 }

@@ -167,7 +167,7 @@ func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownershi
 	return reports, nil
 }
 
-func (l link) TestAlert(context.Context) ([]notification.Answer, error) {
+func (l link) TestAlert(context.Context) ([]notification.Response, error) {
 	w := l.from.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,9 +176,9 @@ func (l link) TestAlert(context.Context) ([]notification.Answer, error) {
 	case to.webhook == ownership.Unconfigured:
 		return nil, errors.New("no receiver")
 	case to.refuses:
-		return []notification.Answer{{Err: errors.New("refused " + l.to)}}, nil
+		return []notification.Response{{Err: errors.New("refused " + l.to)}}, nil
 	}
-	return []notification.Answer{{}}, nil
+	return []notification.Response{{}}, nil
 }
 
 func TestWorkFollowsConfigurationAndReceivers(t *testing.T) {
@@ -266,8 +266,8 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 		f := func(change func(), wantPath, wantErrors string) {
 			t.Helper()
 			w.after(3*time.Second, func() { w.tested = nil; change() })
-			answers, err := w.nodes["b"].TryNotifying(t.Context())
-			for _, a := range answers {
+			results, err := w.nodes["b"].TryNotifying(t.Context())
+			for _, a := range results {
 				err = errors.Join(err, a.Err)
 			}
 			got := ""

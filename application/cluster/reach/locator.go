@@ -75,7 +75,7 @@ type place struct {
 
 // contact is the result of the last probe of a node.
 type contact struct {
-	answers bool
+	results bool
 	since   time.Duration // monotonic: when the node last answered, or when it began not to
 }
 
@@ -123,14 +123,14 @@ func (l *Locator) Suspect(id cluster.NodeID) {
 
 // Contact returns whether another node answered this one's last probe, and the time since its last answer, or since it began
 // not to answer. It returns false if the node was not probed yet.
-func (l *Locator) Contact(id cluster.NodeID) (answers bool, age time.Duration, known bool) {
+func (l *Locator) Contact(id cluster.NodeID) (results bool, age time.Duration, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.place(id)
 	if p == nil || p.contact == nil {
 		return false, 0, false
 	}
-	return p.contact.answers, l.Clock.Monotonic() - p.contact.since, true
+	return p.contact.results, l.Clock.Monotonic() - p.contact.since, true
 }
 
 // Failure returns why another node did not answer this one's last probe, nil if it did.

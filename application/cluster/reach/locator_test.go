@@ -208,10 +208,10 @@ func TestContactCountsFromTheLastAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, false)
 		b := states.ID(t, "b")
-		expect := func(when string, answers bool, age time.Duration, known bool) {
+		expect := func(when string, results bool, age time.Duration, known bool) {
 			t.Helper()
-			if a, since, k := r.Contact(b); a != answers || since != age || k != known {
-				t.Errorf("%s: answers %v since %v, known %v; want %v, %v, %v", when, a, since, k, answers, age, known)
+			if a, since, k := r.Contact(b); a != results || since != age || k != known {
+				t.Errorf("%s: answers %v since %v, known %v; want %v, %v, %v", when, a, since, k, results, age, known)
 			}
 		}
 		probe := func(address string, err error) {

@@ -86,8 +86,8 @@ func (l *Locator) record(id cluster.NodeID, addresses []string, answered int, fa
 	if p == nil || p.listed != addresses[0] {
 		return // the cluster state has changed meanwhile
 	}
-	if answers := answered >= 0; answers || p.contact == nil || p.contact.answers {
-		p.contact = &contact{answers: answers, since: l.Clock.Monotonic()}
+	if results := answered >= 0; results || p.contact == nil || p.contact.results {
+		p.contact = &contact{results: results, since: l.Clock.Monotonic()}
 	}
 	p.suspect, p.instead, p.failure = false, "", failure
 	if p.failed++; answered == 0 {

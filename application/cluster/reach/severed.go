@@ -29,10 +29,10 @@ func (l *Locator) findSevered(ctx context.Context) {
 	var others []cluster.NodeID
 	unreached := map[cluster.NodeID]bool{}
 	for _, n := range state.Nodes() {
-		answers, age, known := l.Contact(n.ID())
+		results, age, known := l.Contact(n.ID())
 		switch {
 		case n.ID() == l.Self:
-		case !known || answers:
+		case !known || results:
 			others = append(others, n.ID())
 		case age >= severedAfter:
 			unreached[n.ID()] = true
@@ -60,17 +60,17 @@ func (l *Locator) findSevered(ctx context.Context) {
 func (l *Locator) askShards(ctx context.Context, nodes []cluster.NodeID) (all []outbound.ShardStatus) {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
-	answers := make([][]outbound.ShardStatus, len(nodes))
+	results := make([][]outbound.ShardStatus, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		calls.Go(func() {
 			if list, err := l.Peers.At(node).Shards(ctx); err == nil {
-				answers[i] = list
+				results[i] = list
 			}
 		})
 	}
 	calls.Wait()
-	for _, list := range answers {
+	for _, list := range results {
 		all = append(all, list...)
 	}
 	return all

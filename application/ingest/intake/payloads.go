@@ -14,7 +14,7 @@ import (
 // belongs to the millisecond in which it is stored, but its parts are samples in the following microseconds.
 type WholePayloads struct {
 	inbound.Recorder
-	Queries inbound.Questions
+	Queries inbound.Queries
 }
 
 // Delete implements inbound.Recorder. It first moves both ends of the range past the parts that follow them.

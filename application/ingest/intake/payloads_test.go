@@ -24,24 +24,24 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		rawdata.NewRegularColumn(2002, 1, []float64{7}),
 	}
 	var readErr error
-	read := func(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
-		span, answer := req.Query.Selectors()[0].Range, rawdata.Answer{nil}
+	read := func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+		span, result := req.Query.Selectors()[0].Range, rawdata.Result{nil}
 		for _, c := range stored {
 			for i := range c.Len() {
 				if at := metric.Timestamp(c.At(i)); span.From() <= at && at <= span.To() {
 					one := rawdata.NewRegularColumn(c.At(i), 1, c.Values()[i:i+1])
-					answer[0] = append(answer[0], rawdata.Series{Columns: []rawdata.Column{one}})
+					result[0] = append(result[0], rawdata.Series{Columns: []rawdata.Column{one}})
 				}
 			}
 		}
-		return answer, func() {}, readErr
+		return result, func() {}, readErr
 	}
 	name, _ := metric.New("latency")
 	// f deletes a range, and expects that the next recorder is asked for want, or for nothing.
 	f := func(from, to metric.Timestamp, want ...metric.Timestamp) error {
 		t.Helper()
 		controller := gomock.NewController(t)
-		next, queries := inboundmock.NewMockRecorder(controller), inboundmock.NewMockQuestions(controller)
+		next, queries := inboundmock.NewMockRecorder(controller), inboundmock.NewMockQueries(controller)
 		queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(read).AnyTimes()
 		if len(want) > 0 {
 			span, _ := aggregate.NewTimeRange(&want[0], &want[1])

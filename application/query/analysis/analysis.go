@@ -2,7 +2,7 @@
 //
 // Service is the use case that clients call. An outbound.StatementEngine runs the statement and asks for the tables that
 // it names: as partial aggregates, as the result of PromQL, or page by page (scan.go). The service reads them through
-// inbound.Questions, so permissions and the limits on memory hold here as well.
+// inbound.Queries, so permissions and the limits on memory hold here as well.
 package analysis
 
 import (
@@ -29,14 +29,14 @@ var ErrTimeout = fault.New(fault.Timeout, "query_timeout",
 
 // Service runs statements. It is safe for concurrent use and owns no goroutine.
 type Service struct {
-	reader  inbound.Questions
+	reader  inbound.Queries
 	promQL  outbound.PromQLEvaluator
 	engine  outbound.StatementEngine
 	running chan struct{}
 }
 
 // New returns a service whose statements read from reader and promQL.
-func New(reader inbound.Questions, promQL outbound.PromQLEvaluator, engine outbound.StatementEngine) *Service {
+func New(reader inbound.Queries, promQL outbound.PromQLEvaluator, engine outbound.StatementEngine) *Service {
 	return &Service{reader: reader, promQL: promQL, engine: engine, running: make(chan struct{}, RunningMax)}
 }
 

@@ -28,7 +28,7 @@ func (e engine) RunStatement(ctx context.Context, _ statement.Statement, source 
 
 // reader has the metric cpu, whose series have the tags, and plain, whose only series has none.
 type reader struct {
-	inbound.Questions
+	inbound.Queries
 	tags []string
 }
 

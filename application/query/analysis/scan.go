@@ -70,14 +70,14 @@ func (s *scan) read(ctx context.Context, selector rawdata.Selector, use func(*ra
 		return nil, err
 	}
 	request := inbound.SamplesRequest{Query: query, Requirement: s.tables.need}
-	answer, release, err := s.tables.reader.Samples(ctx, request)
+	result, release, err := s.tables.reader.Samples(ctx, request)
 	if err != nil {
 		return s.splitAfter(ctx, selector, err)
 	}
 	defer release()
-	s.tables.samplesRead += int64(answer.Len())
-	for i := range answer[0] {
-		if err := use(&answer[0][i]); err != nil {
+	s.tables.samplesRead += int64(result.Len())
+	for i := range result[0] {
+		if err := use(&result[0][i]); err != nil {
 			return nil, err
 		}
 	}

@@ -20,7 +20,7 @@ var errTooLarge = fault.New(fault.Unprocessable, "question_too_large", "the page
 
 // store answers queries about one metric naively, and holds no more than samplesMax samples at once.
 type store struct {
-	inbound.Questions
+	inbound.Queries
 	series     []rawdata.Series // each with one column
 	samplesMax int
 	reads      int
@@ -48,17 +48,17 @@ func (s *store) selected(matchers metric.Matchers, span aggregate.TimeRange) (fo
 	return found
 }
 
-func (s *store) Samples(_ context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+func (s *store) Samples(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	s.reads++
 	selector := req.Query.Selectors()[0]
-	answer := rawdata.Answer{s.selected(selector.Matchers, selector.Range)}
-	if answer.Len() > s.samplesMax {
+	result := rawdata.Result{s.selected(selector.Matchers, selector.Range)}
+	if result.Len() > s.samplesMax {
 		return nil, nil, errTooLarge
 	}
-	return answer, func() {}, nil
+	return result, func() {}, nil
 }
 
-func (s *store) Aggregate(_ context.Context, req inbound.AggregateRequest) (none aggregate.Answer, err error) {
+func (s *store) Aggregate(_ context.Context, req inbound.AggregateRequest) (none aggregate.Result, err error) {
 	b := aggregate.NewBuilder(req.Query)
 	group, err := b.Group(nil)
 	for _, one := range s.selected(req.Query.Matchers(), req.Query.Range()) {
@@ -68,7 +68,7 @@ func (s *store) Aggregate(_ context.Context, req inbound.AggregateRequest) (none
 			}
 		}
 	}
-	search := aggregate.NewSearch(req.Question)
+	search := aggregate.NewSearch(req.Request)
 	if err := errors.Join(err, search.Take(b.Table())); err != nil {
 		return none, err
 	}

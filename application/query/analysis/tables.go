@@ -24,7 +24,7 @@ var errTooManyMetrics = fault.Newf(fault.Unprocessable, statement.ErrTooLarge.Co
 
 // tables are the metrics that one statement reads.
 type tables struct {
-	reader      inbound.Questions
+	reader      inbound.Queries
 	promQL      outbound.PromQLEvaluator
 	need        consistency.Requirement
 	pageSamples int64 // that a page of a scan should have at most
@@ -92,17 +92,17 @@ func (t *tables) countBy(ctx context.Context, selector rawdata.Selector, width i
 	if err != nil {
 		return nil, err
 	}
-	count := aggregate.Question{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
-	answer, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Question: count, Requirement: t.need})
+	count := aggregate.Request{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
+	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: count, Requirement: t.need})
 	if err != nil && fault.KindOf(err) == fault.NotFound { // the metric was deleted while the statement ran
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Release()
+	defer result.Release()
 	var counts []windowCount
-	for r := answer.Read(); r.NextGroup(); {
+	for r := result.Read(); r.NextGroup(); {
 		for r.NextWindow() {
 			counts = append(counts, windowCount{start: r.Start, end: r.End, samples: int64(r.Values[0].Number)})
 		}
@@ -116,10 +116,10 @@ func (t *tables) Scan(selector rawdata.Selector) outbound.SampleScan {
 }
 
 // Aggregate implements outbound.TableSource.
-func (t *tables) Aggregate(ctx context.Context, query aggregate.Question) (aggregate.Answer, error) {
-	answer, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Question: query, Requirement: t.need})
-	t.samplesRead += answer.SamplesRead
-	return answer, err
+func (t *tables) Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error) {
+	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: query, Requirement: t.need})
+	t.samplesRead += result.SamplesRead
+	return result, err
 }
 
 // PromQL implements outbound.TableSource.
@@ -158,8 +158,8 @@ func (given) Metrics(context.Context) ([]string, error) { return nil, errors.Err
 func (given) Count(context.Context, rawdata.Selector) (int64, error) { return 0, errors.ErrUnsupported }
 
 // Aggregate implements outbound.TableSource.
-func (given) Aggregate(context.Context, aggregate.Question) (aggregate.Answer, error) {
-	return aggregate.Answer{}, errors.ErrUnsupported
+func (given) Aggregate(context.Context, aggregate.Request) (aggregate.Result, error) {
+	return aggregate.Result{}, errors.ErrUnsupported
 }
 
 // PromQL implements outbound.TableSource.

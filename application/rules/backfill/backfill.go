@@ -41,7 +41,7 @@ type Config struct {
 	Groups    func() []rule.Group
 	Engine    outbound.PastRules
 	Recorder  inbound.Recorder
-	Questions inbound.Questions
+	Queries   inbound.Queries
 	Retention func() metric.RetentionPolicy
 	Clock     outbound.Clock // shows the cluster's time
 	Timer     outbound.Timer

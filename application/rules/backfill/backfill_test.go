@@ -59,7 +59,7 @@ func (e *engine) Recorded(_ context.Context, g *rule.Group, r *rule.Rule, from, 
 // store has the samples that were recorded, and none of others.
 type store struct {
 	inbound.Recorder
-	inbound.Questions
+	inbound.Queries
 	samples map[string]map[metric.Timestamp]bool
 }
 
@@ -90,7 +90,7 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 			Files: func(context.Context, string) (inbound.RuleFile, error) {
 				return inbound.RuleFile{Groups: []rule.Group{g}}, nil
 			},
-			Groups: func() []rule.Group { return nil }, Engine: e, Recorder: s, Questions: s, Clock: clock, Timer: clock,
+			Groups: func() []rule.Group { return nil }, Engine: e, Recorder: s, Queries: s, Clock: clock, Timer: clock,
 			Retention: func() metric.RetentionPolicy {
 				return metric.RetentionPolicy{Rules: []metric.RetentionRule{{Pattern: "raw", Keep: 24 * time.Hour}}}
 			},

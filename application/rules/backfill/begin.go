@@ -132,7 +132,7 @@ func (r *run) countOthers(ctx context.Context, name string) (others int64, err e
 		if err != nil {
 			return 0, err
 		}
-		page, release, err := r.config.Questions.SamplesPage(ctx, inbound.PageRequest{
+		page, release, err := r.config.Queries.SamplesPage(ctx, inbound.PageRequest{
 			Selector: rawdata.Selector{Metric: of, Range: times}, Skip: skip, Limit: pageSamples,
 		})
 		if err != nil {

@@ -43,8 +43,8 @@ func (n Notice) Key() string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Answer is what a receiver answered.
-type Answer struct {
+// Response is what a receiver answered.
+type Response struct {
 	Receiver string // its name for people, without secrets
 	Err      error  // nil: it took the notice
 }

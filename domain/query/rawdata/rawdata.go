@@ -101,12 +101,12 @@ func LenOf(columns []Column) (n int) {
 	return n
 }
 
-// Answer has the selected series of each selector of a query, in no particular order. A series without samples in the
+// Result has the selected series of each selector of a query, in no particular order. A series without samples in the
 // range is left out.
-type Answer [][]Series
+type Result [][]Series
 
 // Len returns the number of samples in a.
-func (a Answer) Len() (n int) {
+func (a Result) Len() (n int) {
 	for _, found := range a {
 		for i := range found {
 			n += found[i].Len()
@@ -116,7 +116,7 @@ func (a Answer) Len() (n int) {
 }
 
 // Merge adds the series of another answer to the same query, which has none of those in a.
-func (a Answer) Merge(other Answer) {
+func (a Result) Merge(other Result) {
 	for i := range other {
 		a[i] = append(a[i], other[i]...)
 	}

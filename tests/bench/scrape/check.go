@@ -63,11 +63,11 @@ func (l *Load) truth(metric int) (count, sum, last map[string]float64) {
 }
 
 // Compare returns an error unless the answer is right.
-func (c Check) Compare(answer []node.PromSeries) error {
-	if len(answer) != len(c.Want) {
-		return fmt.Errorf("%s has %d groups, want %d", c.Query, len(answer), len(c.Want))
+func (c Check) Compare(response []node.PromSeries) error {
+	if len(response) != len(c.Want) {
+		return fmt.Errorf("%s has %d groups, want %d", c.Query, len(response), len(c.Want))
 	}
-	for _, group := range answer {
+	for _, group := range response {
 		got, err := group.Number()
 		if err != nil {
 			return err

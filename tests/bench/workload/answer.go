@@ -16,14 +16,14 @@ type cell struct {
 	name  string
 }
 
-// answer is what was asked for, in the form that both systems' answers are brought to.
-type answer map[cell]float64
+// response is what was asked for, in the form that both systems' answers are brought to.
+type response map[cell]float64
 
 // tolerance is how far an average may be off, relative to it or to 1.
 const tolerance = 1e-9
 
 // check compares an answer with the true one.
-func (want answer) check(got answer) error {
+func (want response) check(got response) error {
 	for place, w := range want {
 		g, is := got[place]
 		if !is {
@@ -63,7 +63,7 @@ type aggregate struct {
 }
 
 // fill adds what a holds to into. Results of several metrics become groups.
-func (a aggregate) fill(into answer, group string) {
+func (a aggregate) fill(into response, group string) {
 	add := func(start int64, values map[string]*float64) {
 		for name, v := range values {
 			if v != nil {
@@ -83,23 +83,23 @@ func (a aggregate) fill(into answer, group string) {
 	}
 }
 
-func readAggregate(body string) (answer, error) {
+func readAggregate(body string) (response, error) {
 	var a aggregate
 	if err := json.Unmarshal([]byte(body), &a); err != nil {
 		return nil, fmt.Errorf("%w: %.200s", err, body)
 	}
-	into := answer{}
+	into := response{}
 	a.fill(into, "")
 	return into, nil
 }
 
-func readLatest(body string) (answer, error) {
+func readLatest(body string) (response, error) {
 	var a struct {
 		Value     float64   `json:"value"`
 		Timestamp time.Time `json:"timestamp"`
 	}
 	err := json.Unmarshal([]byte(body), &a)
-	return answer{{start: a.Timestamp.Unix(), name: "last"}: a.Value}, err
+	return response{{start: a.Timestamp.Unix(), name: "last"}: a.Value}, err
 }
 
 // prometheus is an answer of the peer's query endpoints.
@@ -140,12 +140,12 @@ type reading struct {
 	step  time.Duration // of windows; 0 for an instant
 }
 
-func (r reading) read(body string) (answer, error) {
+func (r reading) read(body string) (response, error) {
 	var p prometheus
 	if err := json.Unmarshal([]byte(body), &p); err != nil {
 		return nil, fmt.Errorf("%w: %.200s", err, body)
 	}
-	into := answer{}
+	into := response{}
 	for _, series := range p.Data.Result {
 		name := r.name
 		if r.names != "" {

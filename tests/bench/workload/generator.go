@@ -2,7 +2,7 @@
 // report ten cpu metrics every ten seconds, as in the Time Series Benchmark Suite.
 //
 // A Shape says how many hosts and times there are. Shape.Stream returns the samples in batches, one stream for each
-// connection. Shape.Questions returns the questions, each with a request to every system that is compared and with a check
+// connection. Shape.Queries returns the questions, each with a request to every system that is compared and with a check
 // of its answer. The values come from a seed, so each answer can be computed without storing anything (truth.go).
 package workload
 

@@ -16,10 +16,10 @@ type Ask struct {
 	Check func(body string) error
 }
 
-// Question is asked in several variants, of other hosts, hours or fields, so that no system gets away with
+// Query is asked in several variants, of other hosts, hours or fields, so that no system gets away with
 // remembering one answer. Ours and Theirs, for RaftMetrics and VictoriaMetrics, ask the same, variant by
 // variant.
-type Question struct {
+type Query struct {
 	Name string
 	Says string
 	// Narrow questions are about few series. Their variants are of random hosts and hours, and so many that a run
@@ -47,8 +47,8 @@ const (
 	sketchError = 0.14
 )
 
-// Questions returns the eight questions; the peer's may not come from its cache of answers.
-func (s Shape) Questions() []Question {
+// Queries returns the eight questions; the peer's may not come from its cache of answers.
+func (s Shape) Queries() []Query {
 	random := rand.New(rand.NewPCG(s.Seed, narrowVariants))
 	series := random.Perm(s.Hosts * len(Fields))
 	one := func(v int) (field, host int) {
@@ -60,7 +60,7 @@ func (s Shape) Questions() []Question {
 		truths[field] = s.truth(field)
 	}
 	all := func(v int) (*truth, int) { return truths[v%fieldsAsked], v % fieldsAsked }
-	return []Question{
+	return []Query{
 		narrow("Q1", "latest value of one series", func(v int) (Ask, Ask) { return s.latest(one(v)) }),
 		narrow("Q2", "avg, min, max, count of one series", func(v int) (Ask, Ask) { return s.whole(one(v)) }),
 		wide("Q3", "one metric, all hosts, avg by 1 h", 0.25, func(v int) (Ask, Ask) { return s.hourly(all(v)) }),
@@ -75,19 +75,19 @@ func (s Shape) Questions() []Question {
 	}
 }
 
-func narrow(name, says string, ask func(variant int) (ours, theirs Ask)) Question {
-	q := Question{Name: name, Says: says, Goal: 1, Narrow: true}
+func narrow(name, says string, ask func(variant int) (ours, theirs Ask)) Query {
+	q := Query{Name: name, Says: says, Goal: 1, Narrow: true}
 	q.add(narrowVariants, ask)
 	return q
 }
 
-func wide(name, says string, goal float64, ask func(variant int) (ours, theirs Ask)) Question {
-	q := Question{Name: name, Says: says, Goal: goal}
+func wide(name, says string, goal float64, ask func(variant int) (ours, theirs Ask)) Query {
+	q := Query{Name: name, Says: says, Goal: goal}
 	q.add(variants, ask)
 	return q
 }
 
-func (q *Question) add(count int, ask func(variant int) (ours, theirs Ask)) {
+func (q *Query) add(count int, ask func(variant int) (ours, theirs Ask)) {
 	for v := range count {
 		ours, theirs := ask(v)
 		q.Ours, q.Theirs = append(q.Ours, ours), append(q.Theirs, theirs)
@@ -95,7 +95,7 @@ func (q *Question) add(count int, ask func(variant int) (ours, theirs Ask)) {
 }
 
 // compare returns a check of an answer that read understands.
-func compare(want answer, read func(string) (answer, error)) func(string) error {
+func compare(want response, read func(string) (response, error)) func(string) error {
 	return func(body string) error {
 		got, err := read(body)
 		if err != nil {
@@ -106,7 +106,7 @@ func compare(want answer, read func(string) (answer, error)) func(string) error 
 }
 
 // compareLater is compare with a true answer that is computed when it is needed, as few of very many are.
-func compareLater(want func() answer, read func(string) (answer, error)) func(string) error {
+func compareLater(want func() response, read func(string) (response, error)) func(string) error {
 	return func(body string) error { return compare(want(), read)(body) }
 }
 
@@ -138,10 +138,10 @@ func ranged(expression string, first, last time.Time, step time.Duration) string
 func seconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1e3 }
 
 func (s Shape) latest(field, host int) (ours, theirs Ask) {
-	want := func(start int64) func() answer {
-		return func() answer {
+	want := func(start int64) func() response {
+		return func() response {
 			values := s.values(host, field)
-			return answer{{start: start, name: "last"}: number(values[len(values)-1])}
+			return response{{start: start, name: "last"}: number(values[len(values)-1])}
 		}
 	}
 	ours = Ask{
@@ -156,9 +156,9 @@ func (s Shape) latest(field, host int) (ours, theirs Ask) {
 }
 
 func (s Shape) whole(field, host int) (ours, theirs Ask) {
-	want := func() answer {
+	want := func() response {
 		d := digestOf(s.values(host, field))
-		return answer{
+		return response{
 			{name: "avg"}: d.average(), {name: "min"}: number(d.least), {name: "max"}: number(d.greatest), {name: "count"}: float64(d.count),
 		}
 	}
@@ -173,7 +173,7 @@ func (s Shape) whole(field, host int) (ours, theirs Ask) {
 // hourly asks the peer for the average of the hosts' averages, the cheapest form: it is the average of all
 // samples, because every host has as many in every hour.
 func (s Shape) hourly(t *truth, field int) (ours, theirs Ask) {
-	want := answer{}
+	want := response{}
 	for i := range t.hours[0] {
 		want[cell{start: Begin.Add(time.Duration(i) * time.Hour).Unix(), name: "avg"}] = t.hour(i).average()
 	}
@@ -186,7 +186,7 @@ func (s Shape) hourly(t *truth, field int) (ours, theirs Ask) {
 }
 
 func (s Shape) hourlyByHost(t *truth, field int) (ours, theirs Ask) {
-	want := answer{}
+	want := response{}
 	for host, hours := range t.hours {
 		for i, d := range hours {
 			want[cell{HostName(host), Begin.Add(time.Duration(i) * time.Hour).Unix(), "avg"}] = d.average()
@@ -214,8 +214,8 @@ func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Ask) {
 		names = append(names, HostName(host))
 		pairs = append(pairs, "tag.host", HostName(host))
 	}
-	want := func() answer {
-		all := answer{}
+	want := func() response {
+		all := response{}
 		for _, field := range fields {
 			for _, host := range hosts {
 				for k, v := range s.values(host, field)[first:after] {
@@ -234,7 +234,7 @@ func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Ask) {
 
 // top checks by the values, for hosts may have the same.
 func (s Shape) top(t *truth, field int) (ours, theirs Ask) {
-	check := func(read func(string) (answer, error)) func(string) error {
+	check := func(read func(string) (response, error)) func(string) error {
 		return func(body string) error {
 			got, err := read(body)
 			if err != nil {
@@ -250,7 +250,7 @@ func (s Shape) top(t *truth, field int) (ours, theirs Ask) {
 
 // checkTop makes sure that the hosts are as many as wanted, that each has the value that is said, and that
 // no other has a greater one.
-func (t *truth) checkTop(got answer) error {
+func (t *truth) checkTop(got response) error {
 	want := t.greatest(top)
 	if len(got) != len(want) {
 		return fmt.Errorf("%d hosts in the answer, want %d", len(got), len(want))
@@ -274,7 +274,7 @@ func (t *truth) checkTop(got answer) error {
 
 func (s Shape) percentiles(t *truth, field int) (ours, theirs Ask) {
 	one, two := fmt.Sprintf("p%d", percentileOne), fmt.Sprintf("p%d", percentileTwo)
-	want := answer{{name: one}: t.percentile(percentileOne), {name: two}: t.percentile(percentileTwo)}
+	want := response{{name: one}: t.percentile(percentileOne), {name: two}: t.percentile(percentileTwo)}
 	ours = Ask{aggregatePath("metric", MetricName(field), "agg", one+","+two), compare(want, readAggregate)}
 	expression := fmt.Sprintf(`histogram_quantiles("phi",0.%d,0.%d,sum(histogram_over_time(%s[$all])) by (vmrange))`, percentileOne, percentileTwo, MetricName(field))
 	theirs = Ask{s.instant(expression), func(body string) error {
@@ -294,7 +294,7 @@ func (s Shape) percentiles(t *truth, field int) (ours, theirs Ask) {
 }
 
 func (s Shape) over(t *truth, field int) (ours, theirs Ask) {
-	want := answer{{name: "count"}: float64(t.above(bound * 100))}
+	want := response{{name: "count"}: float64(t.above(bound * 100))}
 	ours = Ask{aggregatePath("metric", MetricName(field), "where", fmt.Sprintf("value>%d", bound), "agg", "count"), compare(want, readAggregate)}
 	theirs = Ask{s.instant(fmt.Sprintf(`sum(count_gt_over_time(%s[$all],%d))`, MetricName(field), bound)), compare(want, reading{name: "count"}.read)}
 	return ours, theirs

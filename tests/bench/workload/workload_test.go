@@ -131,7 +131,7 @@ func TestWalksStayWithinBounds(t *testing.T) {
 // TestChecksRefuseWrongAnswers makes sure that a benchmark of wrong answers fails.
 func TestChecksRefuseWrongAnswers(t *testing.T) {
 	s := Shape{Hosts: 8, Times: 400, Seed: 2, Step: StepUsual}
-	questions := s.Questions()
+	queries := s.Queries()
 	ours, _ := s.whole(0, 0)
 	d := digestOf(s.values(0, 0))
 	whole := `{"metric":"cpu_usage_user","aggregations":{"avg":%.12f,"min":%v,"max":%v,"count":%d}}`
@@ -149,9 +149,9 @@ func TestChecksRefuseWrongAnswers(t *testing.T) {
 			t.Errorf("%s is accepted, want %s", wrong, right)
 		}
 	}
-	for i, question := range questions {
-		for v := range min(len(question.Ours), variants) {
-			if question.Ours[v].Check(`{}`) == nil || question.Theirs[v].Check(`{"data":{"result":[]}}`) == nil {
+	for i, query := range queries {
+		for v := range min(len(query.Ours), variants) {
+			if query.Ours[v].Check(`{}`) == nil || query.Theirs[v].Check(`{"data":{"result":[]}}`) == nil {
 				t.Errorf("question %d, variant %d: no answer is accepted", i+1, v)
 			}
 		}
@@ -162,7 +162,7 @@ func TestPeerAnswersAreRead(t *testing.T) {
 	s := Shape{Hosts: 1, Times: 1, Seed: 2, Step: StepUsual}
 	value := number(s.values(0, 0)[0])
 	body := fmt.Sprintf(`{"data":{"result":[{"metric":{},"values":[[%d.999,"%v"]]}]}}`, Begin.Add(time.Hour).Unix()-1, value)
-	if err := s.Questions()[2].Theirs[0].Check(body); err != nil {
+	if err := s.Queries()[2].Theirs[0].Check(body); err != nil {
 		t.Error(err)
 	}
 }

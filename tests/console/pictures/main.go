@@ -90,9 +90,9 @@ func run(binary, out string) (err error) {
 	client := node.NewClient("http://"+f.Nodes[0].Address, 1)
 	defer client.Close()
 	for path, body := range kept {
-		answer, err := client.Do(ctx, http.MethodPut, path, body)
-		if err == nil && answer.Status >= http.StatusMultipleChoices {
-			err = fmt.Errorf("PUT %s answered %d: %s", path, answer.Status, answer.Body)
+		response, err := client.Do(ctx, http.MethodPut, path, body)
+		if err == nil && response.Status >= http.StatusMultipleChoices {
+			err = fmt.Errorf("PUT %s answered %d: %s", path, response.Status, response.Body)
 		}
 		if err != nil {
 			return err

@@ -108,13 +108,13 @@ func TestRecordingIsWorthless(t *testing.T) {
 	var sent [][]byte // what the control node sent, by connection
 	var all bytes.Buffer
 	tap := between(t, worker.Peers, func(near, far net.Conn) {
-		ask, answer := &bytes.Buffer{}, &bytes.Buffer{}
-		pass(tapped{near, ask}, tapped{far, answer})
+		ask, response := &bytes.Buffer{}, &bytes.Buffer{}
+		pass(tapped{near, ask}, tapped{far, response})
 		mu.Lock()
 		defer mu.Unlock()
 		sent = append(sent, ask.Bytes())
 		all.Write(ask.Bytes())
-		all.Write(answer.Bytes())
+		all.Write(response.Bytes())
 	})
 	control.Environment = []string{"WORKER_HOSTS=" + tap}
 	must(t, f.Start(t.Context()))

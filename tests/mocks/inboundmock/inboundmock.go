@@ -539,43 +539,43 @@ func (c *MockHealthReporterHealthCall) DoAndReturn(f func(context.Context) inbou
 	return c
 }
 
-// MockQuestions is a mock of Questions interface.
-type MockQuestions struct {
+// MockQueries is a mock of Questions interface.
+type MockQueries struct {
 	ctrl     *gomock.Controller
-	recorder *MockQuestionsMockRecorder
+	recorder *MockQueriesMockRecorder
 	isgomock struct{}
 }
 
-// MockQuestionsMockRecorder is the mock recorder for MockQuestions.
-type MockQuestionsMockRecorder struct {
-	mock *MockQuestions
+// MockQueriesMockRecorder is the mock recorder for MockQueries.
+type MockQueriesMockRecorder struct {
+	mock *MockQueries
 }
 
-// NewMockQuestions creates a new mock instance.
-func NewMockQuestions(ctrl *gomock.Controller) *MockQuestions {
-	mock := &MockQuestions{ctrl: ctrl}
-	mock.recorder = &MockQuestionsMockRecorder{mock}
+// NewMockQueries creates a new mock instance.
+func NewMockQueries(ctrl *gomock.Controller) *MockQueries {
+	mock := &MockQueries{ctrl: ctrl}
+	mock.recorder = &MockQueriesMockRecorder{mock}
 	return mock
 }
 
 // EXPECT returns an object that allows the caller to indicate expected use.
-func (m *MockQuestions) EXPECT() *MockQuestionsMockRecorder {
+func (m *MockQueries) EXPECT() *MockQueriesMockRecorder {
 	return m.recorder
 }
 
 // Aggregate mocks base method.
-func (m *MockQuestions) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Answer, error) {
+func (m *MockQueries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Aggregate", ctx, req)
-	ret0, _ := ret[0].(aggregate.Answer)
+	ret0, _ := ret[0].(aggregate.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
 // Aggregate indicates an expected call of Aggregate.
-func (mr *MockQuestionsMockRecorder) Aggregate(ctx, req any) *MockQuestionsAggregateCall {
+func (mr *MockQueriesMockRecorder) Aggregate(ctx, req any) *MockQuestionsAggregateCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Aggregate", reflect.TypeOf((*MockQuestions)(nil).Aggregate), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Aggregate", reflect.TypeOf((*MockQueries)(nil).Aggregate), ctx, req)
 	return &MockQuestionsAggregateCall{Call: call}
 }
 
@@ -585,25 +585,25 @@ type MockQuestionsAggregateCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQuestionsAggregateCall) Return(arg0 aggregate.Answer, arg1 error) *MockQuestionsAggregateCall {
+func (c *MockQuestionsAggregateCall) Return(arg0 aggregate.Result, arg1 error) *MockQuestionsAggregateCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsAggregateCall) Do(f func(context.Context, inbound.AggregateRequest) (aggregate.Answer, error)) *MockQuestionsAggregateCall {
+func (c *MockQuestionsAggregateCall) Do(f func(context.Context, inbound.AggregateRequest) (aggregate.Result, error)) *MockQuestionsAggregateCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsAggregateCall) DoAndReturn(f func(context.Context, inbound.AggregateRequest) (aggregate.Answer, error)) *MockQuestionsAggregateCall {
+func (c *MockQuestionsAggregateCall) DoAndReturn(f func(context.Context, inbound.AggregateRequest) (aggregate.Result, error)) *MockQuestionsAggregateCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
 
 // Latest mocks base method.
-func (m *MockQuestions) Latest(ctx context.Context, req inbound.LatestRequest) (metric.Sample, error) {
+func (m *MockQueries) Latest(ctx context.Context, req inbound.LatestRequest) (metric.Sample, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Latest", ctx, req)
 	ret0, _ := ret[0].(metric.Sample)
@@ -612,9 +612,9 @@ func (m *MockQuestions) Latest(ctx context.Context, req inbound.LatestRequest) (
 }
 
 // Latest indicates an expected call of Latest.
-func (mr *MockQuestionsMockRecorder) Latest(ctx, req any) *MockQuestionsLatestCall {
+func (mr *MockQueriesMockRecorder) Latest(ctx, req any) *MockQuestionsLatestCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Latest", reflect.TypeOf((*MockQuestions)(nil).Latest), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Latest", reflect.TypeOf((*MockQueries)(nil).Latest), ctx, req)
 	return &MockQuestionsLatestCall{Call: call}
 }
 
@@ -642,7 +642,7 @@ func (c *MockQuestionsLatestCall) DoAndReturn(f func(context.Context, inbound.La
 }
 
 // ListSeries mocks base method.
-func (m *MockQuestions) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+func (m *MockQueries) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "ListSeries", ctx, req)
 	ret0, _ := ret[0].(inbound.Listed)
@@ -651,9 +651,9 @@ func (m *MockQuestions) ListSeries(ctx context.Context, req inbound.ListRequest)
 }
 
 // ListSeries indicates an expected call of ListSeries.
-func (mr *MockQuestionsMockRecorder) ListSeries(ctx, req any) *MockQuestionsListSeriesCall {
+func (mr *MockQueriesMockRecorder) ListSeries(ctx, req any) *MockQuestionsListSeriesCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ListSeries", reflect.TypeOf((*MockQuestions)(nil).ListSeries), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ListSeries", reflect.TypeOf((*MockQueries)(nil).ListSeries), ctx, req)
 	return &MockQuestionsListSeriesCall{Call: call}
 }
 
@@ -681,7 +681,7 @@ func (c *MockQuestionsListSeriesCall) DoAndReturn(f func(context.Context, inboun
 }
 
 // Reserve mocks base method.
-func (m *MockQuestions) Reserve(ctx context.Context) (aggregate.Allowance, func(), error) {
+func (m *MockQueries) Reserve(ctx context.Context) (aggregate.Allowance, func(), error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Reserve", ctx)
 	ret0, _ := ret[0].(aggregate.Allowance)
@@ -691,9 +691,9 @@ func (m *MockQuestions) Reserve(ctx context.Context) (aggregate.Allowance, func(
 }
 
 // Reserve indicates an expected call of Reserve.
-func (mr *MockQuestionsMockRecorder) Reserve(ctx any) *MockQuestionsReserveCall {
+func (mr *MockQueriesMockRecorder) Reserve(ctx any) *MockQuestionsReserveCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Reserve", reflect.TypeOf((*MockQuestions)(nil).Reserve), ctx)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Reserve", reflect.TypeOf((*MockQueries)(nil).Reserve), ctx)
 	return &MockQuestionsReserveCall{Call: call}
 }
 
@@ -721,19 +721,19 @@ func (c *MockQuestionsReserveCall) DoAndReturn(f func(context.Context) (aggregat
 }
 
 // Samples mocks base method.
-func (m *MockQuestions) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Answer, func(), error) {
+func (m *MockQueries) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Samples", ctx, req)
-	ret0, _ := ret[0].(rawdata.Answer)
+	ret0, _ := ret[0].(rawdata.Result)
 	ret1, _ := ret[1].(func())
 	ret2, _ := ret[2].(error)
 	return ret0, ret1, ret2
 }
 
 // Samples indicates an expected call of Samples.
-func (mr *MockQuestionsMockRecorder) Samples(ctx, req any) *MockQuestionsSamplesCall {
+func (mr *MockQueriesMockRecorder) Samples(ctx, req any) *MockQuestionsSamplesCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Samples", reflect.TypeOf((*MockQuestions)(nil).Samples), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Samples", reflect.TypeOf((*MockQueries)(nil).Samples), ctx, req)
 	return &MockQuestionsSamplesCall{Call: call}
 }
 
@@ -743,25 +743,25 @@ type MockQuestionsSamplesCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQuestionsSamplesCall) Return(answer rawdata.Answer, release func(), err error) *MockQuestionsSamplesCall {
+func (c *MockQuestionsSamplesCall) Return(answer rawdata.Result, release func(), err error) *MockQuestionsSamplesCall {
 	c.Call = c.Call.Return(answer, release, err)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsSamplesCall) Do(f func(context.Context, inbound.SamplesRequest) (rawdata.Answer, func(), error)) *MockQuestionsSamplesCall {
+func (c *MockQuestionsSamplesCall) Do(f func(context.Context, inbound.SamplesRequest) (rawdata.Result, func(), error)) *MockQuestionsSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsSamplesCall) DoAndReturn(f func(context.Context, inbound.SamplesRequest) (rawdata.Answer, func(), error)) *MockQuestionsSamplesCall {
+func (c *MockQuestionsSamplesCall) DoAndReturn(f func(context.Context, inbound.SamplesRequest) (rawdata.Result, func(), error)) *MockQuestionsSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
 
 // SamplesPage mocks base method.
-func (m *MockQuestions) SamplesPage(ctx context.Context, req inbound.PageRequest) (inbound.Page, func(), error) {
+func (m *MockQueries) SamplesPage(ctx context.Context, req inbound.PageRequest) (inbound.Page, func(), error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "SamplesPage", ctx, req)
 	ret0, _ := ret[0].(inbound.Page)
@@ -771,9 +771,9 @@ func (m *MockQuestions) SamplesPage(ctx context.Context, req inbound.PageRequest
 }
 
 // SamplesPage indicates an expected call of SamplesPage.
-func (mr *MockQuestionsMockRecorder) SamplesPage(ctx, req any) *MockQuestionsSamplesPageCall {
+func (mr *MockQueriesMockRecorder) SamplesPage(ctx, req any) *MockQuestionsSamplesPageCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SamplesPage", reflect.TypeOf((*MockQuestions)(nil).SamplesPage), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SamplesPage", reflect.TypeOf((*MockQueries)(nil).SamplesPage), ctx, req)
 	return &MockQuestionsSamplesPageCall{Call: call}
 }
 
@@ -801,18 +801,18 @@ func (c *MockQuestionsSamplesPageCall) DoAndReturn(f func(context.Context, inbou
 }
 
 // Sweep mocks base method.
-func (m *MockQuestions) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Answer, error) {
+func (m *MockQueries) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, req)
-	ret0, _ := ret[0].(rangefunc.Answer)
+	ret0, _ := ret[0].(rangefunc.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
 // Sweep indicates an expected call of Sweep.
-func (mr *MockQuestionsMockRecorder) Sweep(ctx, req any) *MockQuestionsSweepCall {
+func (mr *MockQueriesMockRecorder) Sweep(ctx, req any) *MockQuestionsSweepCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockQuestions)(nil).Sweep), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockQueries)(nil).Sweep), ctx, req)
 	return &MockQuestionsSweepCall{Call: call}
 }
 
@@ -822,19 +822,19 @@ type MockQuestionsSweepCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQuestionsSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockQuestionsSweepCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.SweepRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.SweepRequest) (rangefunc.Answer, error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.SweepRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

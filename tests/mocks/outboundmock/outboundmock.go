@@ -1277,10 +1277,10 @@ func (c *MockNodeRulesCall) DoAndReturn(f func(context.Context) (rule.Report, er
 }
 
 // Samples mocks base method.
-func (m *MockNode) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error) {
+func (m *MockNode) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Samples", ctx, read, q)
-	ret0, _ := ret[0].(rawdata.Answer)
+	ret0, _ := ret[0].(rawdata.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -1298,19 +1298,19 @@ type MockNodeSamplesCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockNodeSamplesCall) Return(arg0 rawdata.Answer, arg1 error) *MockNodeSamplesCall {
+func (c *MockNodeSamplesCall) Return(arg0 rawdata.Result, arg1 error) *MockNodeSamplesCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeSamplesCall) Do(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Answer, error)) *MockNodeSamplesCall {
+func (c *MockNodeSamplesCall) Do(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Result, error)) *MockNodeSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeSamplesCall) DoAndReturn(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Answer, error)) *MockNodeSamplesCall {
+func (c *MockNodeSamplesCall) DoAndReturn(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Result, error)) *MockNodeSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -1355,10 +1355,10 @@ func (c *MockNodeShardsCall) DoAndReturn(f func(context.Context) ([]outbound.Sha
 }
 
 // Sweep mocks base method.
-func (m *MockNode) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+func (m *MockNode) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
-	ret0, _ := ret[0].(rangefunc.Answer)
+	ret0, _ := ret[0].(rangefunc.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -1376,19 +1376,19 @@ type MockNodeSweepCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockNodeSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockNodeSweepCall {
+func (c *MockNodeSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockNodeSweepCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Answer, error)) *MockNodeSweepCall {
+func (c *MockNodeSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodeSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Answer, error)) *MockNodeSweepCall {
+func (c *MockNodeSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodeSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -1471,10 +1471,10 @@ func (c *MockNodeTargetsCall) DoAndReturn(f func(context.Context) (target.Report
 }
 
 // TestAlert mocks base method.
-func (m *MockNode) TestAlert(ctx context.Context) ([]notification.Answer, error) {
+func (m *MockNode) TestAlert(ctx context.Context) ([]notification.Response, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "TestAlert", ctx)
-	ret0, _ := ret[0].([]notification.Answer)
+	ret0, _ := ret[0].([]notification.Response)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -1492,19 +1492,19 @@ type MockNodeTestAlertCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockNodeTestAlertCall) Return(arg0 []notification.Answer, arg1 error) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) Return(arg0 []notification.Response, arg1 error) *MockNodeTestAlertCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeTestAlertCall) Do(f func(context.Context) ([]notification.Answer, error)) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) Do(f func(context.Context) ([]notification.Response, error)) *MockNodeTestAlertCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeTestAlertCall) DoAndReturn(f func(context.Context) ([]notification.Answer, error)) *MockNodeTestAlertCall {
+func (c *MockNodeTestAlertCall) DoAndReturn(f func(context.Context) ([]notification.Response, error)) *MockNodeTestAlertCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -2726,10 +2726,10 @@ func (c *MockShardQuerierPartialsCall) DoAndReturn(f func(context.Context, consi
 }
 
 // Samples mocks base method.
-func (m *MockShardQuerier) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Answer, error) {
+func (m *MockShardQuerier) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Samples", ctx, read, q)
-	ret0, _ := ret[0].(rawdata.Answer)
+	ret0, _ := ret[0].(rawdata.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -2747,28 +2747,28 @@ type MockShardQuerierSamplesCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardQuerierSamplesCall) Return(arg0 rawdata.Answer, arg1 error) *MockShardQuerierSamplesCall {
+func (c *MockShardQuerierSamplesCall) Return(arg0 rawdata.Result, arg1 error) *MockShardQuerierSamplesCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardQuerierSamplesCall) Do(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Answer, error)) *MockShardQuerierSamplesCall {
+func (c *MockShardQuerierSamplesCall) Do(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Result, error)) *MockShardQuerierSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardQuerierSamplesCall) DoAndReturn(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Answer, error)) *MockShardQuerierSamplesCall {
+func (c *MockShardQuerierSamplesCall) DoAndReturn(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Result, error)) *MockShardQuerierSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
 
 // Sweep mocks base method.
-func (m *MockShardQuerier) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Answer, error) {
+func (m *MockShardQuerier) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
-	ret0, _ := ret[0].(rangefunc.Answer)
+	ret0, _ := ret[0].(rangefunc.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -2786,19 +2786,19 @@ type MockShardQuerierSweepCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardQuerierSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockShardQuerierSweepCall {
+func (c *MockShardQuerierSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardQuerierSweepCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardQuerierSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Answer, error)) *MockShardQuerierSweepCall {
+func (c *MockShardQuerierSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardQuerierSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Answer, error)) *MockShardQuerierSweepCall {
+func (c *MockShardQuerierSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -2985,10 +2985,10 @@ func (c *MockShardReaderPinContentCall) DoAndReturn(f func(shard.ID) (func(conte
 }
 
 // ReadSamples mocks base method.
-func (m *MockShardReader) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Answer, error) {
+func (m *MockShardReader) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "ReadSamples", ctx, shards, q)
-	ret0, _ := ret[0].(rawdata.Answer)
+	ret0, _ := ret[0].(rawdata.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -3006,28 +3006,28 @@ type MockShardReaderReadSamplesCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardReaderReadSamplesCall) Return(arg0 rawdata.Answer, arg1 error) *MockShardReaderReadSamplesCall {
+func (c *MockShardReaderReadSamplesCall) Return(arg0 rawdata.Result, arg1 error) *MockShardReaderReadSamplesCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardReaderReadSamplesCall) Do(f func(context.Context, []shard.ID, rawdata.Query) (rawdata.Answer, error)) *MockShardReaderReadSamplesCall {
+func (c *MockShardReaderReadSamplesCall) Do(f func(context.Context, []shard.ID, rawdata.Query) (rawdata.Result, error)) *MockShardReaderReadSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardReaderReadSamplesCall) DoAndReturn(f func(context.Context, []shard.ID, rawdata.Query) (rawdata.Answer, error)) *MockShardReaderReadSamplesCall {
+func (c *MockShardReaderReadSamplesCall) DoAndReturn(f func(context.Context, []shard.ID, rawdata.Query) (rawdata.Result, error)) *MockShardReaderReadSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
 
 // Sweep mocks base method.
-func (m *MockShardReader) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Answer, error) {
+func (m *MockShardReader) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, shards, q)
-	ret0, _ := ret[0].(rangefunc.Answer)
+	ret0, _ := ret[0].(rangefunc.Result)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -3045,19 +3045,19 @@ type MockShardReaderSweepCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardReaderSweepCall) Return(arg0 rangefunc.Answer, arg1 error) *MockShardReaderSweepCall {
+func (c *MockShardReaderSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardReaderSweepCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardReaderSweepCall) Do(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Answer, error)) *MockShardReaderSweepCall {
+func (c *MockShardReaderSweepCall) Do(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardReaderSweepCall) DoAndReturn(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Answer, error)) *MockShardReaderSweepCall {
+func (c *MockShardReaderSweepCall) DoAndReturn(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -40,10 +40,10 @@ func (l *Load) CheckCopy(ctx context.Context, copied, original *node.Client, ack
 
 func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, acked int) (int, error) {
 	ask := func(c *node.Client, query ...string) (map[string]float64, error) {
-		var answer node.Aggregate
-		err := c.Get(ctx, "/aggregate", &answer, append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", comparedAggregations}, query...)...)
+		var response node.Aggregate
+		err := c.Get(ctx, "/aggregate", &response, append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", comparedAggregations}, query...)...)
 		values := map[string]float64{}
-		for name, v := range answer.Aggregations {
+		for name, v := range response.Aggregations {
 			if v != nil {
 				values[name] = *v
 			}

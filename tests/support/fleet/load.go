@@ -337,8 +337,8 @@ func (w *writer) check(ctx context.Context, n *Node, query []string) error {
 	if acked == 0 {
 		return nil
 	}
-	var answer node.Aggregate
-	err := n.Client.Get(ctx, "/aggregate", &answer,
+	var response node.Aggregate
+	err := n.Client.Get(ctx, "/aggregate", &response,
 		append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", "count,sum,min,max"}, query...)...)
 	if err != nil {
 		return err
@@ -348,10 +348,10 @@ func (w *writer) check(ctx context.Context, n *Node, query []string) error {
 		return fmt.Sprint("count=", count, " sum=", strconv.FormatFloat(last*(last+1)/2, 'f', -1, 64), " min=0 max=", last)
 	}
 	value := func(name string) string {
-		if answer.Aggregations[name] == nil {
+		if response.Aggregations[name] == nil {
 			return name + "=null"
 		}
-		return name + "=" + strconv.FormatFloat(*answer.Aggregations[name], 'f', -1, 64)
+		return name + "=" + strconv.FormatFloat(*response.Aggregations[name], 'f', -1, 64)
 	}
 	got := value("count") + " " + value("sum") + " " + value("min") + " " + value("max")
 	if got != describe(acked) && (!open || got != describe(acked+1)) {

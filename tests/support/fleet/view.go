@@ -96,7 +96,7 @@ var ErrMissing = errors.New("replicas did not answer")
 
 // Verify asks the node to compare all replicas; an error names those that differ or did not answer.
 func (n *Node) Verify(ctx context.Context) error {
-	var answer struct {
+	var response struct {
 		Equal  bool `json:"equal"`
 		Shards []struct {
 			Shard   uint32            `json:"shard"`
@@ -104,11 +104,11 @@ func (n *Node) Verify(ctx context.Context) error {
 			Missing map[string]string `json:"missing"`
 		} `json:"shards"`
 	}
-	if err := n.Client.Get(ctx, "/cluster/verify", &answer); err != nil {
+	if err := n.Client.Get(ctx, "/cluster/verify", &response); err != nil {
 		return err
 	}
 	var differ, missing []string
-	for _, s := range answer.Shards {
+	for _, s := range response.Shards {
 		distinct := map[string]bool{}
 		for _, d := range s.Digests {
 			distinct[d] = true
@@ -125,7 +125,7 @@ func (n *Node) Verify(ctx context.Context) error {
 		return fmt.Errorf("the replicas differ: %s", strings.Join(differ, "; "))
 	case missing != nil:
 		return fmt.Errorf("%w: %s", ErrMissing, strings.Join(missing, "; "))
-	case !answer.Equal:
+	case !response.Equal:
 		return errors.New("the replicas are reported to differ, and none does")
 	default:
 		return nil

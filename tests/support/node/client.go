@@ -30,8 +30,8 @@ type Client struct {
 	http *http.Client
 }
 
-// Answer is what a server answered.
-type Answer struct {
+// Response is what a server answered.
+type Response struct {
 	Status int
 	Header http.Header
 	Body   string
@@ -62,10 +62,10 @@ func (c *Client) WithTimeout(most time.Duration) *Client {
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Do sends a request with the token; header holds further name, value pairs, which win.
-func (c *Client) Do(ctx context.Context, method, path, body string, header ...string) (answer Answer, err error) {
+func (c *Client) Do(ctx context.Context, method, path, body string, header ...string) (response Response, err error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.url+path, strings.NewReader(body))
 	if err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	req.Header.Set("Authorization", "Bearer "+Token)
 	if body != "" {
@@ -76,14 +76,14 @@ func (c *Client) Do(ctx context.Context, method, path, body string, header ...st
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
 	var content bytes.Buffer
 	if _, err := io.Copy(&content, resp.Body); err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
-	return Answer{Status: resp.StatusCode, Header: resp.Header, Body: content.String()}, nil
+	return Response{Status: resp.StatusCode, Header: resp.Header, Body: content.String()}, nil
 }
 
 // Get reads path with query, given as name, value pairs, into value; any answer but 200 is an error.

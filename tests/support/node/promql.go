@@ -23,9 +23,9 @@ func (s *PromSeries) Number() (float64, error) { return strconv.ParseFloat(fmt.S
 
 // PromQL asks a question at a time. The server may also be Prometheus.
 func (c *Client) PromQL(ctx context.Context, query string, at time.Time) ([]PromSeries, error) {
-	var answer struct{ Data struct{ Result []PromSeries } }
-	err := c.Get(ctx, "/api/v1/query", &answer, "query", query, "time", fmt.Sprintf("%.3f", float64(at.UnixMilli())/1000))
-	return answer.Data.Result, err
+	var response struct{ Data struct{ Result []PromSeries } }
+	err := c.Get(ctx, "/api/v1/query", &response, "query", query, "time", fmt.Sprintf("%.3f", float64(at.UnixMilli())/1000))
+	return response.Data.Result, err
 }
 
 // Copied counts what a server has of a Prometheus.

@@ -115,8 +115,8 @@ func TestCacheKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestOlderQuestionsLeaveNewerBlocks: a question with an earlier view neither gets a newer block nor removes it.
-func TestOlderQuestionsLeaveNewerBlocks(t *testing.T) {
+// TestOlderQueriesLeaveNewerBlocks: a question with an earlier view neither gets a newer block nor removes it.
+func TestOlderQueriesLeaveNewerBlocks(t *testing.T) {
 	c, key, ids := cache.New(1<<20), cache.Key{Owner: 1}, []catalog.SeriesID{0}
 	newer := func(cache.Version) cache.Validity { return cache.Newer }
 	version := cache.Version{Generation: 2}

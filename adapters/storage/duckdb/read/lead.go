@@ -17,7 +17,7 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 			// The view is newer than the source, and so may be what is in the file.
 			earlier := newSource(src.watched, src.query.Earlier(), past)
 			part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
-			to := &leading{answering: answering{answer: make(rawdata.Answer, 1)}, take: take}
+			to := &leading{answering: answering{result: make(rawdata.Result, 1)}, take: take}
 			return s.passGroup(ctx, []samplesPart{part}, to)
 		})
 		if err != nil {

@@ -12,12 +12,12 @@ import (
 )
 
 // Samples answers a query for samples from shards, ascending. It returns ErrRewritten if rows were removed meanwhile.
-func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, hold bool) (rawdata.Answer, error) {
-	to := &answering{answer: make(rawdata.Answer, len(q.Selectors())), budget: &sharedBudget{budget: q.Budget()}}
+func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, hold bool) (rawdata.Result, error) {
+	to := &answering{result: make(rawdata.Result, len(q.Selectors())), budget: &sharedBudget{budget: q.Budget()}}
 	if err := s.pass(ctx, shards, q, hold, to); err != nil {
 		return nil, err
 	}
-	return to.answer, nil
+	return to.result, nil
 }
 
 // receiver takes the series that have samples, by the index of their selector.
@@ -138,7 +138,7 @@ func (s *Reader) passShards(ctx context.Context, p *samplesPart, blocks [][]*sam
 
 // answering is the receiver that makes an answer.
 type answering struct {
-	answer rawdata.Answer
+	result rawdata.Result
 	budget *sharedBudget
 }
 
@@ -165,7 +165,7 @@ func (a *answering) defers(samples int) bool { return a.budget.defers(samples) }
 func (a *answering) isDone(int) bool         { return false }
 
 func (a *answering) newest(selector int, found []rawdata.Series) error {
-	a.answer[selector] = found
+	a.result[selector] = found
 	for i := range found {
 		if err := a.budget.admit(&found[i]); err != nil {
 			return err
@@ -177,7 +177,7 @@ func (a *answering) newest(selector int, found []rawdata.Series) error {
 func (a *answering) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
 	found.Series, _ = p.view.Series().At(id)
 	err := a.budget.admit(&found)
-	a.answer[selector] = append(a.answer[selector], found)
+	a.result[selector] = append(a.result[selector], found)
 	return err
 }
 
@@ -186,8 +186,8 @@ func (a *answering) scan(ctx context.Context, c *sampleCollector, p *selection) 
 }
 
 func (a *answering) fork() (_ receiver, join func()) {
-	other := &answering{answer: make(rawdata.Answer, len(a.answer)), budget: a.budget}
-	return other, func() { a.answer.Merge(other.answer) }
+	other := &answering{result: make(rawdata.Result, len(a.result)), budget: a.budget}
+	return other, func() { a.result.Merge(other.result) }
 }
 
 // samplesPart is what a selector selects.

@@ -11,7 +11,7 @@ import (
 
 // Sweep answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
 // returns ErrRewritten if rows were removed meanwhile.
-func (s *Reader) Sweep(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Answer, error) {
+func (s *Reader) Sweep(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Result, error) {
 	to := newSweeping(q)
 	if err := s.pass(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
