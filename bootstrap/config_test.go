@@ -87,7 +87,7 @@ func TestTokenOpensAllAddresses(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejections(t *testing.T) {
 	for _, c := range []struct{ name, value, expected string }{
 		{"NODE_ROLE", "king", "control or worker"},
 		{"NODE_ROLE", "embedded", "control or worker"},
@@ -155,7 +155,7 @@ func TestClusterSecretIsNoToken(t *testing.T) {
 	}
 }
 
-func TestRefusesAnOpenNodeWithoutToken(t *testing.T) {
+func TestRejectsAnOpenNodeWithoutToken(t *testing.T) {
 	_, err := load(map[string]string{"BIND_ADDR": "0.0.0.0"}, nil)
 	if fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), "AUTH_TOKEN:") {
 		t.Errorf("BIND_ADDR=0.0.0.0 without a token: %v", err)
@@ -171,12 +171,12 @@ func TestRefusesAnOpenNodeWithoutToken(t *testing.T) {
 func TestTokensFileNeedsNoAuthToken(t *testing.T) {
 	inClear := write(t, "agent write writer-token\ngrafana read reader-token\n")
 	hashed := write(t, "grafana read sha256:"+strings.Repeat("0", 64)+"\n")
-	f := func(probe, refusal string, environment map[string]string) {
+	f := func(probe, rejection string, environment map[string]string) {
 		t.Helper()
 		c, err := load(environment, nil)
-		if refusal != "" {
-			if err == nil || !strings.HasPrefix(err.Error(), refusal) {
-				t.Errorf("%v: %v, want a refusal that names %s", environment, err, refusal)
+		if rejection != "" {
+			if err == nil || !strings.HasPrefix(err.Error(), rejection) {
+				t.Errorf("%v: %v, want a refusal that names %s", environment, err, rejection)
 			}
 			return
 		}
@@ -339,7 +339,7 @@ func TestPackagedConfig(t *testing.T) {
 	}
 }
 
-func TestConfigFileRefusals(t *testing.T) {
+func TestConfigFileRejections(t *testing.T) {
 	for content, want := range map[string]string{
 		"COLOUR=red\n":        `"COLOUR"`,
 		"CONFIG_FILE=other\n": `"CONFIG_FILE"`,

@@ -22,7 +22,7 @@ func (m *member) ownFailures() (failures []target.Failure) {
 	if n.setup == nil {
 		return failures
 	}
-	if err := n.setupFiles.refused.Load(); err != nil {
+	if err := n.setupFiles.rejected.Load(); err != nil {
 		failures = append(failures, target.NewFailure(target.PartFile, "", "%v", *err))
 	}
 	managers := m.monitoring.notifying.managers.Failures()

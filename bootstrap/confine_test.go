@@ -28,7 +28,7 @@ type try struct {
 
 const (
 	ok, created, done = http.StatusOK, http.StatusCreated, http.StatusNoContent
-	refused, unknown  = http.StatusForbidden, http.StatusNotFound
+	rejected, unknown = http.StatusForbidden, http.StatusNotFound
 )
 
 // bravoValue is the value of all samples of the team bravo.
@@ -42,16 +42,16 @@ var ofBravo = regexp.MustCompile(`bravo|\b3133[78]\.5\b`)
 // Requests that write or change something come with bodies that an administrator could send.
 var tries = map[string][]try{
 	"GET /health":                     {{"/health", "", ok, false}},
-	"GET /metrics":                    {{"/metrics", "", refused, false}},
+	"GET /metrics":                    {{"/metrics", "", rejected, false}},
 	"GET /metrics/{name}":             {{"/metrics/shared", "", ok, true}, {"/metrics/bravo_only", "", unknown, true}},
 	"GET /aggregate":                  {{"/aggregate?metric=shared&agg=max", "", ok, true}, {"/aggregate?metric=shared&group_by=team", "", ok, true}, {"/aggregate?metric=bravo_only&agg=max", "", unknown, true}, {"/aggregate?metric=shared&metric=alpha_only&agg=max", "", ok, true}},
 	"GET /samples":                    {{"/samples?metric=shared", "", ok, true}, {"/samples?metric=shared&limit=1000&format=csv", "", ok, true}, {"/samples?metric=shared&format=parquet", "", ok, true}, {"/samples?metric=bravo_only", "", ok, true}, {"/samples?metric=__exemplars__", "", ok, false}},
 	"POST /sql":                       {{"/sql", "SELECT * FROM shared", ok, true}, {"/sql", "SELECT count(*) AS n FROM bravo_only", unknown, false}, {"/sql", "SELECT * FROM bravo_only", unknown, true}, {"/sql", "SELECT max(value) FROM shared", ok, true}, {"/sql", "SHOW ALL TABLES", ok, true}, {"/sql", "FROM promql('shared or bravo_only')", ok, true}},
 	"GET /series":                     {{"/series", "", ok, true}, {"/series?list=metrics", "", ok, true}, {"/series?list=tag_keys", "", ok, true}, {"/series?list=tag_values&key=team", "", ok, true}, {"/series?metric=bravo_only", "", ok, true}, {"/series?metric=__metadata__", "", ok, true}, {"/series?metric=__exemplars__", "", ok, true}},
-	"GET /series/top":                 {{"/series/top", "", refused, true}},
-	"GET /queries":                    {{"/queries", "", refused, false}}, // has the slowest ones only, of whatever team
-	"GET /cluster":                    {{"/cluster", "", refused, false}},
-	"GET /cluster/retention":          {{"/cluster/retention", "", refused, false}},
+	"GET /series/top":                 {{"/series/top", "", rejected, true}},
+	"GET /queries":                    {{"/queries", "", rejected, false}}, // has the slowest ones only, of whatever team
+	"GET /cluster":                    {{"/cluster", "", rejected, false}},
+	"GET /cluster/retention":          {{"/cluster/retention", "", rejected, false}},
 	"GET /api/v1/query":               {{"/api/v1/query?query=shared", "", ok, true}, {"/api/v1/query?query=sum(shared)", "", ok, true}, {`/api/v1/query?query=count(%7B__name__%3D~%22.%2B%22%7D)by(__name__)`, "", ok, true}, {"/api/v1/query?query=absent(bravo_only)", "", ok, false}},
 	"GET /api/v1/query_range":         {{"/api/v1/query_range?query=max(shared)&step=60&start=FROM&end=TO", "", ok, true}, {"/api/v1/query_range?query=bravo_only&step=60&start=FROM&end=TO", "", ok, true}},
 	"GET /api/v1/series":              {{"/api/v1/series?match[]=shared", "", ok, true}, {"/api/v1/series?match[]=%7B__name__%3D~%22.%2B%22%7D", "", ok, true}},
@@ -61,49 +61,49 @@ var tries = map[string][]try{
 	"GET /api/v1/query_exemplars":     {{"/api/v1/query_exemplars?query=shared", "", ok, true}},
 	"GET /api/v1/format_query":        {{"/api/v1/format_query?query=shared", "", ok, false}},
 	"GET /api/v1/status/buildinfo":    {{"/api/v1/status/buildinfo", "", ok, false}},
-	"GET /api/v1/rules":               {{"/api/v1/rules", "", refused, false}},
-	"GET /api/v1/alerts":              {{"/api/v1/alerts", "", refused, false}},
-	"GET /api/v1/targets":             {{"/api/v1/targets", "", refused, false}},
-	"GET /api/v1/alertmanagers":       {{"/api/v1/alertmanagers", "", refused, false}},
-	"GET /api/v1/status/tsdb":         {{"/api/v1/status/tsdb", "", refused, true}},
+	"GET /api/v1/rules":               {{"/api/v1/rules", "", rejected, false}},
+	"GET /api/v1/alerts":              {{"/api/v1/alerts", "", rejected, false}},
+	"GET /api/v1/targets":             {{"/api/v1/targets", "", rejected, false}},
+	"GET /api/v1/alertmanagers":       {{"/api/v1/alertmanagers", "", rejected, false}},
+	"GET /api/v1/status/tsdb":         {{"/api/v1/status/tsdb", "", rejected, true}},
 
-	"POST /metrics":                {{"/metrics", `{"metric_name":"shared","value":1,"tags":{"team":"alpha"}}`, created, false}, {"/metrics", `[{"metric_name":"shared","value":1,"tags":{"team":"alpha"}},{"metric_name":"stolen","value":1}]`, refused, false}},
-	"POST /write":                  {{"/write", "shared,team=alpha value=1", done, false}, {"/write", "stolen value=1", refused, false}},
-	"POST /api/v2/write":           {{"/api/v2/write", "shared,team=alpha value=1", done, false}, {"/api/v2/write", "stolen value=1", refused, false}},
+	"POST /metrics":                {{"/metrics", `{"metric_name":"shared","value":1,"tags":{"team":"alpha"}}`, created, false}, {"/metrics", `[{"metric_name":"shared","value":1,"tags":{"team":"alpha"}},{"metric_name":"stolen","value":1}]`, rejected, false}},
+	"POST /write":                  {{"/write", "shared,team=alpha value=1", done, false}, {"/write", "stolen value=1", rejected, false}},
+	"POST /api/v2/write":           {{"/api/v2/write", "shared,team=alpha value=1", done, false}, {"/api/v2/write", "stolen value=1", rejected, false}},
 	"POST /api/v1/write":           {{"/api/v1/write", promWrite("shared", "alpha", 1), done, false}, {"/api/v1/write", promWrite("stolen", "other", 1), http.StatusBadRequest, false}},
 	"POST /v1/metrics":             {{"/v1/metrics", otlpStolen, ok, false}},
 	"POST /api/v1/otlp/v1/metrics": {{"/api/v1/otlp/v1/metrics", otlpStolen, ok, false}},
 	"GET /query":                   {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
 
-	"POST /alerts/test":               {{"/alerts/test", "", refused, false}},
-	"GET /api/v2/silences":            {{"/api/v2/silences", "", refused, false}},
-	"POST /api/v2/silences":           {{"/api/v2/silences", "{}", refused, false}},
-	"GET /api/v2/silence/{id}":        {{"/api/v2/silence/x", "", refused, false}},
-	"DELETE /api/v2/silence/{id}":     {{"/api/v2/silence/x", "", refused, false}},
-	"DELETE /metrics/{name}":          {{"/metrics/shared", "", refused, false}},
-	"GET /dashboards":                 {{"/dashboards", "", refused, false}},
-	"GET /dashboards/{name}":          {{"/dashboards/x", "", refused, false}},
-	"PUT /dashboards/{name}":          {{"/dashboards/x", `{"charts":[]}`, refused, false}},
-	"DELETE /dashboards/{name}":       {{"/dashboards/x", "", refused, false}},
-	"DELETE /queries/{id}":            {{"/queries/x", "", refused, false}},
-	"GET /debug/pprof/{profile}":      {{"/debug/pprof/heap", "", refused, false}},
-	"GET /rules":                      {{"/rules", "", refused, false}},
-	"GET /rules/{name}":               {{"/rules/x", "", refused, false}},
-	"PUT /rules/{name}":               {{"/rules/x", `{"groups":[{"name":"x","rules":[{"record":"stolen","expr":"bravo_only"}]}]}`, refused, false}},
-	"POST /rules/{name}/evaluate":     {{"/rules/x/evaluate?from=-1h", "", refused, false}},
-	"DELETE /rules/{name}":            {{"/rules/x", "", refused, false}},
-	"POST /cluster/nodes":             {{"/cluster/nodes", "{}", refused, false}},
-	"DELETE /cluster/nodes/{id}":      {{"/cluster/nodes/x", "", refused, false}},
-	"POST /cluster/key":               {{"/cluster/key", "", refused, false}},
-	"POST /cluster/rebalance":         {{"/cluster/rebalance", "", refused, false}},
-	"POST /cluster/upgrade":           {{"/cluster/upgrade", "", refused, false}},
-	"PUT /cluster/retention":          {{"/cluster/retention", "{}", refused, false}},
-	"POST /cluster/flush":             {{"/cluster/flush", "", refused, false}},
-	"GET /cluster/retention/confirm":  {{"/cluster/retention/confirm", "", refused, false}},
-	"POST /cluster/retention/preview": {{"/cluster/retention/preview", "{}", refused, false}},
-	"POST /cluster/retention/confirm": {{"/cluster/retention/confirm", "{}", refused, false}},
-	"GET /cluster/backup":             {{"/cluster/backup", "", refused, false}},
-	"GET /cluster/verify":             {{"/cluster/verify", "", refused, false}},
+	"POST /alerts/test":               {{"/alerts/test", "", rejected, false}},
+	"GET /api/v2/silences":            {{"/api/v2/silences", "", rejected, false}},
+	"POST /api/v2/silences":           {{"/api/v2/silences", "{}", rejected, false}},
+	"GET /api/v2/silence/{id}":        {{"/api/v2/silence/x", "", rejected, false}},
+	"DELETE /api/v2/silence/{id}":     {{"/api/v2/silence/x", "", rejected, false}},
+	"DELETE /metrics/{name}":          {{"/metrics/shared", "", rejected, false}},
+	"GET /dashboards":                 {{"/dashboards", "", rejected, false}},
+	"GET /dashboards/{name}":          {{"/dashboards/x", "", rejected, false}},
+	"PUT /dashboards/{name}":          {{"/dashboards/x", `{"charts":[]}`, rejected, false}},
+	"DELETE /dashboards/{name}":       {{"/dashboards/x", "", rejected, false}},
+	"DELETE /queries/{id}":            {{"/queries/x", "", rejected, false}},
+	"GET /debug/pprof/{profile}":      {{"/debug/pprof/heap", "", rejected, false}},
+	"GET /rules":                      {{"/rules", "", rejected, false}},
+	"GET /rules/{name}":               {{"/rules/x", "", rejected, false}},
+	"PUT /rules/{name}":               {{"/rules/x", `{"groups":[{"name":"x","rules":[{"record":"stolen","expr":"bravo_only"}]}]}`, rejected, false}},
+	"POST /rules/{name}/evaluate":     {{"/rules/x/evaluate?from=-1h", "", rejected, false}},
+	"DELETE /rules/{name}":            {{"/rules/x", "", rejected, false}},
+	"POST /cluster/nodes":             {{"/cluster/nodes", "{}", rejected, false}},
+	"DELETE /cluster/nodes/{id}":      {{"/cluster/nodes/x", "", rejected, false}},
+	"POST /cluster/key":               {{"/cluster/key", "", rejected, false}},
+	"POST /cluster/rebalance":         {{"/cluster/rebalance", "", rejected, false}},
+	"POST /cluster/upgrade":           {{"/cluster/upgrade", "", rejected, false}},
+	"PUT /cluster/retention":          {{"/cluster/retention", "{}", rejected, false}},
+	"POST /cluster/flush":             {{"/cluster/flush", "", rejected, false}},
+	"GET /cluster/retention/confirm":  {{"/cluster/retention/confirm", "", rejected, false}},
+	"POST /cluster/retention/preview": {{"/cluster/retention/preview", "{}", rejected, false}},
+	"POST /cluster/retention/confirm": {{"/cluster/retention/confirm", "{}", rejected, false}},
+	"GET /cluster/backup":             {{"/cluster/backup", "", rejected, false}},
+	"GET /cluster/verify":             {{"/cluster/verify", "", rejected, false}},
 }
 
 // withoutToken are the operations for everybody, which know nothing of what is stored.
@@ -189,7 +189,7 @@ func (one try) check(t *testing.T, n *Node, method string) {
 		return body
 	}
 	tokens := []string{"token-of-alpha"}
-	if method == http.MethodGet && one.status != refused || strings.HasPrefix(path, "/sql") {
+	if method == http.MethodGet && one.status != rejected || strings.HasPrefix(path, "/sql") {
 		tokens = append(tokens, "token-of-named")
 	}
 	for _, token := range tokens {

@@ -99,8 +99,8 @@ func TestOnlyAdminWritesClusterState(t *testing.T) {
 		for _, name := range []string{"__rules__", "__alerts__", "__notices__", "__scrapes__"} {
 			sample := `{"metric_name":"` + name + `","value":1}`
 			mixed := remoteWrite(t, map[string]string{"__name__": name}, map[string]string{"__name__": "next_to" + name})
-			f("token-of-agent", http.MethodPost, "/metrics", sample, refused)
-			f("token-of-agent", http.MethodPost, "/write", name+" value=1", refused)
+			f("token-of-agent", http.MethodPost, "/metrics", sample, rejected)
+			f("token-of-agent", http.MethodPost, "/write", name+" value=1", rejected)
 			f("token-of-agent", http.MethodPost, "/api/v1/write", mixed, http.StatusBadRequest)
 			f("token-of-root", http.MethodGet, "/metrics/next_to"+name, "", ok)
 			f("token-of-root", http.MethodGet, "/metrics/"+name, "", unknown)

@@ -32,8 +32,8 @@ type watchedFiles struct {
 	use func(contents [][]byte) error
 	// later says that use only checks them: the next start uses them.
 	later bool
-	// refused is why the files cannot be used as they are now; nil if they can.
-	refused atomic.Pointer[error]
+	// rejected is why the files cannot be used as they are now; nil if they can.
+	rejected atomic.Pointer[error]
 
 	named      []string          // the further files that were read last
 	used, seen [sha256.Size]byte // of the contents used or refused last, and at the last look
@@ -82,10 +82,10 @@ func (w *watchedFiles) take(contents [][]byte, err error) error {
 		err = errors.Join(err, w.use(contents))
 	}
 	if err != nil {
-		w.refused.Store(&err)
+		w.rejected.Store(&err)
 		return err
 	}
-	w.refused.Store(nil)
+	w.rejected.Store(nil)
 	return nil
 }
 

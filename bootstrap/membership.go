@@ -41,7 +41,7 @@ func (n *Node) adopt(_ context.Context, offer link.Offer) error {
 		ClusterID: offer.ClusterID, Key: offer.ClusterKey, Founding: offer.Founding, Address: offer.Address,
 	}, offer.State)
 	if errors.Is(err, join.ErrWrongNode) {
-		return link.Refuse(link.WrongNode, "%s", join.ErrWrongNode.Message())
+		return link.Reject(link.WrongNode, "%s", join.ErrWrongNode.Message())
 	}
 	return err
 }

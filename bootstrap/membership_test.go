@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	clusterToken    = "the-cluster-token"
-	refusalHeardMax = 15 * time.Second
+	clusterToken      = "the-cluster-token"
+	rejectionHeardMax = 15 * time.Second
 )
 
 // logbook is a log that can be waited on.
@@ -52,7 +52,7 @@ func (b *logbook) read() (string, <-chan struct{}) {
 // await returns once the log has a line with all parts.
 func (b *logbook) await(t *testing.T, parts ...string) {
 	t.Helper()
-	deadline := time.After(refusalHeardMax)
+	deadline := time.After(rejectionHeardMax)
 	for {
 		text, changed := b.read()
 		if b.count(parts...) > 0 {
@@ -117,10 +117,10 @@ func (n *Node) message() string { return n.health.Health(context.Background()).M
 
 func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 	first, _ := runLogged(t, "worker-1", cluster.Worker)
-	second, refusedLog := runLogged(t, "worker-1", cluster.Worker)
+	second, rejectedLog := runLogged(t, "worker-1", cluster.Worker)
 	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", fmt.Sprintf("%s,%s", first.Addr(), second.Addr()))
 	reason := fmt.Sprintf("NODE_ID worker-1 at %s belongs to the living node at %s", second.Addr(), first.Addr())
-	refusedLog.await(t, `"level":"warn"`, "this node was refused", `"by":"control-1"`, reason)
+	rejectedLog.await(t, `"level":"warn"`, "this node was refused", `"by":"control-1"`, reason)
 	controlLog.await(t, "refuses a node: "+reason)
 	if got := second.message(); !strings.Contains(got, "waits to be adopted by a control node; refused: "+reason) {
 		t.Errorf("the refused node says %q", got)
@@ -164,7 +164,7 @@ func stranger(t *testing.T, clusterID string) *link.Dialer {
 	return &link.Dialer{Keyring: ring}
 }
 
-func TestRefusedNodeReportsWhyUntilItJoins(t *testing.T) {
+func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	worker, workerLog := runLogged(t, "worker-1", cluster.Worker)
 	reject := func(clusterID, reason string) {
 		t.Helper()

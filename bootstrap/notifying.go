@@ -150,7 +150,7 @@ func graphPath(expression string) string {
 // removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
 // node may not know all of its own groups.
 func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
-	if len(m.node.refusedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
+	if len(m.node.rejectedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
 		return nil
 	}
 	groups, _ := book.Groups()

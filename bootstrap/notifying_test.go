@@ -36,7 +36,7 @@ func TestNothingWaitsForAlertmanagersThatNobodyNames(t *testing.T) {
 	managers := &m.monitoring.notifying.managers
 	defer managers.Stop()
 	send := func(name string) {
-		managers.Send([]notification.Notice{{Labels: map[string]string{"alertname": name}, Fired: time.Now(), Until: time.Now().Add(time.Hour)}})
+		managers.Send([]notification.Notification{{Labels: map[string]string{"alertname": name}, Fired: time.Now(), Until: time.Now().Add(time.Hour)}})
 	}
 	send("early")
 	managers.Use([]alertmanagers.Server{{URL: address, Client: server.Client(), Timeout: 5 * time.Second}})

@@ -51,10 +51,10 @@ func (n *Node) watchSecret() error {
 	})
 }
 
-// refusedFiles returns why files cannot be used as they are now, without their paths.
-func (n *Node) refusedFiles() (reasons []string) {
+// rejectedFiles returns why files cannot be used as they are now, without their paths.
+func (n *Node) rejectedFiles() (reasons []string) {
 	for _, w := range n.files {
-		if err := w.refused.Load(); err != nil {
+		if err := w.rejected.Load(); err != nil {
 			reason := (*err).Error()
 			for _, path := range w.paths {
 				reason = strings.ReplaceAll(reason, " "+path, "")
@@ -66,8 +66,8 @@ func (n *Node) refusedFiles() (reasons []string) {
 	return reasons
 }
 
-func (n *Node) findRefusedFile() string {
-	reasons := n.refusedFiles()
+func (n *Node) findRejectedFile() string {
+	reasons := n.rejectedFiles()
 	if len(reasons) == 0 {
 		return ""
 	}
@@ -121,7 +121,7 @@ func (n *Node) findExposedFile() string {
 // showFiles adds the gauge of files with problems.
 func (n *Node) showFiles() {
 	n.metrics.WatchEach(telemetry.FileProblems, func(show telemetry.Show) {
-		show(float64(len(n.refusedFiles())), "refused")
+		show(float64(len(n.rejectedFiles())), "refused")
 		show(float64(len(n.config.exposedFiles())), "exposed")
 	})
 }

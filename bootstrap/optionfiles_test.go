@@ -28,7 +28,7 @@ func TestFilesWithProblems(t *testing.T) {
 			t.Fatal(err)
 		}
 		log.await(t, "CLUSTER_SECRET_FILE: open "+nodes)
-		if got := n.findRefusedFile(); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") || strings.Contains(got, nodes) {
+		if got := n.findRejectedFile(); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") || strings.Contains(got, nodes) {
 			t.Errorf("%q, want both files without their paths", got)
 		}
 		rewrite(t, tokens, "# nobody\n")

@@ -37,7 +37,7 @@ func (l localMonitoring) Status() ownership.Status {
 			optionHeartbeat:  digestOf(string(n.config.AlertHeartbeat)),
 		},
 		Rejected: slices.ContainsFunc(n.files, func(w *watchedFiles) bool {
-			return w.refused.Load() != nil && (w.options[0] == optionPrometheus || w.options[0] == optionTemplate)
+			return w.rejected.Load() != nil && (w.options[0] == optionPrometheus || w.options[0] == optionTemplate)
 		}),
 	}
 	if n.setup != nil {

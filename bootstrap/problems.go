@@ -38,28 +38,28 @@ const (
 // application/health/rules.go, and, if monitoring should see it, a metric in package telemetry and an alert in deploy/alerts.yml.
 func (n *Node) checks() []health.Check {
 	return []health.Check{
-		{Code: diskFull, Refuses: true, Find: n.findDiskFull},
+		{Code: diskFull, Rejects: true, Find: n.findDiskFull},
 		{Code: "disk_filling", Find: n.findDiskFilling()},
-		{Code: "shards_unavailable", Refuses: true, Find: n.findImpeded},
-		{Code: "not_a_member", Refuses: true, Find: n.ofMember((*member).findRefusal)},
+		{Code: "shards_unavailable", Rejects: true, Find: n.findImpeded},
+		{Code: "not_a_member", Rejects: true, Find: n.ofMember((*member).findRejection)},
 		{Code: "replica_corrupt", After: clusterAfter, Find: n.ofMember((*member).findCorrupt)},
-		{Code: "log_shortened", Notice: true, Find: n.ofMember((*member).findShortened)},
+		{Code: "log_shortened", Notification: true, Find: n.ofMember((*member).findShortened)},
 		{Code: "under_replicated", After: clusterAfter, Find: n.ofMember((*member).findUnderReplicated)},
-		{Code: "copies_made", Notice: true, After: clusterAfter, Find: n.ofMember((*member).findCopying)},
+		{Code: "copies_made", Notification: true, After: clusterAfter, Find: n.ofMember((*member).findCopying)},
 		{Code: "nodes_silent", After: clusterAfter, Find: n.ofMember((*member).findSilent)},
 		{Code: "link_down", After: clusterAfter, Find: n.ofMember((*member).findLinksDown)},
 		{Code: "clock_offset", After: clusterAfter, Find: n.ofMember((*member).findClockOffset)},
-		{Code: "samples_ahead", Notice: true, Find: n.findAhead()},
+		{Code: "samples_ahead", Notification: true, Find: n.findAhead()},
 		{Code: "clock_jumped", After: clusterAfter, Find: n.ofMember((*member).findClockJump)},
 		{Code: "retention_pattern", Find: n.ofMember((*member).findRetentionPattern)},
 		{Code: "memtable_full", After: memtableFullAfter, Find: n.ofMember((*member).findMemtableFull)},
 		{Code: "series_limit", Find: n.ofMember((*member).findSeriesLimit)},
 		{Code: "idempotency_window_full", Find: n.ofMember((*member).findKeysFull)},
 		{Code: "certificate_expires", Find: n.findCertificateExpiry},
-		{Code: "file_refused", Find: n.findRefusedFile},
+		{Code: "file_refused", Find: n.findRejectedFile},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.ofMember((*member).findFailures)},
-		{Code: "jobs_without_targets", After: downAfter, Notice: true, Find: n.ofMember((*member).findEmptyJobs)},
-		{Code: "prometheus_left_out", Notice: true, Find: n.findLeftOut},
+		{Code: "jobs_without_targets", After: downAfter, Notification: true, Find: n.ofMember((*member).findEmptyJobs)},
+		{Code: "prometheus_left_out", Notification: true, Find: n.findLeftOut},
 		{Code: "secrets_exposed", Find: n.findExposedFile},
 		{Code: "development_token_exposed", Find: n.findExposedToken},
 		{Code: "token_ends", Find: n.findTokenEnd},
@@ -68,11 +68,11 @@ func (n *Node) checks() []health.Check {
 		{Code: "backup_failed", Find: n.ofMember((*member).findBackupFailed)},
 		{Code: "rules_behind", After: behindAfter, Find: n.ofMember((*member).findRulesBehind)},
 		{Code: "rules_failing", After: clusterAfter, Find: n.ofMember((*member).findRulesFailing)},
-		{Code: "targets_down", After: downAfter, Notice: true, Find: n.ofMember((*member).findTargetsDown)},
+		{Code: "targets_down", After: downAfter, Notification: true, Find: n.ofMember((*member).findTargetsDown)},
 		{Code: "prometheus_differs", After: setupAfter, Find: n.ofMember((*member).findSetupsDiffer)},
 		{Code: "receivers_differ", After: setupAfter, Find: n.ofMember((*member).findReceiversDiffer)},
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.ofMember((*member).findUnassigned)},
-		{Code: "notifications_rerouted", After: notifyAfter, Notice: true, Find: n.ofMember((*member).findRerouted)},
+		{Code: "notifications_rerouted", After: notifyAfter, Notification: true, Find: n.ofMember((*member).findRerouted)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: n.ofMember((*member).findMixedVersions)},
@@ -98,9 +98,9 @@ func (n *Node) watchProblems(ctx context.Context) error {
 		}
 		level := zerolog.WarnLevel
 		switch {
-		case p.Refuses:
+		case p.Rejects:
 			level = zerolog.ErrorLevel
-		case p.Notice:
+		case p.Notification:
 			level = zerolog.InfoLevel
 		}
 		n.logger.WithLevel(level).Str("problem", p.Code).Msg(p.Message)
@@ -144,7 +144,7 @@ func (n *Node) findImpeded() string {
 	return health.ShardsUnavailable(ids, severed)
 }
 
-func (m *member) findRefusal() string { return health.NotAMember(m.heartbeat.Refusal()) }
+func (m *member) findRejection() string { return health.NotAMember(m.heartbeat.Rejection()) }
 func (m *member) findCorrupt() string {
 	return health.ReplicaCorrupt(m.replicas.Corrupt(), m.replicas.Apart())
 }
@@ -186,7 +186,7 @@ func (m *member) findSilent() string {
 // adviseOnRelease says what to do about a node that could not be called because its release has other links, nothing after
 // another failure.
 func adviseOnRelease(failure error) string {
-	if r, ok := errors.AsType[*link.RefusalError](failure); ok && r.Reason == link.WrongVersion {
+	if r, ok := errors.AsType[*link.RejectionError](failure); ok && r.Reason == link.WrongVersion {
 		return r.Message
 	}
 	return ""

@@ -30,8 +30,8 @@ func logged(t *testing.T, environment map[string]string) (*Node, *logbook) {
 	return n, log
 }
 
-// TestHealthForetellsRefusedSeries has a metric get as many series as it may have.
-func TestHealthForetellsRefusedSeries(t *testing.T) {
+// TestHealthForetellsRejectedSeries has a metric get as many series as it may have.
+func TestHealthForetellsRejectedSeries(t *testing.T) {
 	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "SERIES_PER_METRIC_MAX": "5"})
 	if err := during(t, n, func() {
 		for i := range 5 {
@@ -100,7 +100,7 @@ func TestAdviseOnRelease(t *testing.T) {
 	for _, c := range []struct {
 		failure error
 		want    string
-	}{{nil, ""}, {errors.New("no answer"), ""}, {link.Refuse(link.WrongKey, advice), ""}, {fmt.Errorf("link to a:1: %w", link.Refuse(link.WrongVersion, advice)), advice}} {
+	}{{nil, ""}, {errors.New("no answer"), ""}, {link.Reject(link.WrongKey, advice), ""}, {fmt.Errorf("link to a:1: %w", link.Reject(link.WrongVersion, advice)), advice}} {
 		if got := adviseOnRelease(c.failure); got != c.want {
 			t.Errorf("%v: %q, want %q", c.failure, got, c.want)
 		}

@@ -27,7 +27,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if reasons := n.refusedFiles(); len(reasons) != 1 {
+	if reasons := n.rejectedFiles(); len(reasons) != 1 {
 		t.Fatalf("refused files %q, want one", reasons)
 	}
 	look := func(want int) {
@@ -44,15 +44,15 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 			t.Errorf("rule files %v, want %d", files, want)
 		}
 	}
-	evaluated := func(refused int, want ...string) {
+	evaluated := func(rejected int, want ...string) {
 		t.Helper()
 		var names []string
 		groups, _ := n.ruleBook.Groups()
 		for _, g := range groups {
 			names = append(names, g.Key().String())
 		}
-		if reasons := n.refusedFiles(); !slices.Equal(names, want) || len(reasons) != refused {
-			t.Errorf("groups %q, refused %q, want %q and %d", names, reasons, want, refused)
+		if reasons := n.rejectedFiles(); !slices.Equal(names, want) || len(reasons) != rejected {
+			t.Errorf("groups %q, refused %q, want %q and %d", names, reasons, want, rejected)
 		}
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
@@ -69,7 +69,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	put("rules2.yml", "groups: [{name: c}]")
 	look(2)
 	evaluated(1, "rules.yml;a", "rules2.yml;c")
-	if reason := n.refusedFiles()[0]; !strings.Contains(reason, "rules.yml: 1:") {
+	if reason := n.rejectedFiles()[0]; !strings.Contains(reason, "rules.yml: 1:") {
 		t.Errorf("the reason %q names no line", reason)
 	}
 	put("rules.yml", "groups: []")
@@ -109,7 +109,7 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 		n.lookAtFiles()
 		jobs := n.setup.Current().Config.ScrapeConfigs
 		groups, _ := n.ruleBook.Groups()
-		if found := n.findRefusedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
+		if found := n.findRejectedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
 			t.Fatalf("%d jobs, %d groups, problem %q, want 1, 1 and %s", len(jobs), len(groups), found, reason)
 		}
 		got := jobs[0].HTTPClientConfig.Authorization.CredentialsFile

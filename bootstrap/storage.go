@@ -82,7 +82,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		OnlyCopy:         c.role() == cluster.Embedded,
 		Shrunk:           system.ReleaseForeignBytes,
 		OnCorrupt:        corrupt,
-		Packs:            func() bool { return view.State().FormatLevel() >= meta.LevelPacks },
+		Chunks:           func() bool { return view.State().FormatLevel() >= meta.LevelChunks },
 	})
 	if err != nil {
 		return nil, err

@@ -80,7 +80,7 @@ func TestHTTPS(t *testing.T) {
 	}
 }
 
-func TestTLSRefusals(t *testing.T) {
+func TestTLSRejections(t *testing.T) {
 	pair, other := certs.New(t, "a", time.Now().Add(time.Hour), nil), certs.New(t, "b", time.Now().Add(time.Hour), nil)
 	f := func(name, value, want string) {
 		t.Helper()

@@ -231,7 +231,7 @@ func (m *member) buildAdministration() {
 		Next: m.writer, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh, Look: m.witness.Look,
 		Expired: func(samples int) {
 			n.metrics.Counter(telemetry.SamplesExpired).Add(float64(samples))
-			m.witness.Refused(samples)
+			m.witness.Rejected(samples)
 		},
 		Checks: []intake.Check{
 			intake.Ahead(n.config.FutureMax, m.isClockUnset),

@@ -72,7 +72,7 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 	if version := b.Placement.Version(); version > 1 {
 		m.Format, m.ShardMapVersion = formatVersion, version
 	}
-	if b.Packs {
+	if b.Chunks {
 		m.Format = formatVersion
 	}
 	for _, d := range b.Documents {
@@ -100,7 +100,7 @@ func decodeManifest(text []byte) (b outbound.Backup, err error) {
 			m.Format, formatVersion, m.Version)
 	}
 	b = outbound.Backup{
-		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Packs: m.Format > 1,
+		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Chunks: m.Format > 1,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
 		b.Placement, err = b.Placement.In(max(m.ShardMapVersion, 1))

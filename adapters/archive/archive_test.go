@@ -99,11 +99,11 @@ func TestTheShardMapIsKept(t *testing.T) {
 	}
 }
 
-// TestReleasesRefuseWhatTheyCannotRestore checks that a backup whose shards release 03c388b cannot open has a format that it
+// TestReleasesRejectWhatTheyCannotRestore checks that a backup whose shards release 03c388b cannot open has a format that it
 // refuses, before it copies any of them.
-func TestReleasesRefuseWhatTheyCannotRestore(t *testing.T) {
+func TestReleasesRejectWhatTheyCannotRestore(t *testing.T) {
 	b, _ := sample(t)
-	b.Packs, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
+	b.Chunks, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
 	text, err := encodeManifest(b)
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func TestTheFormatStays(t *testing.T) {
 	}
 }
 
-func TestACutOffArchiveIsRefused(t *testing.T) {
+func TestACutOffArchiveIsRejected(t *testing.T) {
 	whole := write(t)
 	end := bytes.Index(whole, []byte(sumsName)) // the last file
 	for n := 0; n <= end; n += 97 {

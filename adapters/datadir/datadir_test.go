@@ -61,7 +61,7 @@ func TestNewFoldersAreDurable(t *testing.T) {
 	}
 }
 
-func TestPathsThatDuckDBMisreadsAreRefused(t *testing.T) {
+func TestPathsThatDuckDBMisreadsAreRejected(t *testing.T) {
 	for _, name := range []string{"really?", "latin-1 \xfc"} {
 		path := filepath.Join(t.TempDir(), name, "data")
 		if _, err := Open(path); fault.From(err).Code() != "data_dir_name" || fault.KindOf(err) != fault.Invalid {
@@ -277,7 +277,7 @@ func spoil(t *testing.T, path string, damage func([]byte) []byte) []byte {
 	return content
 }
 
-func TestRefusesWhatItDoesNotKnow(t *testing.T) {
+func TestRejectsWhatItDoesNotKnow(t *testing.T) {
 	for name, c := range map[string]struct{ file, content, code string }{
 		"foreign file":  {"photos.txt", "x", "data_dir_foreign"},
 		"lost identity": {LogFolder, "x", "data_dir_foreign"},

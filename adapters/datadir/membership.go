@@ -52,7 +52,7 @@ func (d *Dir) Identify(nodeID, storageKind string, incarnation uint64) (Identity
 		return Identity{}, err
 	}
 	if !found {
-		if err := d.refuseForeignContent(); err != nil {
+		if err := d.rejectForeignContent(); err != nil {
 			return Identity{}, err
 		}
 		stored = Identity{Format: FormatVersion, NodeID: nodeID, Incarnation: incarnation, StorageKind: storageKind}
@@ -156,9 +156,9 @@ func (d *Dir) Retire() error {
 	return syncFolder(d.path)
 }
 
-// refuseForeignContent returns an error for a directory that has files but no identity: the identity was lost, or the
+// rejectForeignContent returns an error for a directory that has files but no identity: the identity was lost, or the
 // files belong to another program.
-func (d *Dir) refuseForeignContent() error {
+func (d *Dir) rejectForeignContent() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
 		return fmt.Errorf("list data directory: %w", err)

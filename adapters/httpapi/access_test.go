@@ -327,7 +327,7 @@ func TestNamesMayHoldAnyCharacter(t *testing.T) {
 	}
 }
 
-func TestNewRefusesWhatCannotWork(t *testing.T) {
+func TestNewRejectsWhatCannotWork(t *testing.T) {
 	rg := newRig(t, nil)
 	good := rg.config
 	for why, change := range map[string]func(*Config){

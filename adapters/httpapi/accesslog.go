@@ -64,9 +64,9 @@ func (s *Server) logHandshake(remote net.Addr, err error) {
 	s.strangersLog.Info().Err(err).Stringer("remote", remote).Msg("tls handshake failed")
 }
 
-// refusalLogs has a logger for each caller whose administrative requests are refused. Each writes a bounded number of lines,
+// rejectionLogs has a logger for each caller whose administrative requests are refused. Each writes a bounded number of lines,
 // so nobody can fill the log or hide what another one tries.
-type refusalLogs struct {
+type rejectionLogs struct {
 	logger zerolog.Logger
 	mu     struct {
 		sync.Mutex
@@ -74,15 +74,15 @@ type refusalLogs struct {
 	}
 }
 
-// refusalLogsMax bounds the callers that are remembered.
-const refusalLogsMax = 1000
+// rejectionLogsMax bounds the callers that are remembered.
+const rejectionLogsMax = 1000
 
-func (l *refusalLogs) of(caller string) zerolog.Logger {
+func (l *rejectionLogs) of(caller string) zerolog.Logger {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	logger, known := l.mu.byName[caller]
 	if !known {
-		if len(l.mu.byName) >= refusalLogsMax || l.mu.byName == nil {
+		if len(l.mu.byName) >= rejectionLogsMax || l.mu.byName == nil {
 			l.mu.byName = map[string]zerolog.Logger{}
 		}
 		logger = sampled(l.logger)
@@ -115,7 +115,7 @@ func (s *Server) logAudit(x *response.Exchange, r *http.Request) {
 	}
 	logger := s.config.Logger
 	if !x.Caller.May(access.Admin) {
-		logger = s.refusals.of(x.Caller.Name())
+		logger = s.rejections.of(x.Caller.Name())
 	}
 	event := logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Str("request_id", x.ID).
 		Str("caller", x.Caller.Name()).Str("remote", r.RemoteAddr).Str("request", x.Audited).Int("status", x.Status)

@@ -272,13 +272,13 @@ func TestGoldenHealth(t *testing.T) {
 		}
 	}
 	f(healthy)
-	f(inbound.Health{Status: inbound.Starting, Refuses: true, Message: "worker-1 waits to be adopted", NodeID: "worker-1", Role: "worker"})
-	f(inbound.Health{Status: inbound.Degraded, Ready: true, Refuses: true, Message: "worker-1 has shards without a leader", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{2, 5}})
-	f(inbound.Health{Status: inbound.Degraded, Refuses: true, Message: "worker-1 is alone", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{0, 1}})
+	f(inbound.Health{Status: inbound.Starting, Rejects: true, Message: "worker-1 waits to be adopted", NodeID: "worker-1", Role: "worker"})
+	f(inbound.Health{Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has shards without a leader", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{2, 5}})
+	f(inbound.Health{Status: inbound.Degraded, Rejects: true, Message: "worker-1 is alone", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{0, 1}})
 	f(inbound.Health{Status: inbound.Degraded, Ready: true, Message: "worker-1 has a problem: copies are missing", NodeID: "worker-1", Role: "worker", Cluster: "c1", Shards: 8, UnderReplicated: 3})
-	f(inbound.Health{Status: inbound.Stopping, Refuses: true, Message: "worker-1 is stopping", NodeID: "worker-1", Role: "worker", Shards: 8})
+	f(inbound.Health{Status: inbound.Stopping, Rejects: true, Message: "worker-1 is stopping", NodeID: "worker-1", Role: "worker", Shards: 8})
 	f(inbound.Health{
-		Status: inbound.Degraded, Ready: true, Refuses: true, Message: "worker-1 has a problem: one", NodeID: "worker-1", Role: "worker", Shards: 8,
+		Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has a problem: one", NodeID: "worker-1", Role: "worker", Shards: 8,
 		Problems: []inbound.Problem{{Code: "disk_full", Message: "one", Since: time.Unix(1764239400, 0)}, {Code: "other", Message: "two", Since: time.Unix(1764239401, 0)}},
 	})
 	for _, target := range []string{"/livez", "/health?verbose=1", "/metrics", "/metrics?name[]=x"} {

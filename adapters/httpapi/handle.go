@@ -41,7 +41,7 @@ var errPlain = fault.New(fault.Invalid, "https_required", "this server speaks HT
 
 // answer is ServeHTTP without what must happen on any way out.
 func (s *Server) answer(x *response.Exchange, r *http.Request, found routes.Route, vars map[string]string) error {
-	if admission.PlainRefused(r.Context()) {
+	if admission.PlainRejected(r.Context()) {
 		return errPlain
 	}
 	if err := s.fromOtherSite(r); err != nil {

@@ -39,7 +39,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 	}
 	h := s.config.Health.Health(r.Context())
 	status := http.StatusOK
-	if h.Refuses {
+	if h.Rejects {
 		status = http.StatusServiceUnavailable
 	}
 	var now time.Time
@@ -48,7 +48,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 	}
 	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); !strings.EqualFold(scheme, "Bearer") {
 		h.Status = "pass" // what clients of InfluxDB wait for
-		if h.Refuses {
+		if h.Rejects {
 			h.Status = "fail"
 		}
 	}

@@ -110,10 +110,10 @@ func TestInfluxWritesArePartial(t *testing.T) {
 					theirs = append(theirs, i)
 				}
 			}
-			if req.Refusals == nil {
+			if req.Rejections == nil {
 				return inbound.RecordReply{}, why
 			}
-			req.Refusals.Note(why, theirs...)
+			req.Rejections.Note(why, theirs...)
 			return inbound.RecordReply{Stored: len(req.Observations) - len(theirs)}, nil
 		})
 	const counts = `"series":["theirs"],"stored":%d,"not_stored":%d}`

@@ -118,7 +118,7 @@ func TestTheLongestIdleConnectionMakesRoom(t *testing.T) {
 	})
 }
 
-func TestClientsWithoutRoomAreRefusedAndNodesAreNot(t *testing.T) {
+func TestClientsWithoutRoomAreRejectedAndNodesAreNot(t *testing.T) {
 	links := make(linker, 1)
 	serve(t, func(c *Config) { c.NodeLink, c.ConnectionsMax = links, 2 }, func(t *testing.T, s *served) {
 		t.Helper()

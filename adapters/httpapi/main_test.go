@@ -72,13 +72,13 @@ func (b *syncBuffer) String() string {
 	return b.mu.Buffer.String()
 }
 
-const refusedRead = 100
+const rejectedRead = 100
 
-// refuseSweep leaves every aggregation to the engine, after it has read refusedRead samples for it.
-func refuseSweep(_ context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
+// rejectSweep leaves every aggregation to the engine, after it has read rejectedRead samples for it.
+func rejectSweep(_ context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
 	response := make(rangefunc.Result, len(req.Query.Parts()))
 	for i := range response {
-		response[i].Refused, response[i].SamplesRead = true, refusedRead
+		response[i].Rejected, response[i].SamplesRead = true, rejectedRead
 	}
 	return response, nil
 }
@@ -131,7 +131,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	if rg.Server, err = New(config); err != nil {
 		tb.Fatal(err)
 	}
-	rg.queries.EXPECT().Sweep(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(refuseSweep)
+	rg.queries.EXPECT().Pushdown(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(rejectSweep)
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,

@@ -20,14 +20,14 @@ const gaugeJSON = `{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"que
 func TestOTLP(t *testing.T) {
 	rg := newRig(t, nil)
 	var failure error
-	refused := 0
+	rejected := 0
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 			if first := req.Observations[0].At(0); first.Series().Key() != "queue_size" || first.Value() != 7 {
 				t.Errorf("the first sample is %v", first)
 			}
-			for i := range refused {
-				req.Refusals.Note(fault.New(fault.Unprocessable, "timestamp_expired", "too old"), i)
+			for i := range rejected {
+				req.Rejections.Note(fault.New(fault.Unprocessable, "timestamp_expired", "too old"), i)
 			}
 			if failure != nil {
 				return inbound.RecordReply{}, failure
@@ -38,7 +38,7 @@ func TestOTLP(t *testing.T) {
 	for _, c := range []struct {
 		path, body, contentType, encoding string
 		failure                           error
-		refused, status                   int
+		rejected, status                  int
 		response                          string
 	}{
 		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", nil, 0, http.StatusOK, "{}"},
@@ -51,7 +51,7 @@ func TestOTLP(t *testing.T) {
 		{"/v1/metrics", "x", "text/plain", "", nil, 0, http.StatusUnsupportedMediaType, "cannot read"},
 		{"/v1/metrics", "x", protobuf, "zstd", nil, 0, http.StatusUnsupportedMediaType, "zstd"},
 	} {
-		failure, refused = c.failure, c.refused
+		failure, rejected = c.failure, c.rejected
 		w := rg.do(request("POST", c.path, c.body, "Content-Type", c.contentType, "Content-Encoding", c.encoding))
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.response) {
 			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body, c.status, c.response)

@@ -82,8 +82,8 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 	}
 }
 
-// TestCostlyPatternsAreRefused sends patterns that take gigabytes to compile, or minutes to compare.
-func TestCostlyPatternsAreRefused(t *testing.T) {
+// TestCostlyPatternsAreRejected sends patterns that take gigabytes to compile, or minutes to compare.
+func TestCostlyPatternsAreRejected(t *testing.T) {
 	rg := newRig(t, nil)
 	repeated := "(?:" + strings.Repeat(".?", 400) + "){1000}"
 	for _, c := range []struct{ path, name, text, want string }{

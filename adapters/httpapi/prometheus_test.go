@@ -196,7 +196,7 @@ func TestPrometheusCountsSamples(t *testing.T) {
 	}{
 		{"query?query=cpu*2", 4},
 		{"query?query=cpu%2Bcpu", 8},
-		{"query?query=sum(cpu)", 4 + refusedRead},
+		{"query?query=sum(cpu)", 4 + rejectedRead},
 		{"query_exemplars?query=cpu", 4},
 	} {
 		if w := rg.do(request("GET", "/api/v1/"+c.target+"&time=1700000020", "")); w.Code != http.StatusOK {

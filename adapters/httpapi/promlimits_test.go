@@ -22,8 +22,8 @@ func (rg *rig) prom(path string, form url.Values) *httptest.ResponseRecorder {
 	return rg.do(request("POST", "/api/v1/"+path, form.Encode(), "Content-Type", "application/x-www-form-urlencoded"))
 }
 
-// TestComplexQueriesAreRefused sends queries that the parser would need hours for, whatever their timeout.
-func TestComplexQueriesAreRefused(t *testing.T) {
+// TestComplexQueriesAreRejected sends queries that the parser would need hours for, whatever their timeout.
+func TestComplexQueriesAreRejected(t *testing.T) {
 	rg := newRig(t, nil)
 	const parts = 50_000
 	for _, query := range []string{

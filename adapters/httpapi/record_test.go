@@ -82,7 +82,7 @@ func TestWritesReachTheRecorder(t *testing.T) {
 	}
 }
 
-func TestBadIdempotencyKeysAreRefused(t *testing.T) {
+func TestBadIdempotencyKeysAreRejected(t *testing.T) {
 	rg := newRig(t, nil)
 	for _, keys := range [][]string{{""}, {strings.Repeat("k", 256)}, {"a", "a"}, {"a\x7f"}, {"a\tb"}} {
 		r := request("POST", "/metrics", oneSample)

@@ -53,7 +53,7 @@ func TestRemoteWrite(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			if !req.Replace || !req.Special || req.Refusals == nil || req.Idempotency != nil {
+			if !req.Replace || !req.Special || req.Rejections == nil || req.Idempotency != nil {
 				t.Errorf("the request is %+v, want one that replaces, with special values, and notes what it refuses", req)
 			}
 			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 || !metric.IsStale(req.Observations[1].At(0).Value()) {
@@ -78,7 +78,7 @@ func TestRemoteWriteStoresTheRest(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 		func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			req.Refusals.Note(fault.New(fault.Unprocessable, "timestamp_expired", "too old"), 1)
+			req.Rejections.Note(fault.New(fault.Unprocessable, "timestamp_expired", "too old"), 1)
 			return inbound.RecordReply{Stored: len(req.Observations) - 1}, nil
 		})
 	w := rg.remoteWrite(t, contentTypeWrite2, writeOf(1, 2, 3))

@@ -53,7 +53,7 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 				if strings.HasPrefix(pattern, "/api/v2/silence") { // errors of Alertmanager are texts
 					says = "with the scope " + scope.String()
 				}
-				if refused := w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), says); refused == allowed {
+				if rejected := w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), says); rejected == allowed {
 					t.Errorf("%s %s with %s: %d %s, want allowed=%v", method, pattern, token, w.Code, w.Body, allowed)
 				}
 			}

@@ -68,7 +68,7 @@ type Server struct {
 
 	crossOrigin  http.CrossOriginProtection
 	strangersLog zerolog.Logger // sampled, because clients without a token decide how much is logged
-	refusals     refusalLogs
+	rejections   rejectionLogs
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -92,7 +92,7 @@ func New(config Config) (*Server, error) {
 		return nil, err
 	}
 	s.SetSlowAfter(config.SlowAfter)
-	s.strangersLog, s.refusals.logger = sampled(config.Logger), config.Logger
+	s.strangersLog, s.rejections.logger = sampled(config.Logger), config.Logger
 	observer := config.Observer
 	s.influx, err = influx.New(influx.Config{Bodies: s.bodies, Recorded: observer.SamplesRecorded, Skipped: observer.StringFieldsSkipped})
 	if err != nil {

@@ -213,7 +213,7 @@ func TestWritesGetTheirWholeDeadlineAfterASlowBody(t *testing.T) {
 	})
 }
 
-func TestLongHeadersAreRefused(t *testing.T) {
+func TestLongHeadersAreRejected(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		const slack = 4096 // net/http reads a little more than its limit

@@ -124,7 +124,7 @@ func TestEveryAnswerIsJSON(t *testing.T) {
 	})
 }
 
-func TestNumbersThatAreNoneAreRefused(t *testing.T) {
+func TestNumbersThatAreNoneAreRejected(t *testing.T) {
 	for _, v := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
 		text := response.Text{}
 		writeValues(&text, []aggregate.Value{{Aggregation: aggregate.Avg, Number: v}})

@@ -47,7 +47,7 @@ func (q *queryable) arithmetic(n *parser.BinaryExpr, steps int, results map[pars
 	return set, err
 }
 
-// operand is a side of an operator: series from Sweep, or else a number.
+// operand is a side of an operator: series from Pushdown, or else a number.
 type operand struct {
 	set    *seriesSet
 	number float64

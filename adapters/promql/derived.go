@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// The engine pairs and groups series anew at each step, which costs more than reading them. Results of Sweep have a value or a stale
+// The engine pairs and groups series anew at each step, which costs more than reading them. Results of Pushdown have a value or a stale
 // marker at every step, so what dashboards mostly derive from them is computed here, with series that are paired or grouped once:
 // arithmetic.go, top.go and quantile.go.
 

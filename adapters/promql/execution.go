@@ -165,7 +165,7 @@ func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *p
 	}
 	from.steps, from.onGrid = t.steps(), selectorsOnGrid(s.Expr)
 	if pushdown {
-		return Sweep(ctx, from, s)
+		return Pushdown(ctx, from, s)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 
 // What package sweep can compute, by the names that PromQL has for it.
 var (
-	sweepFunctions = map[string]rangefunc.Function{
+	pushdownFunctions = map[string]rangefunc.Function{
 		"rate": rangefunc.Rate, "increase": rangefunc.Increase, "delta": rangefunc.Delta, "sum_over_time": rangefunc.SumOverTime,
 		"avg_over_time": rangefunc.AvgOverTime, "min_over_time": rangefunc.MinOverTime, "max_over_time": rangefunc.MaxOverTime,
 		"count_over_time": rangefunc.CountOverTime, "last_over_time": rangefunc.LastOverTime,
@@ -26,7 +26,7 @@ var (
 		"stddev_over_time": rangefunc.StddevOverTime, "stdvar_over_time": rangefunc.StdvarOverTime,
 		"deriv": rangefunc.Deriv, "predict_linear": rangefunc.PredictLinear,
 	}
-	sweepAggregations = map[parser.ItemType]rangefunc.Aggregation{
+	pushdownAggregations = map[parser.ItemType]rangefunc.Aggregation{
 		parser.SUM: rangefunc.Sum, parser.AVG: rangefunc.Avg, parser.MIN: rangefunc.Min, parser.MAX: rangefunc.Max, parser.COUNT: rangefunc.Count,
 	}
 )
@@ -34,8 +34,8 @@ var (
 // reserved are the labels that functions and "without" remove.
 var reserved = []string{model.MetricNameLabel, model.MetricTypeLabel, model.MetricUnitLabel}
 
-// swept is an aggregation in a statement, or a function without one.
-type swept struct {
+// pushed is an aggregation in a statement, or a function without one.
+type pushed struct {
 	at    *parser.Expr // where it is
 	part  rangefunc.Part
 	alone bool // without an aggregation: each group is a series
@@ -45,17 +45,17 @@ type swept struct {
 	warn     *annotations.Annotations // what the engine says if there are results
 }
 
-// sweepFinder finds what can be computed elsewhere.
-type sweepFinder struct {
+// pushdownFinder finds what can be computed elsewhere.
+type pushdownFinder struct {
 	statement *parser.EvalStmt
-	found     []swept
+	found     []pushed
 	// derived are the expressions that may be computed from what was found, each after those in its operands.
 	derived []*parser.Expr
 	names   int // how many of the expressions around the present one may ask for names of metrics
 }
 
 // steps returns the number of times at which the statement is evaluated.
-func (f *sweepFinder) steps() int {
+func (f *pushdownFinder) steps() int {
 	if f.statement.Interval == 0 {
 		return 1
 	}
@@ -63,7 +63,7 @@ func (f *sweepFinder) steps() int {
 }
 
 // visit looks at an expression that is evaluated at each step.
-func (f *sweepFinder) visit(at *parser.Expr) {
+func (f *pushdownFinder) visit(at *parser.Expr) {
 	if operands := operandsOf(*at); operands != nil && f.statement.Interval != 0 && f.names == 0 {
 		for _, one := range operands {
 			f.operand(one)
@@ -113,8 +113,8 @@ func (f *sweepFinder) visit(at *parser.Expr) {
 }
 
 // operand looks at an operand of what is derived, or at all of a range query. Its series are computed next to the samples at any step, also those of a selector.
-func (f *sweepFinder) operand(at *parser.Expr) {
-	var found swept
+func (f *pushdownFinder) operand(at *parser.Expr) {
+	var found pushed
 	ok := false
 	switch n := (*at).(type) {
 	case *parser.ParenExpr:
@@ -133,8 +133,8 @@ func (f *sweepFinder) operand(at *parser.Expr) {
 }
 
 // plain returns what a selector without function and aggregation asks for, and whether package rangefunc can compute it.
-func (f *sweepFinder) plain(n *parser.VectorSelector) (found swept, ok bool) {
-	found = swept{alone: true, part: rangefunc.Part{
+func (f *pushdownFinder) plain(n *parser.VectorSelector) (found pushed, ok bool) {
+	found = pushed{alone: true, part: rangefunc.Part{
 		Function: rangefunc.Newest, Range: f.statement.LookbackDelta, Aggregation: rangefunc.Max, Without: true,
 	}}
 	ok = f.selector(&found, n)
@@ -146,7 +146,7 @@ func groupsByName(n *parser.AggregateExpr) bool {
 }
 
 // keep notes what was found.
-func (f *sweepFinder) keep(found swept, at *parser.Expr) {
+func (f *pushdownFinder) keep(found pushed, at *parser.Expr) {
 	found.at = at
 	f.found = append(f.found, found)
 }
@@ -156,7 +156,7 @@ func (f *sweepFinder) keep(found swept, at *parser.Expr) {
 const shortestStepAlone = time.Minute
 
 // alone returns what a function without an aggregation asks for, and whether package sweep can compute it.
-func (f *sweepFinder) alone(n *parser.Call) (found swept, ok bool) {
+func (f *pushdownFinder) alone(n *parser.Call) (found pushed, ok bool) {
 	if f.names > 0 { // the engine may remove names only at the end
 		return found, false
 	}
@@ -170,9 +170,9 @@ func (f *sweepFinder) alone(n *parser.Call) (found swept, ok bool) {
 }
 
 // aggregation returns what n asks for, and whether package sweep can compute it.
-func (f *sweepFinder) aggregation(n *parser.AggregateExpr) (found swept, ok bool) {
+func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushed, ok bool) {
 	p := &found.part
-	if p.Aggregation, ok = sweepAggregations[n.Op]; !ok {
+	if p.Aggregation, ok = pushdownAggregations[n.Op]; !ok {
 		return found, false
 	}
 	p.Without, p.Tags = n.Without, slices.Clone(n.Grouping)
@@ -193,9 +193,9 @@ func (f *sweepFinder) aggregation(n *parser.AggregateExpr) (found swept, ok bool
 }
 
 // call sets the function that to asks for, and returns whether package sweep can compute it.
-func (f *sweepFinder) call(to *swept, of *parser.Call) (ok bool) {
+func (f *pushdownFinder) call(to *pushed, of *parser.Call) (ok bool) {
 	p := &to.part
-	if p.Function, ok = sweepFunctions[of.Func.Name]; !ok {
+	if p.Function, ok = pushdownFunctions[of.Func.Name]; !ok {
 		return false
 	}
 	var selector *parser.VectorSelector
@@ -234,7 +234,7 @@ func unwrapParentheses(e parser.Expr) parser.Expr {
 
 // selector makes to read what a selector selects, unless that depends on other things than the step. Several metrics
 // are possible only for an aggregation of series that keep their names: others may become equal, which is an error.
-func (f *sweepFinder) selector(to *swept, s *parser.VectorSelector) bool {
+func (f *pushdownFinder) selector(to *pushed, s *parser.VectorSelector) bool {
 	if s.Timestamp != nil || s.StartOrEnd != 0 || s.Anchored || s.Smoothed || len(s.LabelMatchers) == 0 {
 		return false
 	}

@@ -30,12 +30,12 @@ type queryable struct {
 	closers      []func()
 	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
 	onGrid map[*labels.Matcher]bool
-	// swept has the results of what Sweep replaced in the statement, by the only matcher of the selector that is there now.
-	swept map[*labels.Matcher]*seriesSet
+	// pushed has the results of what Pushdown replaced in the statement, by the only matcher of the selector that is there now.
+	pushed map[*labels.Matcher]*seriesSet
 
 	warnings    annotations.Annotations // of subqueries
 	failure     error                   // of the first iterator that could not read its samples
-	samplesRead int64                   // here and for Sweep
+	samplesRead int64                   // here and for Pushdown
 }
 
 func (e *Engine) newQueryable(q Query, memory aggregate.Allowance) *queryable {
@@ -90,8 +90,8 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	if len(matchers) == 0 { // the result of a subquery, which has its series already
 		return storage.EmptySeriesSet()
 	}
-	if len(matchers) == 1 && q.swept[matchers[0]] != nil {
-		return q.swept[matchers[0]]
+	if len(matchers) == 1 && q.pushed[matchers[0]] != nil {
+		return q.pushed[matchers[0]]
 	}
 	s := &seriesSet{
 		querier: q, ctx: ctx, matchers: matchers, sorted: sorted, from: q.from, to: q.to, next: -1,

@@ -15,22 +15,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Sweep has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
+// Pushdown has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
 // without one. It derives from the results of a range of steps, too (derived.go). It makes from, which comes from
 // Engine.Queryable, answer with the results where the statement had them. Call it once, before the statement is
 // evaluated. The engine evaluates the rest.
-func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
+func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
 	q, ok := from.(*queryable)
 	if !ok || s.Interval != 0 && s.Interval < time.Millisecond {
 		return nil
 	}
-	f := sweepFinder{statement: s}
+	f := pushdownFinder{statement: s}
 	if s.Interval == 0 {
 		f.visit(&s.Expr)
 	} else {
 		f.operand(&s.Expr)
 	}
-	results, err := q.sweepAll(ctx, &f)
+	results, err := q.pushdownAll(ctx, &f)
 	if f.steps() == 1 && isTooLarge(err) {
 		return nil // One step cannot be split, but the engine may need less: it streams a long series.
 	}
@@ -61,8 +61,8 @@ func Sweep(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) erro
 	return nil
 }
 
-// sweepAll returns the results of what was found, as far as the nodes can compute them. The caller accounts for them.
-func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Expr]*seriesSet, error) {
+// pushdownAll returns the results of what was found, as far as the nodes can compute them. The caller accounts for them.
+func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[parser.Expr]*seriesSet, error) {
 	parts, of, err := q.partsOf(ctx, f.found)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Ex
 		if err != nil {
 			return nil, nil //nolint:nilnil // the engine has the words for what is wrong
 		}
-		result, err := q.queries.Sweep(ctx, inbound.SweepRequest{Query: query.Within(memory), Requirement: q.need})
+		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.Within(memory), Requirement: q.need})
 		if err != nil {
 			return nil, err
 		}
@@ -108,7 +108,7 @@ func (q *queryable) sweepAll(ctx context.Context, f *sweepFinder) (map[parser.Ex
 }
 
 // partsOf returns a part for each metric of all that was found, and which of these each part belongs to.
-func (q *queryable) partsOf(ctx context.Context, all []swept) (parts []rangefunc.Part, of []int, err error) {
+func (q *queryable) partsOf(ctx context.Context, all []pushed) (parts []rangefunc.Part, of []int, err error) {
 	for i, found := range all {
 		selected := selection{metrics: []metric.Metric{found.part.Metric}}
 		if found.matchers != nil {

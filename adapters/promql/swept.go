@@ -16,8 +16,8 @@ import (
 
 // result returns the series of a table, with a stale marker at each step without value. It returns false if the engine must
 // compute them.
-func (f *sweepFinder) result(of swept, table rangefunc.Table) (set *seriesSet, ok bool) {
-	if table.Refused {
+func (f *pushdownFinder) result(of pushed, table rangefunc.Table) (set *seriesSet, ok bool) {
+	if table.Rejected {
 		return nil, false
 	}
 	set = &seriesSet{fetched: true, next: -1}
@@ -64,25 +64,25 @@ func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) erro
 		return err
 	}
 	marker := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "")
-	if q.swept == nil {
-		q.swept = map[*labels.Matcher]*seriesSet{}
+	if q.pushed == nil {
+		q.pushed = map[*labels.Matcher]*seriesSet{}
 	}
-	q.swept[marker] = set
+	q.pushed[marker] = set
 	*at = &parser.VectorSelector{LabelMatchers: []*labels.Matcher{marker}, PosRange: (*at).PositionRange()}
 	return nil
 }
 
-// computed returns the result of a range query if Sweep has replaced all of it, so that the engine has nothing to evaluate.
+// computed returns the result of a range query if Pushdown has replaced all of it, so that the engine has nothing to evaluate.
 func (q *queryable) computed(query promql.Query) (*promql.Result, bool) {
 	s, ok := query.Statement().(*parser.EvalStmt)
 	if !ok || s.Interval == 0 {
 		return nil, false
 	}
 	selector, ok := unwrapParentheses(s.Expr).(*parser.VectorSelector)
-	if !ok || len(selector.LabelMatchers) != 1 || q.swept[selector.LabelMatchers[0]] == nil {
+	if !ok || len(selector.LabelMatchers) != 1 || q.pushed[selector.LabelMatchers[0]] == nil {
 		return nil, false
 	}
-	set := q.swept[selector.LabelMatchers[0]]
+	set := q.pushed[selector.LabelMatchers[0]]
 	matrix := make(promql.Matrix, 0, len(set.series))
 	free := q.points(set)
 	for _, one := range set.series {

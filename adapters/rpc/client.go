@@ -263,11 +263,11 @@ func (c *Client) Report(ctx context.Context, report outbound.NodeReport) (outbou
 	if err == nil {
 		reply, err = decodeReply(response)
 	}
-	switch refusal, _ := errors.AsType[*link.RefusalError](err); link.ReasonOf(err) {
+	switch rejection, _ := errors.AsType[*link.RejectionError](err); link.ReasonOf(err) {
 	case link.NotAMember:
-		err = fault.New(fault.Forbidden, string(refusal.Reason), refusal.Message)
+		err = fault.New(fault.Forbidden, string(rejection.Reason), rejection.Message)
 	case link.Removed:
-		err = fault.New(fault.NotFound, string(refusal.Reason), refusal.Message)
+		err = fault.New(fault.NotFound, string(rejection.Reason), rejection.Message)
 	default:
 	}
 	if err != nil {

@@ -202,8 +202,8 @@ func queryTrip(t *rapid.T, q aggregate.Query) aggregate.Query {
 	return got
 }
 
-// TestDetailsThatAreMissingAreRefused cuts one column after the other.
-func TestDetailsThatAreMissingAreRefused(t *testing.T) {
+// TestDetailsThatAreMissingAreRejected cuts one column after the other.
+func TestDetailsThatAreMissingAreRejected(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuery(t)
 		table := drawTable(t, q)
@@ -268,7 +268,7 @@ func TestListingRoundTrip(t *testing.T) {
 	}
 }
 
-func TestBrokenNarrowingsAreRefused(t *testing.T) {
+func TestBrokenNarrowingsAreRejected(t *testing.T) {
 	whole := func() *workerpb.Narrowing {
 		return &workerpb.Narrowing{
 			Tags: []string{"a", "b"}, Starts: []int64{0, 0}, Spans: []uint32{2, 1}, Lows: []float64{0, 2, 0}, Highs: []float64{1, 3, 1},
@@ -300,7 +300,7 @@ func TestBrokenNarrowingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestBrokenTablesAreRefused(t *testing.T) {
+func TestBrokenTablesAreRejected(t *testing.T) {
 	whole := func() *workerpb.Table {
 		return &workerpb.Table{
 			TagsPerGroup: 1, Tags: []string{"a", "b"}, Cells: []uint32{2, 1}, Starts: []int64{-5, 10, 7},
@@ -350,7 +350,7 @@ func TestEveryKindTravels(t *testing.T) {
 	}
 }
 
-func TestUnknownLevelIsRefused(t *testing.T) {
+func TestUnknownLevelIsRejected(t *testing.T) {
 	for _, m := range []*workerpb.Read{
 		{Shards: []uint32{1}, Level: 2},
 		{Shards: []uint32{1}, Level: uint32(consistency.Linearizable), FreshnessMaxNanos: 1},

@@ -35,13 +35,13 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 
 func TestTestAlertOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
-	refused := fault.New(fault.Unprocessable, "webhook_refused", "it answered 404")
-	r.EXPECT().TestAlert(gomock.Any()).Return([]notification.Response{{Receiver: "a"}, {Receiver: "b", Err: refused}}, nil)
+	rejected := fault.New(fault.Unprocessable, "webhook_refused", "it answered 404")
+	r.EXPECT().TestAlert(gomock.Any()).Return([]notification.Response{{Receiver: "a"}, {Receiver: "b", Err: rejected}}, nil)
 	got, err := r.peers(t).Client(r.id).TestAlert(t.Context())
 	if err != nil || len(got) != 2 || got[0] != (notification.Response{Receiver: "a"}) {
 		t.Fatalf("TestAlert = %v, %v, want two results of which the first is a success", got, err)
 	}
-	if message := fault.From(got[1].Err).Message(); message != refused.Message() {
-		t.Errorf("the second result is %q, want %q", message, refused.Message())
+	if message := fault.From(got[1].Err).Message(); message != rejected.Message() {
+		t.Errorf("the second result is %q, want %q", message, rejected.Message())
 	}
 }

@@ -130,8 +130,8 @@ func (r *Recruiter) Adopt(ctx context.Context, address string, adoption outbound
 	return recruitFault(err)
 }
 
-// Refuse implements outbound.Recruiter.
-func (r *Recruiter) Refuse(ctx context.Context, address, reason string) error {
+// Reject implements outbound.Recruiter.
+func (r *Recruiter) Reject(ctx context.Context, address, reason string) error {
 	return recruitFault(r.dialer.Reject(ctx, address, r.key, reason))
 }
 
@@ -151,21 +151,21 @@ func recruitFault(err error) error {
 	if err == nil {
 		return nil
 	}
-	var refusal *link.RefusalError
-	if !errors.As(err, &refusal) {
+	var rejection *link.RejectionError
+	if !errors.As(err, &rejection) {
 		return noNode(err, "no answer: "+rootOf(err).Error())
 	}
 	kind := fault.Conflict
-	switch refusal.Reason {
+	switch rejection.Reason {
 	case link.WrongKey, link.NoAdoption:
 		kind = fault.Unauthenticated
 	case link.NotANode, link.Malformed:
-		return noNode(err, refusal.Message)
+		return noNode(err, rejection.Message)
 	case link.Busy, link.Stopping:
 		kind = fault.Unavailable
 	default:
 	}
-	return fault.Wrap(err, kind, string(refusal.Reason), refusal.Message)
+	return fault.Wrap(err, kind, string(rejection.Reason), rejection.Message)
 }
 
 // noNode returns an outbound.ErrNoNode that says what happened.

@@ -58,10 +58,10 @@ func TestRecruiter(t *testing.T) {
 	if err != nil || who != want {
 		t.Fatalf("introduction=%+v, %v; want %+v", who, err, want)
 	}
-	if err := r.Refuse(t.Context(), address, "not you"); err != nil || rejected.Reason != "not you" || rejected.ClusterID != "cluster" {
+	if err := r.Reject(t.Context(), address, "not you"); err != nil || rejected.Reason != "not you" || rejected.ClusterID != "cluster" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
-	if err := stranger.Refuse(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated || rejected.Reason != "not you" {
+	if err := stranger.Reject(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated || rejected.Reason != "not you" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
 	adoption := outbound.Adoption{Node: who.Node, Incarnation: who.Incarnation, Founding: []byte("f"), State: []byte("s")}

@@ -138,7 +138,7 @@ func (r *remote) proposals() map[string]struct {
 }
 
 func TestProposeErrors(t *testing.T) {
-	refused := fault.New(fault.Exhausted, "proposals_waiting", "too many; try again").WithRetryAfter(time.Second).WithDetail("limit", 4096)
+	rejected := fault.New(fault.Exhausted, "proposals_waiting", "too many; try again").WithRetryAfter(time.Second).WithDetail("limit", 4096)
 	for _, c := range []struct {
 		name                   string
 		err                    error
@@ -147,7 +147,7 @@ func TestProposeErrors(t *testing.T) {
 	}{
 		{"not proposed", fmt.Errorf("wrapped: %w", outbound.ErrNotProposed), true, false, "no_leader"},
 		{"ambiguous", fmt.Errorf("wrapped: %w", outbound.ErrAmbiguous), false, true, "outcome_unknown"},
-		{"refused", refused, false, false, "proposals_waiting"},
+		{"refused", rejected, false, false, "proposals_waiting"},
 		{"defect", errors.New("something broke"), false, true, "outcome_unknown"},
 		{"broken replica", fault.New(fault.Corrupt, "bad_file", "damaged"), false, true, "outcome_unknown"},
 		{"other code, same sentinel", fault.New(fault.Unavailable, "busy", "later").WithCause(outbound.ErrNotProposed), true, false, "busy"},

@@ -20,22 +20,22 @@ import (
 )
 
 const (
-	// sweepBytesMax bounds the columns in a response, and sweepCellsMax groups × steps of each of its tables. Tables
+	// pushdownBytesMax bounds the columns in a response, and pushdownCellsMax groups × steps of each of its tables. Tables
 	// beyond them are too large: the gateway then evaluates fewer steps at a time.
-	sweepBytesMax = responseBytesMax / 2
-	sweepCellsMax = 4_000_000
+	pushdownBytesMax = responseBytesMax / 2
+	pushdownCellsMax = 4_000_000
 )
 
-// Sweep implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
+// Pushdown implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
 // the query, as one of an earlier release may, sends the samples, and the answer is computed here.
-func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
-	response, _, err := call(ctx, c, c.rpc.Sweep, encodeSweep(read, q))
+func (c *Client) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+	response, _, err := call(ctx, c, c.rpc.Pushdown, encodePushdown(read, q))
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
-		return c.sweepUnknown(ctx, read, q)
+		return c.pushdownUnknown(ctx, read, q)
 	}
 	var resp rangefunc.Result
 	if err == nil {
-		resp, err = decodeSweepTables(response.GetTables(), q)
+		resp, err = decodePushdownTables(response.GetTables(), q)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
@@ -43,8 +43,8 @@ func (c *Client) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Q
 	return resp, nil
 }
 
-// sweepUnknown is Sweep for a query with a function that the node does not know. The node still computes the other parts.
-func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (response rangefunc.Result, _ error) {
+// pushdownUnknown is Pushdown for a query with a function that the node does not know. The node still computes the other parts.
+func (c *Client) pushdownUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (response rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
 		memory := outbound.NewMemoryScope(q.Allowance())
 		defer memory.Release()
@@ -55,7 +55,7 @@ func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rang
 		return rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
 	}
 	for i := range q.Parts() {
-		table, err := c.Sweep(ctx, read, q.OnlyPart(i))
+		table, err := c.Pushdown(ctx, read, q.OnlyPart(i))
 		if err != nil {
 			return nil, err
 		}
@@ -64,26 +64,26 @@ func (c *Client) sweepUnknown(ctx context.Context, read consistency.Read, q rang
 	return response, nil
 }
 
-// Sweep implements workerpb.WorkerHandler.
-func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
+// Pushdown implements workerpb.WorkerHandler.
+func (s *Server) Pushdown(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	q, err := decodeSweep(req)
+	q, err := decodePushdown(req)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	response, err := s.own.Sweep(ctx, read, q)
+	response, err := s.own.Pushdown(ctx, read, q)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	return &workerpb.SweepResponse{Tables: encodeSweepTables(response, q.Steps())}, nil
+	return &workerpb.SweepResponse{Tables: encodePushdownTables(response, q.Steps())}, nil
 }
 
-func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
+func encodePushdown(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
 	m := &workerpb.SweepRequest{Read: encodeRead(read), Step: q.Step(), Steps: uint32(q.Steps())}
 	for _, p := range q.Parts() {
 		m.Parts = append(m.Parts, &workerpb.SweepPart{
@@ -94,7 +94,7 @@ func encodeSweep(read consistency.Read, q rangefunc.Query) *workerpb.SweepReques
 	return m
 }
 
-func decodeSweep(m *workerpb.SweepRequest) (rangefunc.Query, error) {
+func decodePushdown(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 	parts := make([]rangefunc.Part, len(m.GetParts()))
 	for i, of := range m.GetParts() {
 		name, err := metric.New(of.GetMetric())
@@ -114,12 +114,12 @@ func decodeSweep(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 	return rangefunc.NewQuery(m.GetStep(), int(m.GetSteps()), parts...)
 }
 
-func encodeSweepTables(response rangefunc.Result, steps int) []*workerpb.SweepTable {
+func encodePushdownTables(response rangefunc.Result, steps int) []*workerpb.SweepTable {
 	tables, bytes := make([]*workerpb.SweepTable, len(response)), 0
 	var raw []byte
 	for i := range response {
 		read := uint64(max(response[i].SamplesRead, 0))
-		table := &workerpb.SweepTable{Refused: response[i].Refused, SamplesRead: read, Metadata: response[i].Metadata}
+		table := &workerpb.SweepTable{Refused: response[i].Rejected, SamplesRead: read, Metadata: response[i].Metadata}
 		for _, g := range response[i].Groups {
 			group := &workerpb.SweepGroup{}
 			for _, t := range g.Tags {
@@ -128,7 +128,7 @@ func encodeSweepTables(response rangefunc.Result, steps int) []*workerpb.SweepTa
 			raw = appendColumns(raw[:0], g)
 			group.Columns = s2.Encode(nil, raw)
 			bytes += len(group.GetColumns())
-			if bytes > sweepBytesMax || len(response[i].Groups)*steps > sweepCellsMax {
+			if bytes > pushdownBytesMax || len(response[i].Groups)*steps > pushdownCellsMax {
 				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
 				break
 			}
@@ -155,26 +155,26 @@ func appendColumns(raw []byte, g *rangefunc.Group) []byte {
 	return raw
 }
 
-func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangefunc.Result, error) {
+func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangefunc.Result, error) {
 	if len(tables) != len(q.Parts()) {
 		return nil, errMessage
 	}
 	response := make(rangefunc.Result, len(tables))
 	for i, table := range tables {
-		response[i].Refused, response[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		response[i].Rejected, response[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
 		response[i].Metadata = table.GetMetadata()
 		if table.GetTooLarge() {
 			return nil, rawdata.ErrTooMany
 		}
 		groups := len(table.GetGroups())
-		if groups*q.Steps() > sweepCellsMax {
+		if groups*q.Steps() > pushdownCellsMax {
 			return nil, errMessage
 		}
 		if err := q.TakeGroups(i, groups); err != nil {
 			return nil, err
 		}
 		for _, m := range table.GetGroups() {
-			g, err := decodeSweepGroup(m, &q.Parts()[i], q.Steps())
+			g, err := decodePushdownGroup(m, &q.Parts()[i], q.Steps())
 			if err != nil {
 				return nil, err
 			}
@@ -184,7 +184,7 @@ func decodeSweepTables(tables []*workerpb.SweepTable, q rangefunc.Query) (rangef
 	return response, nil
 }
 
-func decodeSweepGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {
+func decodePushdownGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {
 	pairs := m.GetTags()
 	if len(pairs)%2 != 0 {
 		return nil, errMessage

@@ -65,9 +65,9 @@ func (r *remote) relay(b *testing.B) *atomic.Int64 {
 	return sent
 }
 
-// BenchmarkSweptDay has a node answer sum by (dc) (rate(m[5m])) over a day for 100 series with a sample each 10 s, by groups
+// BenchmarkPushedDay has a node answer sum by (dc) (rate(m[5m])) over a day for 100 series with a sample each 10 s, by groups
 // and by samples, and reports the bytes that it sends.
-func BenchmarkSweptDay(b *testing.B) {
+func BenchmarkPushedDay(b *testing.B) {
 	const day = 8640
 	found := make([]rawdata.Series, 100)
 	random := rand.New(rand.NewPCG(1, 1))
@@ -94,7 +94,7 @@ func BenchmarkSweptDay(b *testing.B) {
 				r := newRemote(b)
 				sent := r.relay(b)
 				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Result{found}, nil)
-				r.EXPECT().Sweep(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+				r.EXPECT().Pushdown(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 					func(ctx context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 						return rangefunc.Compute(q, rawdata.Result{found}, ctx.Err)
 					})
@@ -102,9 +102,9 @@ func BenchmarkSweptDay(b *testing.B) {
 				for b.Loop() {
 					var err error
 					if groups {
-						_, err = peers.Client(r.id).Sweep(b.Context(), sweepRead, q)
+						_, err = peers.Client(r.id).Pushdown(b.Context(), pushdownRead, q)
 					} else {
-						_, err = peers.Client(r.id).Samples(b.Context(), sweepRead, q.Samples())
+						_, err = peers.Client(r.id).Samples(b.Context(), pushdownRead, q.Samples())
 					}
 					if err != nil {
 						b.Fatal(err)

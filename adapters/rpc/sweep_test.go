@@ -19,9 +19,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-var sweepRead = consistency.Read{Shards: []shard.ID{3, 1}}
+var pushdownRead = consistency.Read{Shards: []shard.ID{3, 1}}
 
-func sweepQuery(t *testing.T) rangefunc.Query {
+func pushdownQuery(t *testing.T) rangefunc.Query {
 	t.Helper()
 	part := rangefunc.Part{
 		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Function: rangefunc.SumOverTime, Range: time.Minute, First: -7,
@@ -37,16 +37,16 @@ func sweepQuery(t *testing.T) rangefunc.Query {
 	return q
 }
 
-func TestSweptGroupsTravel(t *testing.T) {
+func TestPushedGroupsTravel(t *testing.T) {
 	r := newRemote(t)
-	q := sweepQuery(t)
+	q := pushdownQuery(t)
 	tags := []metric.Tag{{Key: "rack", Value: "7"}}
 	want := rangefunc.Result{
 		{SamplesRead: 5, Metadata: "m", Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{{High: 0.1}, {}, {High: 1e300, Low: 0.5}}}}},
 		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0}}}},
-		{Refused: true, SamplesRead: 7},
+		{Rejected: true, SamplesRead: 7},
 	}
-	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
+	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Result, error) {
 			same := cmp.Comparer(func(a, b metric.Matchers) bool { return cmp.Equal(a.List(), b.List()) })
 			name := cmp.Comparer(func(a, b metric.Metric) bool { return a == b })
@@ -55,44 +55,44 @@ func TestSweptGroupsTravel(t *testing.T) {
 			}
 			return want, nil
 		})
-	got, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q)
+	got, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q)
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("error %v, %s", err, diff)
 	}
-	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(nil, rawdata.ErrTooMany)
-	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
+	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(nil, rawdata.ErrTooMany)
+	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
 	many := rangefunc.Result{{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)}}
-	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(many, nil)
-	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); fault.From(err).Code() != "too_many_samples" {
+	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(many, nil)
+	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
 		t.Errorf("more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps", err)
 	}
-	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Return(want[:1], nil)
-	if _, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q); err == nil {
+	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(want[:1], nil)
+	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); err == nil {
 		t.Error("an answer to another query passed")
 	}
 }
 
-// TestSweepFromAnOlderNode has a node that does not know a function of the query: it sends the samples of that
+// TestPushdownFromAnOlderNode has a node that does not know a function of the query: it sends the samples of that
 // part, and computes the others.
-func TestSweepFromAnOlderNode(t *testing.T) {
-	q := sweepQuery(t)
+func TestPushdownFromAnOlderNode(t *testing.T) {
+	q := pushdownQuery(t)
 	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := []rawdata.Series{{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}}}
 	r := newRemote(t)
-	r.EXPECT().Sweep(gomock.Any(), sweepRead, gomock.Any()).Times(4).DoAndReturn(
+	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Times(4).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 			if q.Parts()[0].Aggregation == rangefunc.Sum {
 				return nil, fault.New(fault.Unsupported, "unknown_function", "new")
 			}
 			return rangefunc.Result{{}}, nil
 		})
-	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).Return(rawdata.Result{found}, nil)
-	got, err := r.peers(t).Client(r.id).Sweep(t.Context(), sweepRead, q)
+	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).Return(rawdata.Result{found}, nil)
+	got, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q)
 	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
 		t.Fatalf("answer %+v, error %v", got, err)
 	}
@@ -114,14 +114,14 @@ func TestDeferredSeriesTravel(t *testing.T) {
 	}
 	want := rawdata.Summary{Samples: 5000, First: -3, Last: 1 << 50}
 	r := newRemote(t)
-	r.EXPECT().Samples(gomock.Any(), sweepRead, gomock.Any()).DoAndReturn(
+	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
 			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows || !slices.Equal(s.Keys, selector.Keys) {
 				t.Errorf("%+v with %d samples inline, want %+v with 100", s, got.InlineMax(), selector)
 			}
 			return rawdata.Result{{{Series: series, Deferred: want}}}, nil
 		})
-	got, err := r.peers(t).Client(r.id).Samples(t.Context(), sweepRead, q.Deferring(100))
+	got, err := r.peers(t).Client(r.id).Samples(t.Context(), pushdownRead, q.Deferring(100))
 	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {
 		t.Errorf("answer %+v, %v, want one series deferred as %+v", got, err, want)
 	}

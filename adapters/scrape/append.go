@@ -38,8 +38,8 @@ var (
 // counts is what a scrape reports about itself.
 type counts struct {
 	scraped, kept, added int // samples in the answer, after relabeling, and series that are new
-	refused              int // samples that can't be stored
-	refusal              error
+	rejected             int // samples that can't be stored
+	rejection            error
 }
 
 // response reads the samples of one answer into an appender.
@@ -88,7 +88,7 @@ func (a *response) read(body []byte, contentType string) error {
 	a.seen = make(map[sampleID]struct{}, len(c.series))
 	err := a.parse(body, contentType)
 	c.reports = a.report.among(a.seen, a.at)
-	if c.form, c.parsed = 0, c.round; err == nil && a.refused == 0 && a.scraped == len(*values) && !a.converts() {
+	if c.form, c.parsed = 0, c.round; err == nil && a.rejected == 0 && a.scraped == len(*values) && !a.converts() {
 		c.form = form
 	}
 	return err
@@ -226,11 +226,11 @@ func (a *response) add(k *known, own *int64, r reading) bool {
 		at = *own
 	}
 	if again && own == nil {
-		a.refuse(k, storage.ErrDuplicateSampleForTimestamp)
+		a.reject(k, storage.ErrDuplicateSampleForTimestamp)
 		return false
 	}
 	if at > a.at+aheadMax.Milliseconds() {
-		a.refuse(k, errAhead)
+		a.reject(k, errAhead)
 		return false
 	}
 	if a.used++; job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
@@ -244,12 +244,12 @@ func (a *response) add(k *known, own *int64, r reading) bool {
 		}
 	}
 	if a.repeats(sampleID{k.hash, at}) {
-		a.refuse(k, storage.ErrDuplicateSampleForTimestamp)
+		a.reject(k, storage.ErrDuplicateSampleForTimestamp)
 		return true // Prometheus counts its series as added.
 	}
 	ref, err := a.to.Append(k.ref, k.labels, 0, at, r.number, r.exact, r.float, r.options)
 	if err != nil {
-		a.refuse(k, err)
+		a.reject(k, err)
 		return false
 	}
 	a.sampleBytes += r.bytes()
@@ -276,10 +276,10 @@ func (a *response) undo() {
 	}
 }
 
-// refuse counts a sample that cannot be stored; the others are.
-func (a *response) refuse(k *known, why error) {
-	if a.refused++; a.refusal == nil {
-		a.refusal = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), why)
+// reject counts a sample that cannot be stored; the others are.
+func (a *response) reject(k *known, why error) {
+	if a.rejected++; a.rejection == nil {
+		a.rejection = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), why)
 	}
 }
 

@@ -119,7 +119,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 	took := time.Since(began)
 	all, health := scraped{by: l, samples: to}, to
 	if err == nil {
-		all.count = c.kept - c.refused
+		all.count = c.kept - c.rejected
 	}
 	if !l.s.c.Alone() {
 		health = appender(err == nil)
@@ -129,9 +129,9 @@ func (l *loop) scrape(ctx, store context.Context) {
 	if err == nil && size > 0 {
 		exposed = l.cache.reports
 	}
-	if refused := l.report.append(to, health, l.values(took, c, size, err == nil), at, exposed); refused != nil {
-		c.refusal = cmp.Or(c.refusal, refused)
-		c.refused++
+	if rejected := l.report.append(to, health, l.values(took, c, size, err == nil), at, exposed); rejected != nil {
+		c.rejection = cmp.Or(c.rejection, rejected)
+		c.rejected++
 	}
 	l.note(now, took, c, err)
 	if together.add(all) {
@@ -269,8 +269,8 @@ func (l *loop) note(began time.Time, took time.Duration, c counts, err error) {
 	switch {
 	case err != nil:
 		health, why = target.Down, target.ErrorText(err.Error())
-	case c.refused > 0:
-		why = l.drop(c.refused, c.refusal)
+	case c.rejected > 0:
+		why = l.drop(c.rejected, c.rejection)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -115,6 +115,6 @@ func readWith(f *found, c *cache, body, contentType string) string {
 	l.cache, l.body = c, bytes.NewBufferString(body)
 	_, counts, _, err := l.read(func(bool) storage.AppenderV2 { to = &listed{}; return to }, 5000, contentType, nil)
 	slices.Sort(to.lines)
-	return fmt.Sprint(to.lines, counts.scraped, counts.kept, counts.added, counts.refused, counts.refusal, err,
+	return fmt.Sprint(to.lines, counts.scraped, counts.kept, counts.added, counts.rejected, counts.rejection, err,
 		err == nil && c.reports != 0)
 }

@@ -18,7 +18,7 @@ const (
 	StorageMerges       Metric = "raftmetrics_storage_merges_total"
 	SamplesExpired      Metric = "raftmetrics_samples_expired_total"
 	Deletions           Metric = "raftmetrics_deletions_total"
-	QueriesRefused      Metric = "raftmetrics_queries_refused_total"
+	QueriesRejected     Metric = "raftmetrics_queries_refused_total"
 	RulesEvaluations    Metric = "raftmetrics_rules_evaluations_total"
 	RulesFailures       Metric = "raftmetrics_rules_failures_total"
 
@@ -127,7 +127,7 @@ var definitions = map[Metric]definition{
 	StorageMerges:       {counter, "Steps of merging what flushes wrote, by result.", []string{"result"}, nil},
 	SamplesExpired:      {counter, "Samples of refused writes that were older than the retention allows.", nil, nil},
 	Deletions:           {counter, "Deletions of samples that clients requested from this node and that succeeded.", nil, nil},
-	QueriesRefused:      {counter, "Queries that exceeded a limit or have no finite answer, by error code.", []string{"code"}, nil},
+	QueriesRejected:     {counter, "Queries that exceeded a limit or have no finite answer, by error code.", []string{"code"}, nil},
 	RulesEvaluations:    {counter, "Evaluations of groups of rules on this node.", nil, nil},
 	RulesFailures:       {counter, "Evaluations of single rules on this node that failed.", nil, nil},
 

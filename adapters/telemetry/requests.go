@@ -45,7 +45,7 @@ func (t *Telemetry) Queries(next inbound.Queries) inbound.Queries {
 func (q queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 	result, err := q.Queries.Aggregate(ctx, req)
 	if f := fault.From(err); err != nil && f.Kind() == fault.Unprocessable {
-		q.telemetry.Counter(QueriesRefused, f.Code()).Inc()
+		q.telemetry.Counter(QueriesRejected, f.Code()).Inc()
 	}
 	return result, err
 }

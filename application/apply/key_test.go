@@ -180,7 +180,7 @@ func TestIdentitiesAreCapped(t *testing.T) {
 	r.wantSamples("a 7 1", "a 7 3")
 }
 
-func TestRefusedIdentityMayApplyLater(t *testing.T) {
+func TestRejectedIdentityMayApplyLater(t *testing.T) {
 	r := newRig(t, apply.Limits{})
 	r.seriesMax = 1
 	s := r.register()

@@ -155,7 +155,7 @@ func recorded(kind command.Kind, v command.Verdict) command.Verdict {
 	switch {
 	case v == command.Duplicate, v == command.Deleted, kind == command.Write && v == command.KeyKnown:
 		return command.Applied
-	case v == command.SeriesRefused:
+	case v == command.SeriesRejected:
 		return command.SeriesLimit
 	}
 	return v
@@ -247,7 +247,7 @@ func (m *machine) open(ctx context.Context, h command.Header, body []byte, o com
 // append stores samples and returns Applied, or the refusal of storage.
 func (m *machine) append(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
 	err := m.writer.Append(ctx, m.id, columns)
-	var refused *outbound.RefusedSeriesError
+	var rejected *outbound.RejectedSeriesError
 	switch {
 	case err == nil:
 		return command.Outcome{Verdict: command.Applied}, nil
@@ -255,8 +255,8 @@ func (m *machine) append(ctx context.Context, columns outbound.Columns) (command
 		return command.Outcome{Verdict: command.Expired}, nil
 	case errors.Is(err, errRemoved):
 		return command.Outcome{Verdict: command.SeriesRemoved}, nil
-	case errors.As(err, &refused):
-		return command.Outcome{Verdict: command.SeriesRefused, Missing: refused.Keys}, nil
+	case errors.As(err, &rejected):
+		return command.Outcome{Verdict: command.SeriesRejected, Missing: rejected.Keys}, nil
 	case errors.Is(err, errSeriesLimit):
 		return command.Outcome{Verdict: command.SeriesLimit}, nil
 	}

@@ -86,7 +86,7 @@ func (r *rig) Delete(context.Context, shard.ID, outbound.Deletion) (bool, error)
 }
 func (r *rig) Retain(context.Context, shard.ID, metric.Cutoffs) error   { return r.broken }
 func (r *rig) RemoveEmptySeries(context.Context, shard.ID) (int, error) { return 0, r.broken }
-func (r *rig) SeriesEra(shard.ID) uint32                                { return 1 }
+func (r *rig) SeriesEpoch(shard.ID) uint32                              { return 1 }
 
 // NewestSince knows no samples, so no slot is taken.
 func (r *rig) NewestSince(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample {

@@ -52,7 +52,7 @@ func TestWindow(t *testing.T) {
 	r.wantSamples("a 7 1", "a 7 2", "a 7 4", "a 7 5")
 }
 
-func TestUnknownSessionIsRefused(t *testing.T) {
+func TestUnknownSessionIsRejected(t *testing.T) {
 	r := newRig(t, apply.Limits{})
 	r.verdict(write(at(1, 1, 1), none, 1, "a"), command.SessionUnknown)
 	if s := r.register(); s != 1 {

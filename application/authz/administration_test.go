@@ -26,7 +26,7 @@ func TestAdministrationIsForThoseWhoMayAll(t *testing.T) {
 		Dashboards: struct{ dashboards }{}, Targets: struct{ targets }{}, Notifications: struct{ inbound.Notifications }{},
 	}
 	administration := reflect.ValueOf(authz.NewAdministration(nobody))
-	refused := 0
+	rejected := 0
 	for i := range administration.NumMethod() {
 		name, method := administration.Type().Method(i).Name, administration.Method(i)
 		of := method.Type()
@@ -41,9 +41,9 @@ func TestAdministrationIsForThoseWhoMayAll(t *testing.T) {
 		if err == nil || fault.KindOf(err) != fault.Forbidden {
 			t.Errorf("%s: %v, want a refusal", name, err)
 		}
-		refused++
+		rejected++
 	}
-	if refused < 15 {
-		t.Errorf("only %d methods were called", refused)
+	if rejected < 15 {
+		t.Errorf("only %d methods were called", rejected)
 	}
 }

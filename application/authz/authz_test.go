@@ -14,10 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// catalogue lists series as storage does.
-type catalogue []string
+// catalog lists series as storage does.
+type catalog []string
 
-func (c catalogue) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 	l := req.Listing
 	var items []string
 	for _, key := range c {
@@ -40,14 +40,14 @@ func (c catalogue) ListSeries(_ context.Context, req inbound.ListRequest) (inbou
 // counted counts the lists that are asked for.
 type counted struct {
 	inbound.Queries
-	catalogue
+	catalog
 
 	asked int
 }
 
 func (c *counted) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 	c.asked++
-	return c.catalogue.ListSeries(ctx, req)
+	return c.catalog.ListSeries(ctx, req)
 }
 
 func part(t *testing.T, list ...metric.Matcher) metric.Part {
@@ -61,7 +61,7 @@ func part(t *testing.T, list ...metric.Matcher) metric.Part {
 
 // TestListingsByName lists all metrics for a caller who may read some by their names. Each list asks the cluster once.
 func TestListingsByName(t *testing.T) {
-	stored := &counted{catalogue: catalogue{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}}
+	stored := &counted{catalog: catalog{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}}
 	upgraded := true
 	q := authz.NewQueries(stored, func() bool { return upgraded })
 	reads := part(t, metric.Matcher{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}})
@@ -143,9 +143,9 @@ func TestWritesOutsideThePattern(t *testing.T) {
 	if fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), `2 of 4 samples`) || !strings.Contains(err.Error(), `m{team="b"}, n`) || len(next.keys) != 0 {
 		t.Errorf("%v, stored %q, want a refusal with the names", err, next.keys)
 	}
-	var refusals inbound.Refusals
-	if _, err := r.Record(ctx, inbound.RecordRequest{Observations: batch, Refusals: &refusals}); err != nil || !slices.Equal(refusals.Observations, []int{1, 2}) {
-		t.Errorf("%v, refused %v, want the second and third", err, refusals.Observations)
+	var rejections inbound.Rejections
+	if _, err := r.Record(ctx, inbound.RecordRequest{Observations: batch, Rejections: &rejections}); err != nil || !slices.Equal(rejections.Observations, []int{1, 2}) {
+		t.Errorf("%v, refused %v, want the second and third", err, rejections.Observations)
 	}
 	if want := []string{`m{team="a"}`, `m{team="a"}`}; !slices.Equal(next.keys, want) {
 		t.Errorf("stored %q, want %q", next.keys, want)

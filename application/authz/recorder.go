@@ -30,20 +30,20 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 			return inbound.RecordReply{}, err
 		}
 	}
-	var refused []int
+	var rejected []int
 	var err error
 	switch {
 	case !permission.Writes.IsAll(): // No pattern covers the cluster's state.
-		refused, err = check(permission.Writes, req.Observations)
+		rejected, err = check(permission.Writes, req.Observations)
 	case permission.NoClusterState:
-		refused, err = checkClusterState(req.Observations)
+		rejected, err = checkClusterState(req.Observations)
 	}
 	switch {
 	case err == nil:
 		return r.next.Record(ctx, req)
-	case req.Refusals != nil:
-		req.Refusals.Note(err, refused...)
-		return intake.RecordOthers(ctx, r.next, req, refused)
+	case req.Rejections != nil:
+		req.Rejections.Note(err, rejected...)
+		return intake.RecordOthers(ctx, r.next, req, rejected)
 	}
 	return inbound.RecordReply{}, err
 }
@@ -54,7 +54,7 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbou
 }
 
 // check returns the indexes of observations that are not in part, and the refusal if there are any.
-func check(part metric.Part, observations []metric.Observation) (refused []int, refusal error) {
+func check(part metric.Part, observations []metric.Observation) (rejected []int, rejection error) {
 	var last metric.Series
 	var shown []string
 	has := false
@@ -65,15 +65,15 @@ func check(part metric.Part, observations []metric.Observation) (refused []int, 
 			}
 		}
 		if !has {
-			refused = append(refused, i)
+			rejected = append(rejected, i)
 		}
 	}
-	if len(refused) == 0 {
+	if len(rejected) == 0 {
 		return nil, nil
 	}
-	return refused, fault.Newf(fault.Forbidden, "series_not_allowed",
+	return rejected, fault.Newf(fault.Forbidden, "series_not_allowed",
 		"the token may not store %d of %d samples, whose series are not in its pattern: %s; send them with another token, or other tags",
-		len(refused), len(observations), strings.Join(shown, ", ")).WithDetail("series", shown)
+		len(rejected), len(observations), strings.Join(shown, ", ")).WithDetail("series", shown)
 }
 
 // checkClusterState returns the indexes of observations that would write the cluster's state, and the error for them.

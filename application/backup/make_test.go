@@ -94,7 +94,7 @@ func TestABackupHasAllShards(t *testing.T) {
 
 // TestABackupHasTheNewestForm upgrades the cluster while a backup is made: its data may have the new form.
 func TestABackupHasTheNewestForm(t *testing.T) {
-	for level := meta.LevelPacks - 1; level <= meta.LevelPacks; level++ {
+	for level := meta.LevelChunks - 1; level <= meta.LevelChunks; level++ {
 		state := states.New(t, "a")
 		m, to := newMaker(t, &nodes{}, func(c *backup.Config) {
 			c.State = func() *cluster.State { return state }
@@ -109,7 +109,7 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := to.finished.Packs; got != (level >= meta.LevelPacks) {
+		if got := to.finished.Chunks; got != (level >= meta.LevelChunks) {
 			t.Errorf("at level %d packs=%v", level, got)
 		}
 	}

@@ -175,8 +175,8 @@ func TestNodesThatCannotBeAdded(t *testing.T) {
 		_, err := a.AddNode(t.Context(), address)
 		wantCode(t, err, code)
 	}
-	stranger.wantRefusals(t, 1, worker2+": node worker-3 at worker-3:1 belongs to cluster foreign")
-	impostor.wantRefusals(t, 1, worker2+": NODE_ID worker-1")
+	stranger.wantRejections(t, 1, worker2+": node worker-3 at worker-3:1 belongs to cluster foreign")
+	impostor.wantRejections(t, 1, worker2+": NODE_ID worker-1")
 }
 
 func TestANodeIsDrainedAndGoes(t *testing.T) {
@@ -208,7 +208,7 @@ func TestANodeIsDrainedAndGoes(t *testing.T) {
 	if _, member := w.newest().Node(id); member {
 		t.Fatal("the node is a member still")
 	}
-	if got := w.nodes[worker2].heartbeat.Refusal(); !strings.Contains(got, "worker-2") {
+	if got := w.nodes[worker2].heartbeat.Rejection(); !strings.Contains(got, "worker-2") {
 		t.Errorf("the node that is gone knows %q", got)
 	}
 	// It can come back, by its own record a member.
@@ -217,7 +217,7 @@ func TestANodeIsDrainedAndGoes(t *testing.T) {
 		t.Fatalf("added again: %+v, %v", added, err)
 	}
 	w.quiet()
-	if got := w.nodes[worker2].heartbeat.Refusal(); got != "" {
+	if got := w.nodes[worker2].heartbeat.Rejection(); got != "" {
 		t.Errorf("the node that is back knows %q", got)
 	}
 }
@@ -377,15 +377,17 @@ type contested struct {
 	result error
 }
 
-func (c contested) At(id cluster.NodeID) outbound.Node { return refusing{c.paperNode.At(id), c.result} }
+func (c contested) At(id cluster.NodeID) outbound.Node {
+	return rejecting{c.paperNode.At(id), c.result}
+}
 
-// refusing is a node that answers every proposal with an error.
-type refusing struct {
+// rejecting is a node that answers every proposal with an error.
+type rejecting struct {
 	outbound.Node
 	result error
 }
 
-func (r refusing) ProposeMeta(context.Context, []byte) ([]byte, error) { return nil, r.result }
+func (r rejecting) ProposeMeta(context.Context, []byte) ([]byte, error) { return nil, r.result }
 
 func (c contested) admin() *admin.Service { return c.adminThrough(c) }
 
@@ -401,11 +403,11 @@ func TestWhatTheViewDidNotKnow(t *testing.T) {
 	w := trio(t)
 	w.start(worker3, cluster.Worker)
 	n := w.nodes[worker1]
-	refused := contested{n, fault.New(fault.Conflict, "placement_changed", "another was first")}
-	if r, err := refused.admin().RemoveNode(t.Context(), mustID(t, "worker-2")); err != nil || r.Gone {
+	rejected := contested{n, fault.New(fault.Conflict, "placement_changed", "another was first")}
+	if r, err := rejected.admin().RemoveNode(t.Context(), mustID(t, "worker-2")); err != nil || r.Gone {
 		t.Errorf("a node that holds replicas: %+v, %v", r, err)
 	}
-	_, err := refused.admin().AddNode(t.Context(), worker3)
+	_, err := rejected.admin().AddNode(t.Context(), worker3)
 	wantCode(t, err, "placement_changed")
 	doubtful := contested{n, outbound.ErrAmbiguous}
 	_, err = doubtful.admin().AddNode(t.Context(), worker3)
@@ -415,7 +417,7 @@ func TestWhatTheViewDidNotKnow(t *testing.T) {
 	if _, err := n.admin.AddNode(t.Context(), worker3); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := refused.admin().Rebalance(t.Context()); err != nil || len(r.Moves) != 0 {
+	if r, err := rejected.admin().Rebalance(t.Context()); err != nil || len(r.Moves) != 0 {
 		t.Errorf("moves that another began: %+v, %v", r, err)
 	}
 	_, err = doubtful.admin().Rebalance(t.Context())

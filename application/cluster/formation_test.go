@@ -137,7 +137,7 @@ func TestALostNodeIsRepairedAfterAWhile(t *testing.T) {
 	}
 }
 
-func TestASecondNodeOfTheSameNameIsRefused(t *testing.T) {
+func TestASecondNodeOfTheSameNameIsRejected(t *testing.T) {
 	w := trio(t)
 	impostor := w.start("elsewhere:1", cluster.Worker)
 	impostor.name = worker1 // the same NODE_ID, at another address
@@ -150,19 +150,19 @@ func TestASecondNodeOfTheSameNameIsRefused(t *testing.T) {
 	if problems := strings.Join(w.nodes[control].problems, "\n"); !strings.Contains(problems, "NODE_ID worker-1") {
 		t.Fatalf("problems %q, want the repeated NODE_ID named", problems)
 	}
-	impostor.wantRefusals(t, 1, control+": NODE_ID worker-1 at elsewhere:1 belongs to the living node at worker-1:1")
+	impostor.wantRejections(t, 1, control+": NODE_ID worker-1 at elsewhere:1 belongs to the living node at worker-1:1")
 	w.turns(30) // it learns of them again, because it may have restarted
-	impostor.wantRefusals(t, 2, "NODE_ID worker-1")
+	impostor.wantRejections(t, 2, "NODE_ID worker-1")
 }
 
-func (n *paperNode) wantRefusals(t *testing.T, count int, text string) {
+func (n *paperNode) wantRejections(t *testing.T, count int, text string) {
 	t.Helper()
-	if len(n.refusals) != count || !strings.Contains(n.refusals[count-1], text) {
-		t.Fatalf("the refused node got %q, want %d times %q", n.refusals, count, text)
+	if len(n.rejections) != count || !strings.Contains(n.rejections[count-1], text) {
+		t.Fatalf("the refused node got %q, want %d times %q", n.rejections, count, text)
 	}
 }
 
-func TestANodeThatDidNotHearItsRefusalIsToldAgain(t *testing.T) {
+func TestANodeThatDidNotHearItsRejectionIsToldAgain(t *testing.T) {
 	w := trio(t)
 	stranger := w.start(worker3, cluster.Worker)
 	stranger.clusterID, stranger.deaf = "foreign", true
@@ -177,24 +177,24 @@ func TestANodeThatDidNotHearItsRefusalIsToldAgain(t *testing.T) {
 	for range 2 {
 		wantCode(t, r.Recruit(context.Background(), worker3), "other_cluster")
 	}
-	stranger.wantRefusals(t, 1, "belongs to cluster foreign")
+	stranger.wantRejections(t, 1, "belongs to cluster foreign")
 	stranger.clusterID = "another"
 	wantCode(t, r.Recruit(context.Background(), worker3), "other_cluster")
-	stranger.wantRefusals(t, 2, "belongs to cluster another")
+	stranger.wantRejections(t, 2, "belongs to cluster another")
 }
 
-func TestANodeThatCanOnlyNotBeTakenInNowIsNotRefused(t *testing.T) {
+func TestANodeThatCanOnlyNotBeTakenInNowIsNotRejected(t *testing.T) {
 	w := trio(t)
 	waiting := w.start(worker3, cluster.Worker)
 	if err := w.nodes[worker1].recruiter.Recruit(context.Background(), worker3); !errors.Is(err, outbound.ErrNotProposed) {
 		t.Fatalf("Recruit by a follower = %v, want ErrNotProposed", err)
 	}
-	if len(waiting.refusals) != 0 {
-		t.Fatalf("the waiting node got %q", waiting.refusals)
+	if len(waiting.rejections) != 0 {
+		t.Fatalf("the waiting node got %q", waiting.rejections)
 	}
 }
 
-func TestAFounderRefusesARepeatedNodeID(t *testing.T) {
+func TestAFounderRejectsARepeatedNodeID(t *testing.T) {
 	w := newWorld(t)
 	n := w.start(control, cluster.Control, worker1, "elsewhere:1")
 	first := w.start(worker1, cluster.Worker)
@@ -210,9 +210,9 @@ func TestAFounderRefusesARepeatedNodeID(t *testing.T) {
 			t.Fatalf("Round = %v, %v, want the refusal", state, err)
 		}
 	}
-	impostor.wantRefusals(t, 1, "NODE_ID worker-1 at elsewhere:1 belongs to the living node at worker-1:1")
-	if len(first.refusals) != 0 {
-		t.Fatalf("the first worker-1 got %q", first.refusals)
+	impostor.wantRejections(t, 1, "NODE_ID worker-1 at elsewhere:1 belongs to the living node at worker-1:1")
+	if len(first.rejections) != 0 {
+		t.Fatalf("the first worker-1 got %q", first.rejections)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestAWorkerOfAnotherClusterIsNamed(t *testing.T) {
 	}
 }
 
-func TestReportsOfStrangersAreRefused(t *testing.T) {
+func TestReportsOfStrangersAreRejected(t *testing.T) {
 	w := trio(t)
 	d := w.nodes[control].balancer
 	for name, tc := range map[string]struct {

@@ -182,8 +182,8 @@ func outcomeOf(err error) []byte {
 	return fmt.Appendf(nil, `{"format":1,"kind":%d,"code":%q}`, f.Kind(), f.Code())
 }
 
-// TestARefusedMoveKeepsNoOtherWaiting has the first move of each round refused.
-func TestARefusedMoveKeepsNoOtherWaiting(t *testing.T) {
+// TestARejectedMoveKeepsNoOtherWaiting has the first move of each round refused.
+func TestARejectedMoveKeepsNoOtherWaiting(t *testing.T) {
 	s := draining(t)
 	proposer := outboundmock.NewMockMetaGroup(gomock.NewController(t))
 	d, _ := newBalancer(t, s, proposer)
@@ -270,14 +270,14 @@ func TestANodeThatCouldNotStartHereIsNoMember(t *testing.T) {
 	if wantCode(t, err, "cluster_mismatch"); err == nil || !strings.Contains(fault.From(err).Message(), want) {
 		t.Errorf("AddNode=%v, want %q", err, want)
 	}
-	n.wantRefusals(t, 1, want)
+	n.wantRejections(t, 1, want)
 	wantCode(t, w.nodes[control].recruiter.Recruit(t.Context(), worker3), "cluster_mismatch")
 	if _, member := w.newest().Node(n.node().ID()); member || n.clusterID != "" {
 		t.Error("the node was taken in")
 	}
 }
 
-func TestAFounderRefusesANodeThatCouldNotStart(t *testing.T) {
+func TestAFounderRejectsANodeThatCouldNotStart(t *testing.T) {
 	w := newWorld(t)
 	c := w.start(control, cluster.Control, worker1)
 	n := w.start(worker1, cluster.Worker)
@@ -287,7 +287,7 @@ func TestAFounderRefusesANodeThatCouldNotStart(t *testing.T) {
 	if state != nil || err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("founded %v, %v, want %q", state, err, want)
 	}
-	n.wantRefusals(t, 1, want)
+	n.wantRejections(t, 1, want)
 }
 
 // TestARepairThatDoesNotEndIsTold has a node die that no other can stand in for.

@@ -74,7 +74,7 @@ type paperNode struct {
 	recruiter   *join.Recruiter
 	admin       *admin.Service
 	problems    []string
-	refusals    []string       // the reasons why it is not taken in
+	rejections  []string       // the reasons why it is not taken in
 	wakeups     chan time.Time // what After returns
 	unreached   bool           // others cannot open links to it, as they reported
 	walled      bool           // others cannot open links to it
@@ -489,12 +489,12 @@ func (n *paperNode) Adopt(_ context.Context, address string, a outbound.Adoption
 	return nil
 }
 
-func (n *paperNode) Refuse(_ context.Context, address, reason string) error {
+func (n *paperNode) Reject(_ context.Context, address, reason string) error {
 	peer := n.w.nodes[address]
 	if peer.deaf {
 		return fault.New(fault.Timeout, "timeout", "does not listen")
 	}
-	peer.refusals = append(peer.refusals, n.name+": "+reason)
+	peer.rejections = append(peer.rejections, n.name+": "+reason)
 	return nil
 }
 

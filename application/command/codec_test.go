@@ -161,7 +161,7 @@ func outcomes() []command.Outcome {
 		{Verdict: command.KeyExpired},
 		{Verdict: command.Absent},
 		{Verdict: command.KeyHeld, Key: finished, Home: 300},
-		{Verdict: command.SeriesRefused, Missing: []uint32{0, 1, 300}},
+		{Verdict: command.SeriesRejected, Missing: []uint32{0, 1, 300}},
 		{Verdict: command.KeyKnown, Key: finished, Missing: []uint32{7}},
 		{Verdict: command.Deleted, Samples: 300},
 	}
@@ -403,8 +403,8 @@ func anyValue() *rapid.Generator[float64] {
 	)
 }
 
-// TestEveryCutIsRefused cuts each golden vector short at every byte, and lengthens it by one.
-func TestEveryCutIsRefused(t *testing.T) {
+// TestEveryCutIsRejected cuts each golden vector short at every byte, and lengthens it by one.
+func TestEveryCutIsRejected(t *testing.T) {
 	names, data := vectors()
 	for i, whole := range data {
 		for n := range len(whole) {
@@ -453,8 +453,8 @@ func decodeAny(name string, data []byte) error {
 	return err
 }
 
-// TestHostileCommandsAreRefused are commands that are whole but say what cannot be.
-func TestHostileCommandsAreRefused(t *testing.T) {
+// TestHostileCommandsAreRejected are commands that are whole but say what cannot be.
+func TestHostileCommandsAreRejected(t *testing.T) {
 	f := func(what string, data ...byte) {
 		t.Helper()
 		if err := decodeAny("command", data); !errors.Is(err, command.ErrMalformed) {
@@ -486,8 +486,8 @@ func TestHostileCommandsAreRefused(t *testing.T) {
 	f("finish of number 0", append([]byte{2, 4, 1, 1, 0}, make([]byte, 18)...)...)
 }
 
-// TestHostileWritesAreRefused are what version 2 does not allow.
-func TestHostileWritesAreRefused(t *testing.T) {
+// TestHostileWritesAreRejected are what version 2 does not allow.
+func TestHostileWritesAreRejected(t *testing.T) {
 	f := func(what string, body ...byte) {
 		t.Helper()
 		if err := decodeAny("command", append([]byte{2, 2, 1, 1, 0}, body...)); !errors.Is(err, command.ErrMalformed) {
@@ -535,7 +535,7 @@ func TestVerdictsHaveFaults(t *testing.T) {
 		}
 	}
 	f(command.SeriesLimit, fault.Unprocessable, "series_limit")
-	f(command.SeriesRefused, fault.Unprocessable, "series_limit")
+	f(command.SeriesRejected, fault.Unprocessable, "series_limit")
 	f(command.SeriesRemoved, fault.Unavailable, "series_removed")
 	f(command.Expired, fault.Unprocessable, "timestamp_expired")
 	f(command.KeyReused, fault.Unprocessable, "idempotency_key_reused")

@@ -53,14 +53,14 @@ const (
 	Expired Verdict = 25
 	// SeriesRemoved refuses the number of a series that was removed. The gateway proposes the same command with keys.
 	SeriesRemoved Verdict = 26
-	// SeriesRefused is SeriesLimit with the series that do not fit.
-	SeriesRefused Verdict = 27
+	// SeriesRejected is SeriesLimit with the series that do not fit.
+	SeriesRejected Verdict = 27
 )
 
 // fullRetryAfter is the advised pause when sessions or keys must expire first.
 const fullRetryAfter = time.Minute
 
-var refusals = map[Verdict]*fault.Error{
+var rejections = map[Verdict]*fault.Error{
 	Malformed:        fault.New(fault.Internal, "malformed_command", "a replica does not understand the command"),
 	SessionUnknown:   fault.New(fault.Unavailable, "session_unknown", "the gateway's session with the shard has expired; try again"),
 	SequenceResolved: fault.New(fault.Internal, "sequence_resolved", "the command came after its gateway had given it up"),
@@ -88,10 +88,10 @@ func (v Verdict) Fault() *fault.Error {
 	switch v {
 	case Applied, Duplicate, Registered, KeyKnown, Absent, KeyHeld, Deleted:
 		return nil
-	case SeriesRefused:
-		return refusals[SeriesLimit]
+	case SeriesRejected:
+		return rejections[SeriesLimit]
 	default:
-		if err, ok := refusals[v]; ok {
+		if err, ok := rejections[v]; ok {
 			return err
 		}
 		return errVerdict
@@ -119,7 +119,7 @@ type Outcome struct {
 	Key     KeyRecord // of KeyKnown and KeyHeld
 	Home    shard.ID  // of KeyHeld: the shard that has the record
 	Samples uint64    // of Deleted
-	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRefused do not fit. Those of
+	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRejected do not fit. Those of
 	// KeyKnown are not in the shard: they were refused when the write was applied.
 	Missing []uint32
 }
@@ -137,7 +137,7 @@ const outcomeVersion = 1
 //	  stored+1, 0 if open           uvarint
 //	  home                          uvarint, only of KeyHeld
 //	Deleted: samples                uvarint
-//	KeyKnown, SeriesRefused: missing   uvarint count, then each as uvarint difference to the one before
+//	KeyKnown, SeriesRejected: missing   uvarint count, then each as uvarint difference to the one before
 func AppendOutcome(dst []byte, o Outcome) []byte {
 	dst = append(dst, outcomeVersion, byte(o.Verdict))
 	switch o.Verdict {
@@ -164,7 +164,7 @@ func AppendOutcome(dst []byte, o Outcome) []byte {
 	return dst
 }
 
-func (v Verdict) namesSeries() bool { return v == KeyKnown || v == SeriesRefused }
+func (v Verdict) namesSeries() bool { return v == KeyKnown || v == SeriesRejected }
 
 func appendMissing(dst []byte, missing []uint32) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(missing)))

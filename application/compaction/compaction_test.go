@@ -509,18 +509,18 @@ func TestFlushOnRequestEnds(t *testing.T) {
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}
-		refused := 0
+		rejected := 0
 		for range more {
 			err := <-results
 			if err == nil {
 				t.Fatal("a flush that was cut off succeeded")
 			}
 			if fault.KindOf(err) == fault.Exhausted {
-				refused++
+				rejected++
 			}
 		}
-		if refused == 0 || refused == more {
-			t.Errorf("%d of %d flushes were refused, want some", refused, more)
+		if rejected == 0 || rejected == more {
+			t.Errorf("%d of %d flushes were refused, want some", rejected, more)
 		}
 		if err := r.Flush(ctx); err == nil {
 			t.Fatal("a flush succeeded after the end")

@@ -48,8 +48,8 @@ type Node struct {
 type Surroundings interface {
 	// Cluster returns the cluster's id.
 	Cluster() string
-	// Refusal returns the reason why the cluster no longer accepts this node as a member, or "".
-	Refusal() string
+	// Rejection returns the reason why the cluster no longer accepts this node as a member, or "".
+	Rejection() string
 	// Impeded returns the shards that cannot be read or written through this node, ascending, given
 	// the status of its own replicas.
 	Impeded(own []outbound.ShardStatus) []shard.ID
@@ -150,11 +150,11 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	waiting, around := r.mu.waiting, r.mu.around
 	h.Problems = slices.Clone(r.mu.problems)
 	r.mu.Unlock()
-	refusal, count, bypassed := "", len(statuses), false
+	rejection, count, bypassed := "", len(statuses), false
 	if around != nil {
 		count = around.ShardCount()
 		h.Problems = append(h.Problems, overdue(around)...)
-		refusal, bypassed = around.Refusal(), around.Bypassed()
+		rejection, bypassed = around.Rejection(), around.Bypassed()
 		h.Cluster, h.UnderReplicated = around.Cluster(), len(around.UnderReplicated())
 		for _, id := range around.Impeded(statuses) {
 			h.Impeded = append(h.Impeded, uint32(id))
@@ -169,7 +169,7 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	if len(h.Impeded) == 0 {
 		r.phase.CompareAndSwap(phaseElecting, phaseServing)
 	}
-	h.Refuses = len(h.Impeded) > 0 || refusal != "" || slices.ContainsFunc(h.Problems, func(p inbound.Problem) bool { return p.Refuses })
+	h.Rejects = len(h.Impeded) > 0 || rejection != "" || slices.ContainsFunc(h.Problems, func(p inbound.Problem) bool { return p.Rejects })
 	switch phase := r.phase.Load(); {
 	case phase == phaseStopping:
 		h.Status, h.Message = inbound.Stopping, r.node.ID+" is stopping"
@@ -180,8 +180,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	case phase == phaseElecting:
 		h.Status = inbound.Starting
 		h.Message = fmt.Sprintf("%s is starting: %s without a leader yet", r.node.ID, shardList(h.Impeded))
-	case refusal != "":
-		h.Status, h.Message = inbound.Degraded, r.node.ID+" is not a member of its cluster any more: "+refusal
+	case rejection != "":
+		h.Status, h.Message = inbound.Degraded, r.node.ID+" is not a member of its cluster any more: "+rejection
 	case len(h.Impeded) > 0:
 		h.Status = inbound.Degraded
 		h.Message = fmt.Sprintf("%s cannot serve reads or writes of %s: no leader is known or reached", r.node.ID, shardList(h.Impeded))
@@ -192,12 +192,12 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 		h.Status, h.Message = inbound.Healthy, r.node.ID+" is operational"
 	}
 	serving := h.Status == inbound.Healthy || h.Status == inbound.Degraded
-	h.Refuses = h.Refuses || !serving
-	h.Ready = serving && refusal == "" && !bypassed && (len(h.Impeded) < count || count == 0)
+	h.Rejects = h.Rejects || !serving
+	h.Ready = serving && rejection == "" && !bypassed && (len(h.Impeded) < count || count == 0)
 	return h
 }
 
-func isWrong(p inbound.Problem) bool { return !p.Notice }
+func isWrong(p inbound.Problem) bool { return !p.Notification }
 
 // overdue returns the problem of a repair that does not end.
 func overdue(around Surroundings) []inbound.Problem {

@@ -85,7 +85,7 @@ func TestLife(t *testing.T) {
 		want := inbound.Health{
 			Status: step.status, Message: step.message, NodeID: "worker-1", Role: "worker",
 			Shards: len(step.shards), Impeded: step.impeded,
-			Ready: serving && len(step.impeded) < len(step.shards), Refuses: step.status != inbound.Healthy,
+			Ready: serving && len(step.impeded) < len(step.shards), Rejects: step.status != inbound.Healthy,
 		}
 		if diff := cmp.Diff(want, r.Health(t.Context())); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", step.name, diff)
@@ -95,14 +95,14 @@ func TestLife(t *testing.T) {
 
 // around is a cluster of which two shards elsewhere lack replicas, one of them a majority.
 type around struct {
-	refusal  string
-	overdue  []shard.ID
-	bypassed bool
+	rejection string
+	overdue   []shard.ID
+	bypassed  bool
 }
 
 func (around) Cluster() string { return "c1" }
 
-func (a around) Refusal() string { return a.refusal }
+func (a around) Rejection() string { return a.rejection }
 
 func (around) Impeded(own []outbound.ShardStatus) []shard.ID {
 	if len(own) > 0 {
@@ -165,7 +165,7 @@ func TestAMemberOfACluster(t *testing.T) {
 	check := func(want inbound.Health) {
 		t.Helper()
 		want.NodeID, want.Role, want.Shards = "worker-1", "worker", len(now)
-		want.Refuses = want.Status != inbound.Healthy
+		want.Rejects = want.Status != inbound.Healthy
 		if diff := cmp.Diff(want, r.Health(t.Context())); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
@@ -187,7 +187,7 @@ func TestAMemberOfACluster(t *testing.T) {
 		Status: inbound.Degraded, Message: "worker-1 cannot serve reads or writes of shard 7: no leader is known or reached",
 		Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2,
 	})
-	r.Joined(around{refusal: "the cluster has no node worker-1"})
+	r.Joined(around{rejection: "the cluster has no node worker-1"})
 	check(inbound.Health{
 		Status: inbound.Degraded, Message: "worker-1 is not a member of its cluster any more: the cluster has no node worker-1",
 		Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2,
@@ -204,7 +204,7 @@ func TestAnOverdueRepairIsTold(t *testing.T) {
 	r.Opened()
 	r.Joined(around{overdue: []shard.ID{6, 7}})
 	h := r.Health(t.Context())
-	if h.Status != inbound.Degraded || h.Refuses || !h.Ready {
+	if h.Status != inbound.Degraded || h.Rejects || !h.Ready {
 		t.Errorf("health %+v, want a degraded node that serves", h)
 	}
 	if len(h.Problems) != 1 {
@@ -228,7 +228,7 @@ func (f *findings) set(code, text string) {
 }
 
 func (f *findings) check(code string, after time.Duration) health.Check {
-	return health.Check{Code: code, After: after, Refuses: code == "full", Notice: code == "odd", Find: func() string {
+	return health.Check{Code: code, After: after, Rejects: code == "full", Notification: code == "odd", Find: func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return f.texts[code]
@@ -251,7 +251,7 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 				log = append(log, fmt.Sprint(p.Code, " ", p.Message, " ", over))
 			})
 		}()
-		look := func(refuses bool, codes ...string) {
+		look := func(rejects bool, codes ...string) {
 			t.Helper()
 			time.Sleep(1500 * time.Millisecond)
 			synctest.Wait()
@@ -260,8 +260,8 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 			for _, p := range h.Problems {
 				got = append(got, p.Code)
 			}
-			if !slices.Equal(got, codes) || h.Refuses != refuses {
-				t.Errorf("problems %v, refuses %v, want %v, %v", got, h.Refuses, codes, refuses)
+			if !slices.Equal(got, codes) || h.Rejects != rejects {
+				t.Errorf("problems %v, refuses %v, want %v, %v", got, h.Rejects, codes, rejects)
 			}
 		}
 		look(false)

@@ -196,7 +196,7 @@ func MemtableFull(used, limit int64) string {
 
 // SeriesOfMetric judges the metric with most series in a shard.
 func SeriesOfMetric(name metric.Metric, in shard.ID, series, limit int) string {
-	when := refusal(series, limit)
+	when := rejection(series, limit)
 	if when == "" {
 		return ""
 	}
@@ -206,15 +206,15 @@ func SeriesOfMetric(name metric.Metric, in shard.ID, series, limit int) string {
 
 // SeriesOfShard judges the shard with most series.
 func SeriesOfShard(id shard.ID, series, limit int) string {
-	when := refusal(series, limit)
+	when := rejection(series, limit)
 	if when == "" {
 		return ""
 	}
 	return fmt.Sprintf("new series %s: shard %v has %d; GET /series/top shows who has most; delete metrics, or send tags with fewer different values", when, id, series)
 }
 
-// refusal says whether something is refused because there are so many of it, or will be soon.
-func refusal(count, limit int) string {
+// rejection says whether something is refused because there are so many of it, or will be soon.
+func rejection(count, limit int) string {
 	switch {
 	case count >= limit:
 		return "are refused"

@@ -13,10 +13,10 @@ const watchInterval = time.Second
 
 // Check finds one lasting condition that needs an operator's attention.
 type Check struct {
-	Code    string        // of the problem
-	Refuses bool          // requests are refused while it lasts
-	Notice  bool          // it may be as somebody wants it
-	After   time.Duration // how long it must last before it is a problem
+	Code         string        // of the problem
+	Rejects      bool          // requests are refused while it lasts
+	Notification bool          // it may be as somebody wants it
+	After        time.Duration // how long it must last before it is a problem
 	// Find returns at once what is wrong and what to do, or "".
 	Find func() string
 }
@@ -43,7 +43,7 @@ func (r *Reporter) Watch(ctx context.Context, timer outbound.Timer, checks []Che
 			if now-found[c.Code] < c.After {
 				continue
 			}
-			if p, begins := r.raise(inbound.Problem{Code: c.Code, Message: message, Refuses: c.Refuses, Notice: c.Notice}); begins {
+			if p, begins := r.raise(inbound.Problem{Code: c.Code, Message: message, Rejects: c.Rejects, Notification: c.Notification}); begins {
 				changed(p, false)
 			}
 		}

@@ -50,7 +50,7 @@ func (stub) After(d time.Duration) <-chan time.Time                  { return ti
 // numbers is storage that knows every series.
 type numbers struct{ outbound.ShardWriter }
 
-func (numbers) SeriesEra(id shard.ID) uint32 { return uint32(id) + 1 }
+func (numbers) SeriesEpoch(id shard.ID) uint32 { return uint32(id) + 1 }
 func (numbers) NumberSeries(id shard.ID, keys []string, into []uint32) uint32 {
 	for i, key := range keys {
 		into[i] = uint32(xxhash.Sum64String(key)%100_000) + 1

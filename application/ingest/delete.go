@@ -67,8 +67,8 @@ func (r *Recorder) proposeOutside(ctx context.Context, id shard.ID, encoded []by
 	if err != nil {
 		return fmt.Errorf("read the outcome of shard %v: %w", id, err)
 	}
-	if refusal := outcome.Verdict.Fault(); refusal != nil {
-		return refusal
+	if rejection := outcome.Verdict.Fault(); rejection != nil {
+		return rejection
 	}
 	return nil
 }

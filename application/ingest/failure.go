@@ -80,7 +80,7 @@ func (w *Write) storeFailure() error {
 			}
 		case unknown:
 			unknownSamples += t.samples
-		case refused:
+		case rejected:
 			notStored += t.samples
 		case pending: // was not started
 			notStored += t.samples

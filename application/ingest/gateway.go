@@ -174,10 +174,10 @@ func (s *stepper) failed(t *Task, err error) {
 	fate := fateOf(err)
 	s.noteFailure(t, err)
 	switch {
-	case fate == fateRefused && t.inDoubt:
+	case fate == fateRejected && t.inDoubt:
 		s.finish(t, unknown)
-	case fate == fateRefused:
-		s.finish(t, refused)
+	case fate == fateRejected:
+		s.finish(t, rejected)
 	default:
 		t.inDoubt = t.inDoubt || fate == fateInDoubt && t.state == proposing
 		t.write.escaped = t.write.escaped || fate == fateInDoubt
@@ -197,7 +197,7 @@ func (s *stepper) registered(t *Task, o command.Outcome) {
 		s.pause(t)
 	default:
 		t.failure, l.failure = o.Verdict.Fault(), o.Verdict.Fault()
-		s.finish(t, refused)
+		s.finish(t, rejected)
 	}
 }
 
@@ -208,19 +208,19 @@ func (s *stepper) answered(t *Task, o command.Outcome) {
 		return
 	}
 	t.outcome = o
-	switch refusal := o.Verdict.Fault(); {
-	case o.Verdict == command.SeriesRefused && (s.makeRoom(t) || s.reduce(t, o.Missing)),
+	switch rejection := o.Verdict.Fault(); {
+	case o.Verdict == command.SeriesRejected && (s.makeRoom(t) || s.reduce(t, o.Missing)),
 		o.Verdict == command.SeriesLimit && s.repeat(t),
 		o.Verdict == command.SeriesRemoved && s.renameSeries(t):
-	case refusal == nil:
+	case rejection == nil:
 		s.finish(t, succeeded)
 	case o.Verdict == command.SequenceResolved || o.Verdict == command.SequenceAhead:
 		// The shard has forgotten a sequence whose outcome is still awaited, so nobody knows it any more.
-		t.failure = refusal
+		t.failure = rejection
 		s.finish(t, unknown)
 	default:
-		t.failure = refusal
-		s.finish(t, refused)
+		t.failure = rejection
+		s.finish(t, rejected)
 	}
 }
 

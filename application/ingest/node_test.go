@@ -165,7 +165,7 @@ func (n *node) Retain(_ context.Context, id shard.ID, c metric.Cutoffs) error {
 	return nil
 }
 
-func (n *node) SeriesEra(shard.ID) uint32 { return 1 }
+func (n *node) SeriesEpoch(shard.ID) uint32 { return 1 }
 
 func (n *node) RemoveEmptySeries(context.Context, shard.ID) (int, error) {
 	n.mu.Lock()

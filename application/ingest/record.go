@@ -169,7 +169,7 @@ func check(req inbound.RecordRequest) error {
 	if req.Idempotency == nil {
 		return nil
 	}
-	if req.Refusals != nil {
+	if req.Rejections != nil {
 		return errKeyedPart
 	}
 	if n := len(req.Idempotency.Key); n == 0 || n > inbound.IdempotencyKeyBytesMax {

@@ -52,36 +52,36 @@ func TestEqualSeriesFromDifferentHandlesAreOne(t *testing.T) {
 	n.wantSamples(t, batch, 1)
 }
 
-// catalogue knows series by number, as storage does.
-type catalogue struct {
+// catalog knows series by number, as storage does.
+type catalog struct {
 	outbound.ShardWriter
 	mu      sync.Mutex
-	era     uint32
+	epoch   uint32
 	numbers map[string]uint32
 	asked   int
 }
 
-func (c *catalogue) SeriesEra(shard.ID) uint32 {
+func (c *catalog) SeriesEpoch(shard.ID) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.era
+	return c.epoch
 }
 
-func (c *catalogue) NumberSeries(_ shard.ID, keys []string, numbers []uint32) uint32 {
+func (c *catalog) NumberSeries(_ shard.ID, keys []string, numbers []uint32) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, key := range keys {
 		c.asked++
 		numbers[i] = c.numbers[key]
 	}
-	return c.era
+	return c.epoch
 }
 
 // TestSeriesAreToldByNumber: commands identify what the node has applied by number, which is looked up once a handle and
 // era if there is one; samples of a series stand together in the order in which they came, whatever their handles.
 func TestSeriesAreToldByNumber(t *testing.T) {
 	n := newNode(t, 1)
-	known := &catalogue{era: 1, numbers: map[string]uint32{}}
+	known := &catalog{epoch: 1, numbers: map[string]uint32{}}
 	options := n.options()
 	options.Series = known
 	recorder := ingest.New(options)
@@ -114,9 +114,9 @@ func TestSeriesAreToldByNumber(t *testing.T) {
 	known.numbers[keys[0]], known.numbers[keys[2]] = 7, 9
 	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 5)
 	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 2)
-	known.era, known.numbers = 2, map[string]uint32{keys[1]: 1}
+	known.epoch, known.numbers = 2, map[string]uint32{keys[1]: 1}
 	record([]string{keys[0], "", keys[2]}, []uint32{0, 1, 0}, 5)
-	known.era = 0
+	known.epoch = 0
 	record(keys, nil, 0)
 }
 
@@ -149,7 +149,7 @@ type numbererFunc struct {
 	number func() uint32
 }
 
-func (f numbererFunc) SeriesEra(shard.ID) uint32 { return 1 }
+func (f numbererFunc) SeriesEpoch(shard.ID) uint32 { return 1 }
 func (f numbererFunc) NumberSeries(_ shard.ID, _ []string, numbers []uint32) uint32 {
 	numbers[0] = f.number()
 	return 1
@@ -215,7 +215,7 @@ func TestRequestsAreChecked(t *testing.T) {
 	f(inbound.RecordRequest{Observations: one, Idempotency: &inbound.Idempotency{Key: long}}, fault.Invalid, "invalid_argument")
 }
 
-func TestGateRefuses(t *testing.T) {
+func TestGateRejects(t *testing.T) {
 	ctrl := gomock.NewController(t)
 	n := newNode(t, 1)
 	full := fault.New(fault.DiskFull, "disk_full", "the disk is full")
@@ -361,13 +361,13 @@ func TestPartialWriteWithoutKey(t *testing.T) {
 	wantFault(t, err, fault.Unprocessable, "series_limit")
 }
 
-func TestDefiniteRefusalOfAProposal(t *testing.T) {
+func TestDefiniteRejectionOfAProposal(t *testing.T) {
 	n := newNode(t, 1)
-	refusal := fault.New(fault.TooLarge, "command_too_large", "too large")
-	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return refusal })
+	rejection := fault.New(fault.TooLarge, "command_too_large", "too large")
+	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return rejection })
 	_, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 3)})
-	if !errors.Is(err, refusal) {
-		t.Fatalf("Record=%v, want %v", err, refusal)
+	if !errors.Is(err, rejection) {
+		t.Fatalf("Record=%v, want %v", err, rejection)
 	}
 	wantFault(t, err, fault.TooLarge, "command_too_large")
 }

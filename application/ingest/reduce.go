@@ -159,24 +159,24 @@ func (t *Task) lost() (lost int) {
 	if t.result != succeeded || t.reduction.lost == 0 && len(t.outcome.Missing) == 0 {
 		return 0
 	}
-	refused := t.refusedSeries()
+	rejected := t.rejectedSeries()
 	for _, key := range t.columns().Series {
-		if refused[key] {
+		if rejected[key] {
 			lost++
 		}
 	}
 	return lost
 }
 
-// refusedSeries returns for each series in the keys of the task's part whether it was refused because of a limit.
-func (t *Task) refusedSeries() []bool {
-	refused := make([]bool, len(t.columns().Keys))
+// rejectedSeries returns for each series in the keys of the task's part whether it was refused because of a limit.
+func (t *Task) rejectedSeries() []bool {
+	rejected := make([]bool, len(t.columns().Keys))
 	if left := t.reduction.left; left != nil || t.result != succeeded {
-		for i := range refused {
-			refused[i] = true
+		for i := range rejected {
+			rejected[i] = true
 		}
 		for _, key := range left {
-			refused[key] = t.result != succeeded
+			rejected[key] = t.result != succeeded
 		}
 	}
 	// An earlier attempt with the same Idempotency-Key may have lost some, too.
@@ -185,46 +185,46 @@ func (t *Task) refusedSeries() []bool {
 			key = t.reduction.left[key]
 		}
 		if t.result == succeeded {
-			refused[key] = true
+			rejected[key] = true
 		}
 	}
-	return refused
+	return rejected
 }
 
 // isFull reports whether none of the task's series fit into the shard.
 func (t *Task) isFull() bool {
-	return t.result == refused && t.outcome.Verdict == command.SeriesRefused && t.reduction.count < reductionsMax
+	return t.result == rejected && t.outcome.Verdict == command.SeriesRejected && t.reduction.count < reductionsMax
 }
 
-// noteRefusals adds the samples of refused series to the request's refusals, and returns how many there are.
-func (w *Write) noteRefusals() int {
+// noteRejections adds the samples of refused series to the request's refusals, and returns how many there are.
+func (w *Write) noteRejections() int {
 	s := &w.splitter
-	var refused []bool // by entry; nil while there is none
+	var rejected []bool // by entry; nil while there is none
 	for i := range w.stores {
 		t := &w.stores[i]
 		if t.lost() == 0 && !t.isFull() {
 			continue
 		}
-		if refused == nil {
-			refused = make([]bool, len(s.entries))
+		if rejected == nil {
+			rejected = make([]bool, len(s.entries))
 		}
-		keys := t.refusedSeries()
+		keys := t.rejectedSeries()
 		for e := range s.entries {
 			if s.entries[e].part == t.part {
-				refused[e], keys = keys[0], keys[1:]
+				rejected[e], keys = keys[0], keys[1:]
 			}
 		}
 	}
-	if refused == nil {
+	if rejected == nil {
 		return 0
 	}
 	var indexes []int
 	for i := range w.request.Observations {
-		if refused[s.entryOf[i]] {
+		if rejected[s.entryOf[i]] {
 			indexes = append(indexes, i)
 		}
 	}
-	w.request.Refusals.Note(command.SeriesLimit.Fault(), indexes...)
+	w.request.Rejections.Note(command.SeriesLimit.Fault(), indexes...)
 	return len(indexes)
 }
 

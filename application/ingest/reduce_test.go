@@ -18,17 +18,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
-// refuseHosts makes the storage of n refuse new series of some hosts.
-func (n *node) refuseHosts(hosts ...string) {
+// rejectHosts makes the storage of n refuse new series of some hosts.
+func (n *node) rejectHosts(hosts ...string) {
 	n.mu.appends = func(_ shard.ID, keys []string) error {
-		var refused outbound.RefusedSeriesError
+		var rejected outbound.RejectedSeriesError
 		for i, key := range keys {
 			if slices.ContainsFunc(hosts, func(host string) bool { return strings.Contains(key, `"`+host+`"`) }) {
-				refused.Keys = append(refused.Keys, uint32(i))
+				rejected.Keys = append(rejected.Keys, uint32(i))
 			}
 		}
-		if len(refused.Keys) > 0 {
-			return errSeriesLimit.WithCause(&refused)
+		if len(rejected.Keys) > 0 {
+			return errSeriesLimit.WithCause(&rejected)
 		}
 		return nil
 	}
@@ -48,7 +48,7 @@ func TestKnownSeriesAtTheLimit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, 1)
 			batch := observations(t, 60)
-			n.refuseHosts("h3", "h8")
+			n.rejectHosts("h3", "h8")
 			writes := 0
 			n.onPropose(func(_ context.Context, _ shard.ID, data []byte, applied bool) error {
 				if h, _, _ := command.DecodeHeader(data); h.Kind != command.Write || !applied {
@@ -74,7 +74,7 @@ func TestKnownSeriesAtTheLimit(t *testing.T) {
 func TestRoomOfDeletedSeries(t *testing.T) {
 	n := newNode(t, 1)
 	batch := observations(t, 60)
-	n.refuseHosts("h3", "h8")
+	n.rejectHosts("h3", "h8")
 	n.mu.removed = func() { n.mu.appends = nil }
 	if reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil || reply.Stored != len(batch) {
 		t.Fatalf("Record=%+v, %v", reply, err)
@@ -86,7 +86,7 @@ func TestRoomOfDeletedSeries(t *testing.T) {
 func TestRetryOfAReducedWrite(t *testing.T) {
 	n := newNode(t, 1)
 	batch := observations(t, 40)
-	n.refuseHosts("h3")
+	n.rejectHosts("h3")
 	req := inbound.RecordRequest{Observations: batch, Idempotency: &inbound.Idempotency{Key: "k"}}
 	for range 3 {
 		_, err := n.recorder.Record(t.Context(), req)
@@ -100,7 +100,7 @@ func TestRemovedSeriesAreNamedByKey(t *testing.T) {
 	n := newNode(t, 2)
 	given := uint32(0)
 	numbers := outboundmock.NewMockShardWriter(gomock.NewController(t))
-	numbers.EXPECT().SeriesEra(gomock.Any()).Return(uint32(1)).AnyTimes()
+	numbers.EXPECT().SeriesEpoch(gomock.Any()).Return(uint32(1)).AnyTimes()
 	numbers.EXPECT().NumberSeries(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(func(_ shard.ID, _ []string, numbers []uint32) uint32 {
 		given++
 		numbers[0] = given
@@ -122,26 +122,26 @@ func TestRemovedSeriesAreNamedByKey(t *testing.T) {
 	n.wantSamples(t, batch, 1)
 }
 
-// TestRefusalsAreNoted writes samples of which some can never be stored, where the client wants all others stored.
-func TestRefusalsAreNoted(t *testing.T) {
+// TestRejectionsAreNoted writes samples of which some can never be stored, where the client wants all others stored.
+func TestRejectionsAreNoted(t *testing.T) {
 	for name, hosts := range map[string][]string{"some": {"h3", "h8"}, "all": hostsOf(observations(t, 60))} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, 3)
 			batch := observations(t, 60)
-			n.refuseHosts(hosts...)
-			req := inbound.RecordRequest{Observations: batch, Refusals: &inbound.Refusals{}}
+			n.rejectHosts(hosts...)
+			req := inbound.RecordRequest{Observations: batch, Rejections: &inbound.Rejections{}}
 			reply, err := n.recorder.Record(t.Context(), req)
 			left := without(batch, hosts...)
-			if err != nil || reply.Stored != len(left) || len(req.Refusals.Observations) != len(batch)-len(left) {
-				t.Fatalf("Record=%+v, %v, refused %v", reply, err, req.Refusals)
+			if err != nil || reply.Stored != len(left) || len(req.Rejections.Observations) != len(batch)-len(left) {
+				t.Fatalf("Record=%+v, %v, refused %v", reply, err, req.Rejections)
 			}
-			for _, i := range req.Refusals.Observations {
+			for _, i := range req.Rejections.Observations {
 				if host, _ := batch[i].Series().Tags().Get("host"); !slices.Contains(hosts, host) {
 					t.Errorf("sample %d of %s is noted as refused", i, host)
 				}
 			}
-			if fault.From(req.Refusals.First).Code() != "series_limit" {
-				t.Errorf("the reason is %v", req.Refusals.First)
+			if fault.From(req.Rejections.First).Code() != "series_limit" {
+				t.Errorf("the reason is %v", req.Rejections.First)
 			}
 			n.wantSamples(t, left, 1)
 		})

@@ -75,8 +75,8 @@ func (n *node) apart(t *testing.T) (a, b metric.Observation) {
 	return a, b
 }
 
-// TestAnotherBodyForAnotherShardIsRefused: whichever shards the samples belong to, a key is for one request.
-func TestAnotherBodyForAnotherShardIsRefused(t *testing.T) {
+// TestAnotherBodyForAnotherShardIsRejected: whichever shards the samples belong to, a key is for one request.
+func TestAnotherBodyForAnotherShardIsRejected(t *testing.T) {
 	n := newNode(t, 8)
 	a, b := n.apart(t)
 	if _, err := n.recorder.Record(t.Context(), keyed("k", 1, a)); err != nil {

@@ -173,13 +173,13 @@ func TestDoubtBesideOtherShards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 4)
 		batch := observations(t, 50)
-		lost, refused := n.shards.Of(batch[0].Series()), n.shards.Of(batch[5].Series())
+		lost, rejected := n.shards.Of(batch[0].Series()), n.shards.Of(batch[5].Series())
 		inDoubt, not := 0, 0
 		for _, o := range batch {
 			switch n.shards.Of(o.Series()) {
 			case lost:
 				inDoubt++
-			case refused:
+			case rejected:
 				not++
 			}
 		}
@@ -190,7 +190,7 @@ func TestDoubtBesideOtherShards(t *testing.T) {
 			switch {
 			case kindOf(data) == command.Write && id == lost && applied:
 				return outbound.ErrAmbiguous
-			case kindOf(data) == command.Write && id == refused:
+			case kindOf(data) == command.Write && id == rejected:
 				return outbound.ErrNotProposed
 			}
 			return nil
@@ -199,8 +199,8 @@ func TestDoubtBesideOtherShards(t *testing.T) {
 		wantFault(t, err, fault.Unavailable, "write_timeout",
 			fault.Detail{Name: "stored", Value: len(batch) - inDoubt - not},
 			fault.Detail{Name: "not_stored", Value: not}, fault.Detail{Name: "unknown", Value: inDoubt})
-		if got := fmt.Sprint(fault.From(err).Details()); !strings.Contains(got, fmt.Sprint([]uint32{uint32(min(lost, refused)), uint32(max(lost, refused))})) {
-			t.Fatalf("details %v do not name shards %v and %v", got, lost, refused)
+		if got := fmt.Sprint(fault.From(err).Details()); !strings.Contains(got, fmt.Sprint([]uint32{uint32(min(lost, rejected)), uint32(max(lost, rejected))})) {
+			t.Fatalf("details %v do not name shards %v and %v", got, lost, rejected)
 		}
 	})
 }

@@ -32,8 +32,8 @@ type splitter struct {
 
 // ofShard is a splitter's state for a shard.
 type ofShard struct {
-	part uint32 // index of its part, plus one
-	era  uint32 // of the series numbers, once the shard has a part
+	part  uint32 // index of its part, plus one
+	epoch uint32 // of the series numbers, once the shard has a part
 }
 
 // entry is a series of the write.
@@ -221,7 +221,7 @@ func (s *splitter) partOf(id shard.ID, numberer outbound.ShardWriter) uint32 {
 		s.parts[len(s.parts)-1].shard = id
 		known.part = uint32(len(s.parts))
 		if numberer != nil {
-			known.era = numberer.SeriesEra(id)
+			known.epoch = numberer.SeriesEpoch(id)
 		}
 	}
 	return known.part - 1
@@ -230,25 +230,25 @@ func (s *splitter) partOf(id shard.ID, numberer outbound.ShardWriter) uint32 {
 // number returns the number of a series as outbound.Columns has it. If a memo is attached to the series, it caches the
 // result: the era in the upper half, the number in the lower half.
 func (s *splitter) number(id shard.ID, numberer outbound.ShardWriter, series metric.Series) uint32 {
-	era := s.ofShard[id].era
-	if era == 0 {
+	epoch := s.ofShard[id].epoch
+	if epoch == 0 {
 		return 0
 	}
 	memo, _ := series.Attached().(*inbound.SeriesMemo)
 	if memo != nil {
-		if known := memo.Load(); uint32(known>>32) == era {
+		if known := memo.Load(); uint32(known>>32) == epoch {
 			return uint32(known)
 		}
 	}
 	s.lookup.keys[0] = series.Key()
 	now := numberer.NumberSeries(id, s.lookup.keys[:], s.lookup.numbers[:])
 	s.lookup.keys[0] = ""
-	if now != era {
+	if now != epoch {
 		return 0
 	}
 	number := s.lookup.numbers[0]
 	if number > 0 && memo != nil {
-		memo.Store(uint64(era)<<32 | uint64(number))
+		memo.Store(uint64(epoch)<<32 | uint64(number))
 	}
 	return number
 }

@@ -56,7 +56,7 @@ type taskResult uint8
 const (
 	pending taskResult = iota
 	succeeded
-	refused // certainly not applied, now or later
+	rejected // certainly not applied, now or later
 	unknown
 )
 
@@ -83,9 +83,9 @@ func backoff(attempts int, random uint64) time.Duration {
 type proposalFate uint8
 
 const (
-	fateInDoubt proposalFate = iota // may be in the log
-	fateRetry                       // is not in the log; may be proposed again
-	fateRefused                     // is not in the log and never will be
+	fateInDoubt  proposalFate = iota // may be in the log
+	fateRetry                        // is not in the log; may be proposed again
+	fateRejected                     // is not in the log and never will be
 )
 
 func fateOf(err error) proposalFate {
@@ -99,7 +99,7 @@ func fateOf(err error) proposalFate {
 	case fault.Exhausted:
 		return fateRetry
 	case fault.Invalid, fault.TooLarge, fault.DiskFull, fault.Unprocessable:
-		return fateRefused
+		return fateRejected
 	default:
 		return fateInDoubt
 	}

@@ -14,9 +14,9 @@ import (
 func TestShardsAreProposedTogether(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, 8)
-	var refused [8]atomic.Bool
+	var rejected [8]atomic.Bool
 	n.onPropose(func(_ context.Context, id shard.ID, _ []byte, applied bool) error {
-		if !applied && id%4 < 2 && !refused[id].Swap(true) {
+		if !applied && id%4 < 2 && !rejected[id].Swap(true) {
 			return outbound.ErrNotProposed
 		}
 		return nil

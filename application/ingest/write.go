@@ -172,7 +172,7 @@ func (s *stepper) stored(w *Write) {
 	for i := range w.stores {
 		t := &w.stores[i]
 		switch o := &t.outcome; {
-		case t.state == idle, w.request.Refusals != nil && t.isFull():
+		case t.state == idle, w.request.Rejections != nil && t.isFull():
 		case t.result != succeeded:
 			w.err = w.storeFailure()
 			s.complete(w)
@@ -190,8 +190,8 @@ func (s *stepper) stored(w *Write) {
 		s.prepare(w)
 		return
 	}
-	if w.request.Refusals != nil {
-		w.succeed(len(w.request.Observations) - w.noteRefusals())
+	if w.request.Rejections != nil {
+		w.succeed(len(w.request.Observations) - w.noteRejections())
 		s.complete(w)
 		return
 	}
@@ -252,6 +252,6 @@ func (s *stepper) abandon(t *Task) {
 		s.finish(t, unknown)
 	default:
 		t.write.escaped = t.write.escaped || t.state == asking
-		s.finish(t, refused)
+		s.finish(t, rejected)
 	}
 }

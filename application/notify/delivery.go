@@ -105,7 +105,7 @@ func (n *Notifier) open(ctx context.Context, d *desk) {
 			if !wanted {
 				shown = labels
 			}
-			i = &item{notice: notification.Notice{Group: d.group.String(), Identity: labels, Labels: shown, Fired: e.Fired}}
+			i = &item{notification: notification.Notification{Group: d.group.String(), Identity: labels, Labels: shown, Fired: e.Fired}}
 			d.alerts[id] = i
 		}
 		i.entry, i.stored = e, now
@@ -116,7 +116,7 @@ func (n *Notifier) open(ctx context.Context, d *desk) {
 func (n *Notifier) advance(ctx context.Context, j job) bool {
 	n.mu.Lock()
 	i := j.alert
-	one, last := i.notice, i.entry
+	one, last := i.notification, i.entry
 	step, due := n.next(i, n.c.Clock.Monotonic())
 	ended := j.desk.at
 	n.mu.Unlock()
@@ -172,7 +172,7 @@ func (n *Notifier) current(ctx context.Context, j job, known entry) bool {
 
 // post sends a notice, and returns whether it is done with. A repetition says what the first try said, as it has the same key, unless the
 // webhook has refused that.
-func (n *Notifier) post(ctx context.Context, i *item, one notification.Notice) bool {
+func (n *Notifier) post(ctx context.Context, i *item, one notification.Notification) bool {
 	n.mu.Lock()
 	if i.doubted.Key() == one.Key() {
 		one = i.doubted
@@ -181,7 +181,7 @@ func (n *Notifier) post(ctx context.Context, i *item, one notification.Notice) b
 	err := n.c.Webhook.Post(ctx, one)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i.doubted = (notification.Notice{}); err != nil && passes(err) {
+	if i.doubted = (notification.Notification{}); err != nil && passes(err) {
 		i.doubted = one
 	}
 	if i.failure = err; err == nil {

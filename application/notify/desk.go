@@ -31,21 +31,21 @@ type desk struct {
 
 // item is an alert.
 type item struct {
-	notice notification.Notice // the newest one
-	seen   bool                // at the newest evaluation
-	entry  entry
-	stored time.Duration // monotonic: when the entry was read or written
-	busy   bool
-	tried  time.Duration // monotonic: first try that failed; 0: none did
-	tries  int           // that failed
-	retry  time.Duration // monotonic
+	notification notification.Notification // the newest one
+	seen         bool                      // at the newest evaluation
+	entry        entry
+	stored       time.Duration // monotonic: when the entry was read or written
+	busy         bool
+	tried        time.Duration // monotonic: first try that failed; 0: none did
+	tries        int           // that failed
+	retry        time.Duration // monotonic
 
-	failure error               // why the webhook did not take the last notice; nil: it did
-	doubted notification.Notice // the one that the webhook may have taken, though it did not say so
+	failure error                     // why the webhook did not take the last notice; nil: it did
+	doubted notification.Notification // the one that the webhook may have taken, though it did not say so
 }
 
 // see notes what an evaluation saw.
-func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notification.Notice) {
+func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notification.Notification) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := n.mu.desks[group]
@@ -60,7 +60,7 @@ func (n *Notifier) see(group rule.Key, at time.Time, seen map[string]notificatio
 			i = &item{}
 			d.alerts[id] = i
 		}
-		i.notice = one
+		i.notification = one
 	}
 	for id, i := range d.alerts {
 		_, i.seen = seen[id]
@@ -120,7 +120,7 @@ func (n *Notifier) take() (_ job, wait time.Duration, found bool) {
 
 // next returns what to do about an alert, and whether it is due. Rest is due where the entry must be renewed.
 func (n *Notifier) next(i *item, now time.Duration) (_ notification.Step, due bool) {
-	sight := notification.Sight{Fired: i.notice.Fired, Ended: !i.seen || !i.notice.Fires(), Silenced: n.c.Silenced(i.notice.Labels)}
+	sight := notification.Sight{Fired: i.notification.Fired, Ended: !i.seen || !i.notification.Fires(), Silenced: n.c.Silenced(i.notification.Labels)}
 	step := i.entry.Next(sight)
 	switch {
 	case i.retry > now:

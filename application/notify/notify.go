@@ -80,7 +80,7 @@ func New(c Config) *Notifier {
 func (n *Notifier) Notify(group rule.Group, at time.Time, alerts []rule.Alert) {
 	key := group.Key()
 	until := at.Add(repeatsMissed * max(group.Interval, resendEvery))
-	seen := make(map[string]notification.Notice, len(alerts))
+	seen := make(map[string]notification.Notification, len(alerts))
 	for _, a := range alerts {
 		if a.FiredAt.IsZero() {
 			continue // pending, or it ended before it fired
@@ -89,7 +89,7 @@ func (n *Notifier) Notify(group rule.Group, at time.Time, alerts []rule.Alert) {
 		if !wanted {
 			continue
 		}
-		seen[identify(a.Labels)] = notification.Notice{
+		seen[identify(a.Labels)] = notification.Notification{
 			Group: key.String(), Identity: a.Labels, Labels: labels, Annotations: a.Annotations,
 			Fired: a.FiredAt.Truncate(time.Millisecond), Ended: a.ResolvedAt, Until: until, Source: n.c.Source(expressionOf(group, a)),
 		}
@@ -104,7 +104,7 @@ func (n *Notifier) Notify(group rule.Group, at time.Time, alerts []rule.Alert) {
 }
 
 // due returns the notices that Alertmanagers should get now, and notes that they do.
-func (n *Notifier) due(group rule.Key, at time.Time, seen map[string]notification.Notice) (again []notification.Notice) {
+func (n *Notifier) due(group rule.Key, at time.Time, seen map[string]notification.Notification) (again []notification.Notification) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	before, now := n.mu.sent[group], make(map[string]time.Time, len(seen))

@@ -87,10 +87,10 @@ type receiver struct {
 	sync.Mutex
 	fail  func(n int) error // by the number of the request; nil: never
 	posts int
-	taken []notification.Notice
+	taken []notification.Notification
 }
 
-func (r *receiver) Post(_ context.Context, n notification.Notice) error {
+func (r *receiver) Post(_ context.Context, n notification.Notification) error {
 	r.Lock()
 	defer r.Unlock()
 	r.posts++
@@ -127,17 +127,17 @@ func (r *receiver) said() (texts []string) {
 // silent is a set of Alertmanagers that notes what it gets.
 type silent struct {
 	sync.Mutex
-	got []notification.Notice
+	got []notification.Notification
 }
 
-func (s *silent) Send(notices []notification.Notice) {
+func (s *silent) Send(notifications []notification.Notification) {
 	s.Lock()
 	defer s.Unlock()
-	s.got = append(s.got, notices...)
+	s.got = append(s.got, notifications...)
 }
-func (s *silent) Try(context.Context, notification.Notice) []notification.Response { return nil }
-func (s *silent) Count() int                                                       { return 0 }
-func (s *silent) Failing() []notification.Response                                 { return nil }
+func (s *silent) Try(context.Context, notification.Notification) []notification.Response { return nil }
+func (s *silent) Count() int                                                             { return 0 }
+func (s *silent) Failing() []notification.Response                                       { return nil }
 
 // world is a cluster whose nodes share a store and a receiver.
 type world struct {
@@ -329,8 +329,8 @@ func TestRepetitionsAreEqual(t *testing.T) {
 	}
 }
 
-// TestRefused has a webhook that answers 404 until somebody mends it.
-func TestRefused(t *testing.T) {
+// TestRejected has a webhook that answers 404 until somebody mends it.
+func TestRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.webhook.failWith(func(int) error { return fault.New(fault.Unprocessable, "webhook_refused", "404") })

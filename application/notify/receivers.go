@@ -54,7 +54,7 @@ type observedWebhook struct {
 }
 
 // Post implements outbound.Webhook. A webhook that asks for a pause is reachable, and must not hear from another node.
-func (w observedWebhook) Post(ctx context.Context, n notification.Notice) error {
+func (w observedWebhook) Post(ctx context.Context, n notification.Notification) error {
 	err := w.next.Post(ctx, n)
 	failed := err != nil && fault.KindOf(err) != fault.Exhausted && fault.From(err).RetryAfter() == 0
 	w.state.record(failed, w.clock.Monotonic())

@@ -23,7 +23,7 @@ func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Response, e
 	if !wanted { // alert_relabel_configs drop it, and a test is to arrive
 		labels = identity
 	}
-	one := notification.Notice{
+	one := notification.Notification{
 		Group: "test", Identity: identity, Labels: labels, Fired: now, Until: now.Add(trialLasts), Source: n.c.Source("vector(1)"),
 		Annotations: map[string]string{"summary": "This is a test of notifications: nothing is wrong."},
 	}

@@ -94,7 +94,7 @@ func TestListingsShareTheRoom(t *testing.T) {
 	})
 }
 
-func TestQueriesLargerThanTheRoomAreRefused(t *testing.T) {
+func TestQueriesLargerThanTheRoomAreRejected(t *testing.T) {
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {

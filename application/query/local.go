@@ -65,8 +65,8 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 	return result, err
 }
 
-// Sweep implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
+// Pushdown implements outbound.ShardQuerier, with the same errors as Partials.
+func (l *Local) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
 	memory, release, err := l.pool.allowance(ctx, q.Allowance())
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (l *Local) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Qu
 	defer release()
 	q = q.Within(memory)
 	err = l.run(ctx, read, func() (err error) {
-		result, err = l.store.Sweep(ctx, read.Shards, q)
+		result, err = l.store.Pushdown(ctx, read.Shards, q)
 		return err
 	})
 	return result, err

@@ -150,11 +150,11 @@ func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (resu
 	return result, release, nil
 }
 
-// Sweep implements inbound.Queries, with the same errors as Aggregate.
-func (s *Service) Sweep(ctx context.Context, req inbound.SweepRequest) (result rangefunc.Result, err error) {
+// Pushdown implements inbound.Queries, with the same errors as Aggregate.
+func (s *Service) Pushdown(ctx context.Context, req inbound.PushdownRequest) (result rangefunc.Result, err error) {
 	read := s.readOfAll(req.Query.Samples(), req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) (err error) {
-		result, err = s.shards.Sweep(ctx, read, req.Query)
+		result, err = s.shards.Pushdown(ctx, read, req.Query)
 		return err
 	})
 	return result, err

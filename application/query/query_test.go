@@ -316,8 +316,8 @@ func TestTooLargeNextToOtherQueries(t *testing.T) {
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
 }
 
-// TestSweepWaitsForWrites also checks that a query without an account keeps no memory.
-func TestSweepWaitsForWrites(t *testing.T) {
+// TestPushdownWaitsForWrites also checks that a query without an account keeps no memory.
+func TestPushdownWaitsForWrites(t *testing.T) {
 	r := newRig(t)
 	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{Metric: cpu(t), Function: rangefunc.Newest, Range: time.Second, First: 1, Aggregation: rangefunc.Sum})
 	if err != nil {
@@ -328,14 +328,14 @@ func TestSweepWaitsForWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(2)
-	r.store.EXPECT().Sweep(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
+	r.store.EXPECT().Pushdown(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 			column := rawdata.NewRegularColumn(0, 1, []float64{1, 7})
 			result, err := rangefunc.Compute(q, rawdata.Result{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
 			return result, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
 		})
 	for range 2 {
-		result, err := r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
+		result, err := r.Pushdown(t.Context(), inbound.PushdownRequest{Query: q, Requirement: linearizable})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -344,7 +344,7 @@ func TestSweepWaitsForWrites(t *testing.T) {
 		}
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(outbound.ErrNotProposed)
-	_, err = r.Sweep(t.Context(), inbound.SweepRequest{Query: q, Requirement: linearizable})
+	_, err = r.Pushdown(t.Context(), inbound.PushdownRequest{Query: q, Requirement: linearizable})
 	wantFault(t, err, fault.Unavailable, "no_leader")
 }
 
@@ -404,7 +404,7 @@ func TestErrorsKeepTheirKind(t *testing.T) {
 	}
 }
 
-func TestOverflowIsRefused(t *testing.T) {
+func TestOverflowIsRejected(t *testing.T) {
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1e308, 1e308), nil)
 	_, err := r.aggregate(t.Context(), none)

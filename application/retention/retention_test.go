@@ -252,9 +252,9 @@ func TestAChangeHoldsOnceItIsAnswered(t *testing.T) {
 		if got := r.count(3); !slices.Equal(got, []int{1, 1, 1}) {
 			t.Fatalf("%v proposals, want one a shard", got)
 		}
-		refusal := errors.New("no leader")
-		next.EXPECT().SetRetention(gomock.Any(), gomock.Any()).Return(refusal)
-		if err := admin.SetRetention(t.Context(), parse(t, "2d")); !errors.Is(err, refusal) || len(r.taken) > 0 {
+		rejection := errors.New("no leader")
+		next.EXPECT().SetRetention(gomock.Any(), gomock.Any()).Return(rejection)
+		if err := admin.SetRetention(t.Context(), parse(t, "2d")); !errors.Is(err, rejection) || len(r.taken) > 0 {
 			t.Fatalf("a change that was refused: %v, %v", err, r.taken)
 		}
 		next.EXPECT().Retention(gomock.Any()).Return(parse(t, "2d"), nil)

@@ -105,10 +105,10 @@ func TestWitness(t *testing.T) {
 		want("after a jump", 0, 0)
 		write(hour)
 		want("by the right time", 0, 1)
-		w.Refused(5)
+		w.Rejected(5)
 		want("too old", 0, 1)
 		young = true
-		w.Refused(5)
+		w.Rejected(5)
 		want("too old for a new cluster", 0, 6)
 		known = false
 		write(0)

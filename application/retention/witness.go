@@ -61,9 +61,9 @@ func (w *Witness) Look(observations []metric.Observation, times outbound.Times) 
 	w.note(seen, now)
 }
 
-// Refused notes samples that were refused as too old. In a new cluster they differ: its retention time may be ahead of the true
+// Rejected notes samples that were refused as too old. In a new cluster they differ: its retention time may be ahead of the true
 // one, and then nothing else says so.
-func (w *Witness) Refused(samples int) {
+func (w *Witness) Rejected(samples int) {
 	if times := w.config.Times(); times.Cluster != 0 && times.Retention.Young {
 		w.note(outbound.Witness{Differ: uint64(samples)}, times.Cluster)
 	}

@@ -65,10 +65,10 @@ func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawd
 	return results[0], nil
 }
 
-// Sweep implements outbound.ShardQuerier.
-func (q *Querier) Sweep(ctx context.Context, read consistency.Read, query rangefunc.Query) (rangefunc.Result, error) {
+// Pushdown implements outbound.ShardQuerier.
+func (q *Querier) Pushdown(ctx context.Context, read consistency.Read, query rangefunc.Query) (rangefunc.Result, error) {
 	results, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rangefunc.Result, error) {
-		return q.peers.At(node).Sweep(ctx, read, query)
+		return q.peers.At(node).Pushdown(ctx, read, query)
 	})
 	if err != nil {
 		return nil, err

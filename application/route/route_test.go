@@ -134,14 +134,14 @@ func (n node) Samples(ctx context.Context, r consistency.Read, _ rawdata.Query) 
 	return n.w.samples(ctx, n.name, r.Shards)
 }
 
-// sweep answers with a value at one step, of as many series as there are shards.
-func (w *town) sweep(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
+// pushdown answers with a value at one step, of as many series as there are shards.
+func (w *town) pushdown(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
 	group := &rangefunc.Group{Counts: []uint32{uint32(len(shards))}}
 	return rangefunc.Result{{Groups: []*rangefunc.Group{group}}}, w.ask(ctx, node, shards)
 }
 
-func (n node) Sweep(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Result, error) {
-	return n.w.sweep(ctx, n.name, r.Shards)
+func (n node) Pushdown(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Result, error) {
+	return n.w.pushdown(ctx, n.name, r.Shards)
 }
 
 func (n node) Latest(ctx context.Context, r consistency.Read, name metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
@@ -276,9 +276,9 @@ func TestEveryShardIsAnsweredOnceWhateverFails(t *testing.T) {
 			if err != nil || read != 16 {
 				t.Fatalf("samples of %d shards, error %v; want 16", read, err)
 			}
-			swept, err := q.Sweep(t.Context(), w.read(), countQuery(t))
-			if err != nil || len(swept) != 1 || len(swept[0].Groups) != 1 || swept[0].Groups[0].Counts[0] != 16 {
-				t.Fatalf("swept %+v, error %v; want one group of 16 series", swept, err)
+			pushed, err := q.Pushdown(t.Context(), w.read(), countQuery(t))
+			if err != nil || len(pushed) != 1 || len(pushed[0].Groups) != 1 || pushed[0].Groups[0].Counts[0] != 16 {
+				t.Fatalf("swept %+v, error %v; want one group of 16 series", pushed, err)
 			}
 		})
 	}

@@ -37,7 +37,7 @@ func (f *follower) remember(ctx context.Context, at time.Time) {
 	for len(batch) > 0 {
 		n := min(len(batch), metric.BatchSamplesMax)
 		_, err := f.config.Recorder.Record(ctx, inbound.RecordRequest{
-			Observations: batch[:n], Replace: true, Refusals: &inbound.Refusals{}, UseReserve: true,
+			Observations: batch[:n], Replace: true, Rejections: &inbound.Rejections{}, UseReserve: true,
 		})
 		if err != nil {
 			return

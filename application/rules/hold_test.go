@@ -71,13 +71,13 @@ func (s *scenario) Inputs(r *rule.Rule) []rule.Input {
 	return []rule.Input{s.input}
 }
 
-// catalogue answers which targets the inputs of a scenario select.
-type catalogue struct {
+// catalog answers which targets the inputs of a scenario select.
+type catalog struct {
 	*node
 	of *scenario
 }
 
-func (c catalogue) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 	lostSince := metric.Timestamp(c.of.start.Add(c.of.lost.from).UnixMicro())
 	switch {
 	case c.of.pushed || !req.Listing.Metric().IsZero():
@@ -126,7 +126,7 @@ func (s *scenario) run(t *testing.T) string {
 	book.Set("files", []rule.Group{{Interval: time.Minute, Rules: []rule.Rule{{Record: "recorded"}}}})
 	var changes []string
 	e := rules.New(rules.Config{
-		Book: book, Engine: s, Recorder: s.node, Queries: catalogue{s.node, s}, Clock: s.node, Timer: s.node,
+		Book: book, Engine: s, Recorder: s.node, Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
 		Ownership: assignments{s.node, s}, Report: func(string, error) {},
 	})
 	var state *rules.State

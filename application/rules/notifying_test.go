@@ -80,8 +80,8 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 	})
 }
 
-// TestANoticeIsTriedAgain fails the read of the journal after an evaluation. The next one is an hour later.
-func TestANoticeIsTriedAgain(t *testing.T) {
+// TestANotificationIsTriedAgain fails the read of the journal after an evaluation. The next one is an hour later.
+func TestANotificationIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	inSite(t, time.Hour, func(s *site) {
 		t := s.t

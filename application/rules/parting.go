@@ -89,7 +89,7 @@ func (f *follower) mark(ctx context.Context, p parting, now time.Time) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	_, err = f.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Refusals: &inbound.Refusals{}})
+	_, err = f.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
 	if isLevel(err) {
 		return nil // they end by their age
 	}

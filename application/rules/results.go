@@ -116,10 +116,10 @@ func (v *evaluation) end(i int) {
 func (v *evaluation) store(ctx context.Context) error {
 	for len(v.batch) > 0 {
 		n := min(len(v.batch), metric.BatchSamplesMax)
-		var refusals inbound.Refusals
+		var rejections inbound.Rejections
 		special := slices.ContainsFunc(v.batch[:n], isSpecial)
 		_, err := v.config.Recorder.Record(ctx, inbound.RecordRequest{
-			Observations: v.batch[:n], Replace: true, Special: special, Refusals: &refusals,
+			Observations: v.batch[:n], Replace: true, Special: special, Rejections: &rejections,
 			UseReserve: v.plan.group.MonitorsCluster(),
 		})
 		if special && isLevel(err) {
@@ -129,8 +129,8 @@ func (v *evaluation) store(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, i := range refusals.Observations {
-			v.rules[v.owners[i]].Error = refusals.First.Error()
+		for _, i := range rejections.Observations {
+			v.rules[v.owners[i]].Error = rejections.First.Error()
 		}
 		v.batch, v.owners = v.batch[n:], v.owners[n:]
 	}
@@ -175,7 +175,7 @@ func (v *evaluation) journal(ctx context.Context) error {
 		return err
 	}
 	_, err = v.config.Recorder.Record(ctx, inbound.RecordRequest{
-		Observations: []metric.Observation{done}, Replace: true, Refusals: &inbound.Refusals{},
+		Observations: []metric.Observation{done}, Replace: true, Rejections: &inbound.Rejections{},
 		UseReserve: v.plan.group.MonitorsCluster(),
 	})
 	return err

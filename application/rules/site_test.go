@@ -84,7 +84,7 @@ func (s *site) set(change func()) {
 	change()
 }
 
-func (s *site) refuse(request any) error {
+func (s *site) reject(request any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.fail == nil {
@@ -120,7 +120,7 @@ type guarded struct {
 
 // Record implements inbound.Recorder.
 func (g guarded) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if err := g.site.refuse(req); err != nil {
+	if err := g.site.reject(req); err != nil {
 		return inbound.RecordReply{}, err
 	}
 	return g.node.Record(ctx, req)
@@ -128,7 +128,7 @@ func (g guarded) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 
 // Samples implements inbound.Queries.
 func (g guarded) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
-	if err := g.site.refuse(req); err != nil {
+	if err := g.site.reject(req); err != nil {
 		return nil, nil, err
 	}
 	return g.node.Samples(ctx, req)
@@ -156,7 +156,7 @@ func (s switched) Record(context.Context, *rule.Group, *rule.Rule, time.Time) ([
 // Alert implements outbound.RuleEngine.
 func (s switched) Alert(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (rule.Alerts, error) {
 	time.Sleep(time.Duration(s.took.Load()))
-	if err := s.refuse(at); err != nil {
+	if err := s.reject(at); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()

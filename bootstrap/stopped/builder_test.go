@@ -10,11 +10,11 @@ import (
 // TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest form that its cluster has.
 func TestFilesHaveTheFormatOfTheirCluster(t *testing.T) {
 	b := &nodeBuilder{state: states.New(t, "a")}
-	for level := meta.LevelPacks - 1; level <= meta.LevelPacks; level++ {
+	for level := meta.LevelChunks - 1; level <= meta.LevelChunks; level++ {
 		if err := b.state.SetFormatLevel(level); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.storageOptions(t.TempDir(), "c").Packs; got == nil || got() != (level >= meta.LevelPacks) {
+		if got := b.storageOptions(t.TempDir(), "c").Chunks; got == nil || got() != (level >= meta.LevelChunks) {
 			t.Errorf("at level %d the files are written in the other form", level)
 		}
 	}

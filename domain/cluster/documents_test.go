@@ -17,7 +17,7 @@ func TestDocumentsHaveLimits(t *testing.T) {
 	put := func(name string, size int) error {
 		return s.PutDocument(cluster.Document{Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size)})
 	}
-	refused := func(err error, code string) {
+	rejected := func(err error, code string) {
 		t.Helper()
 		if err == nil || fault.From(err).Code() != code {
 			t.Errorf("got %v, want %s", err, code)
@@ -29,11 +29,11 @@ func TestDocumentsHaveLimits(t *testing.T) {
 		}
 	}
 	epoch, older := s.Epoch(), s.Clone()
-	refused(put("0", cluster.DocumentBytesMax+1), "document_too_large")
-	refused(put("one more", 1), "documents_full")
-	refused(put("", 0), "invalid_name")
-	refused(put("a\nb", 0), "invalid_name")
-	refused(put(strings.Repeat("x", cluster.DocumentNameBytesMax+1), 0), "invalid_name")
+	rejected(put("0", cluster.DocumentBytesMax+1), "document_too_large")
+	rejected(put("one more", 1), "documents_full")
+	rejected(put("", 0), "invalid_name")
+	rejected(put("a\nb", 0), "invalid_name")
+	rejected(put(strings.Repeat("x", cluster.DocumentNameBytesMax+1), 0), "invalid_name")
 	if s.Epoch() != epoch || len(s.Documents()) != 4 {
 		t.Fatalf("epoch %d after %d, %d documents", s.Epoch(), epoch, len(s.Documents()))
 	}
@@ -45,7 +45,7 @@ func TestDocumentsHaveLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	refused(put("too many", 0), "documents_full")
+	rejected(put("too many", 0), "documents_full")
 	if len(older.Documents()) != 4 {
 		t.Fatal("a copy of the state has changed")
 	}

@@ -128,7 +128,7 @@ func TestAWipedNodeGetsNewReplicaIDs(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejections(t *testing.T) {
 	s := mustFound(t, 2, 3, mustNode(t, "a", cluster.Control, 1), mustNode(t, "b", cluster.Worker, 2))
 	epoch := s.Epoch()
 	for name, tc := range map[string]struct {

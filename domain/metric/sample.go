@@ -68,7 +68,7 @@ func NewObservationAt(series Series, at Timestamp, value float64) (Observation, 
 	if series.data != nil && math.Abs(value) <= math.MaxFloat64 && at >= TimestampMin && at <= TimestampMax {
 		return Observation{sample: Sample{series: series, at: at, value: value}, timed: true}, nil
 	}
-	return Observation{}, refusal(series, at, value)
+	return Observation{}, rejection(series, at, value)
 }
 
 // NewReadingAt is NewObservationAt for writers whose protocol has values that are not finite. The bits of value are kept.
@@ -77,11 +77,11 @@ func NewReadingAt(series Series, at Timestamp, value float64) (Observation, erro
 	if series.data != nil && at >= TimestampMin && at <= TimestampMax {
 		return Observation{sample: Sample{series: series, at: at, value: value}, timed: true}, nil
 	}
-	return Observation{}, refusal(series, at, 0)
+	return Observation{}, rejection(series, at, 0)
 }
 
-// refusal says why there is no such sample.
-func refusal(series Series, at Timestamp, value float64) error {
+// rejection says why there is no such sample.
+func rejection(series Series, at Timestamp, value float64) error {
 	_, err := NewSample(series, at, value)
 	return err
 }

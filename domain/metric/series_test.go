@@ -59,7 +59,7 @@ func TestSeriesLimits(t *testing.T) {
 	}
 }
 
-func TestParseSeriesKeyRefuses(t *testing.T) {
+func TestParseSeriesKeyRejects(t *testing.T) {
 	for _, key := range []string{
 		``, `{`, `m{`, `m{}`, `m{k}`, `m{k=}`, `m{k="v"`, `m{k="v}`, `m{k="v",}`, `m{k="v"}x`, `m{="v"}`, `m{k=""}`,
 		`m{b="1",a="2"}`, `m{a="1",a="2"}`, `m\`, `m\x`, `m=`, `m{k="\v"}`, `m{k=v"}`, "m\n", `m}`, `a{k="v" }`,

@@ -59,8 +59,8 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	t, p := &b.tables[part], &b.query.parts[part]
 	t.SamplesRead += int64(rawdata.LenOf(s.Columns))
 	w := &scratch.window
-	if t.Refused || !w.load(s.Columns, p.Function) {
-		t.refuse()
+	if t.Rejected || !w.load(s.Columns, p.Function) {
+		t.reject()
 		return nil
 	}
 	f := p.Function
@@ -72,7 +72,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	}
 	first, row, err := w.evaluate(&b.query, p, f, ended)
 	if errors.Is(err, errNotFinite) {
-		t.refuse()
+		t.reject()
 		return nil
 	}
 	if err != nil || !slices.ContainsFunc(row, func(v float64) bool { return v == v }) {
@@ -81,7 +81,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	if !p.Function.KeepsName() {
 		t.requireMetadata(metadataOf(s.Tags))
 	}
-	if t.Refused {
+	if t.Rejected {
 		return nil
 	}
 	b.tags = p.appendTags(b.tags[:0], s.Tags)
@@ -97,21 +97,21 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	return nil
 }
 
-// IsRefused reports whether a part is refused, so that its further series need not be read.
-func (b *Builder) IsRefused(part int) bool { return b.tables[part].Refused }
+// IsRejected reports whether a part is refused, so that its further series need not be read.
+func (b *Builder) IsRejected(part int) bool { return b.tables[part].Rejected }
 
 // Merge adds an answer for other series, and takes over its groups.
 func (b *Builder) Merge(other Result) {
 	for i := range other {
 		t := &b.tables[i]
 		t.SamplesRead += other[i].SamplesRead
-		if other[i].Refused {
-			t.refuse()
+		if other[i].Rejected {
+			t.reject()
 		}
 		if len(other[i].Groups) > 0 {
 			t.requireMetadata(other[i].Metadata)
 		}
-		if t.Refused {
+		if t.Rejected {
 			continue
 		}
 		for _, o := range other[i].Groups {
@@ -151,7 +151,7 @@ func (b *Builder) insert(t *table, g *Group) {
 // only in those are equal once a function has dropped them, which may be an error that only the engine can find.
 func (t *table) requireMetadata(metadata string) {
 	if len(t.Groups) > 0 && t.Metadata != metadata {
-		t.refuse()
+		t.reject()
 	}
 	t.Metadata = metadata
 }
@@ -178,7 +178,7 @@ func (q Query) TakeGroups(part, count int) error {
 	return q.Allowance().Take(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
 }
 
-func (t *table) refuse() { t.Refused, t.Groups, t.index = true, nil, nil }
+func (t *table) reject() { t.Rejected, t.Groups, t.index = true, nil, nil }
 
 // appendTags appends the tags by which a series is grouped.
 func (p *Part) appendTags(to []metric.Tag, of metric.Tags) []metric.Tag {

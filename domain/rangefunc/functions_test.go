@@ -83,8 +83,8 @@ func TestRollupsEqualTheirSamples(t *testing.T) {
 	})
 }
 
-// TestSeriesOfDifferentUnitsAreRefused has series that rate makes equal, on one node and on two.
-func TestSeriesOfDifferentUnitsAreRefused(t *testing.T) {
+// TestSeriesOfDifferentUnitsAreRejected has series that rate makes equal, on one node and on two.
+func TestSeriesOfDifferentUnitsAreRejected(t *testing.T) {
 	q := newQuery(t, 0, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum})
 	compute := func(keys ...string) rangefunc.Result {
 		samples := rawdata.Result{nil}
@@ -100,11 +100,11 @@ func TestSeriesOfDifferentUnitsAreRefused(t *testing.T) {
 	b := rangefunc.NewBuilder(q)
 	b.Merge(compute(`m{__unit__="s"}`, `m{__unit__="s",a="1"}`))
 	b.Merge(compute())
-	if b.IsRefused(0) {
+	if b.IsRejected(0) {
 		t.Error("series of one unit are refused")
 	}
 	b.Merge(compute("m"))
-	if !b.IsRefused(0) || !compute(`m{__unit__="s"}`, "m")[0].Refused {
+	if !b.IsRejected(0) || !compute(`m{__unit__="s"}`, "m")[0].Rejected {
 		t.Error("series of different units are not refused")
 	}
 }

@@ -175,20 +175,20 @@ func TestNodesShareAGroup(t *testing.T) {
 	}
 }
 
-// TestSpecialValuesAreRefused has an infinity in one part only, and a sum beyond all numbers in another.
-func TestSpecialValuesAreRefused(t *testing.T) {
+// TestSpecialValuesAreRejected has an infinity in one part only, and a sum beyond all numbers in another.
+func TestSpecialValuesAreRejected(t *testing.T) {
 	part := rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum}
 	q := newQuery(t, 0, 1, part, part, part)
 	result, err := rangefunc.Compute(q, rawdata.Result{
 		{seriesOf(t, "m", 1, 2), seriesOf(t, `m{a="b"}`, math.Inf(1))}, {seriesOf(t, "m", 1, 2)}, {seriesOf(t, "m", math.MaxFloat64, math.MaxFloat64)},
 	}, never)
-	if err != nil || !result[0].Refused || result[1].Refused || !result[2].Refused || len(result[0].Groups) > 0 || result[0].SamplesRead != 3 {
+	if err != nil || !result[0].Rejected || result[1].Rejected || !result[2].Rejected || len(result[0].Groups) > 0 || result[0].SamplesRead != 3 {
 		t.Errorf("answer=%+v, %v, want the first and the last part refused", result, err)
 	}
 	b := rangefunc.NewBuilder(q)
 	b.Merge(rangefunc.Result{{}, result[1], {}})
-	b.Merge(rangefunc.Result{{}, {Refused: true}, {}})
-	if !b.IsRefused(1) {
+	b.Merge(rangefunc.Result{{}, {Rejected: true}, {}})
+	if !b.IsRejected(1) {
 		t.Error("a part that one of two nodes refused is not refused")
 	}
 }

@@ -13,8 +13,8 @@ type Result []Table
 // Table has the groups of a part, in no particular order.
 type Table struct {
 	Groups []*Group
-	// Refused is set if only PromQL's engine can compute the part, from the samples. There are no groups then.
-	Refused bool
+	// Rejected is set if only PromQL's engine can compute the part, from the samples. There are no groups then.
+	Rejected bool
 	// Metadata is the type and unit that all series in the groups have in their tags, if the function drops these.
 	Metadata string
 	// SamplesRead is how many samples were read for the part, or until it was refused.

@@ -123,7 +123,7 @@ func TestPlacementIsEven(t *testing.T) {
 	}
 }
 
-func TestNewMapRefuses(t *testing.T) {
+func TestNewMapRejects(t *testing.T) {
 	for _, bad := range [][2]int{{0, 1}, {-1, 1}, {shard.CountMax + 1, 1}, {8, 0}, {8, -1}} {
 		if _, err := shard.NewMap(bad[0], bad[1]); err == nil {
 			t.Errorf("NewMap(%d, %d) was built", bad[0], bad[1])

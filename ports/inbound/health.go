@@ -21,7 +21,7 @@ type Health struct {
 	Status  Status
 	Message string // for people; names the node
 	Ready   bool   // the node can serve requests, so a load balancer should send it some
-	Refuses bool   // the node refuses requests that others would serve, or all nodes refuse some
+	Rejects bool   // the node refuses requests that others would serve, or all nodes refuse some
 	NodeID  string
 	Role    string   // embedded, control or worker
 	Version string   // of the program
@@ -36,11 +36,11 @@ type Health struct {
 
 // Problem is a lasting condition of the node or its cluster.
 type Problem struct {
-	Code    string // for programs, such as disk_full
-	Message string // for people; says what to do
-	Since   time.Time
-	Refuses bool // requests are refused for it now; false: only if nobody acts
-	Notice  bool // it may be as somebody wants it, so the node is not Degraded by it
+	Code         string // for programs, such as disk_full
+	Message      string // for people; says what to do
+	Since        time.Time
+	Rejects      bool // requests are refused for it now; false: only if nobody acts
+	Notification bool // it may be as somebody wants it, so the node is not Degraded by it
 }
 
 // HealthReporter returns the node's condition.

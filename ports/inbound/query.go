@@ -49,8 +49,8 @@ type Page struct {
 	Skip int
 }
 
-// SweepRequest asks for functions of sliding ranges, aggregated over series.
-type SweepRequest struct {
+// PushdownRequest asks for functions of sliding ranges, aggregated over series.
+type PushdownRequest struct {
 	Query       rangefunc.Query
 	Requirement consistency.Requirement
 }
@@ -94,9 +94,9 @@ type Queries interface {
 	// SamplesPage returns a complete page or an error, as Samples does. It reads little more than what the page
 	// has. Pages have every sample once if nothing is written meanwhile.
 	SamplesPage(ctx context.Context, req PageRequest) (page Page, release func(), err error)
-	// Sweep returns a complete answer or an error. Tables may be refused, see package rangefunc. The query's allowance
+	// Pushdown returns a complete answer or an error. Tables may be refused, see package rangefunc. The query's allowance
 	// accounts for the answer.
-	Sweep(ctx context.Context, req SweepRequest) (rangefunc.Result, error)
+	Pushdown(ctx context.Context, req PushdownRequest) (rangefunc.Result, error)
 	// ListSeries returns a complete answer or an error. A listing without items is not an error. The answer counts against
 	// the memory for answers until ctx ends.
 	ListSeries(ctx context.Context, req ListRequest) (Listed, error)

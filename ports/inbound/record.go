@@ -36,19 +36,19 @@ type RecordRequest struct {
 	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free. It
 	// is for the small writes of the cluster itself on which alerts depend.
 	UseReserve bool
-	// Refusals makes Record store all samples that it can, and note the others there. Otherwise one that can never be stored
+	// Rejections makes Record store all samples that it can, and note the others there. Otherwise one that can never be stored
 	// keeps it from storing any.
-	Refusals *Refusals
+	Rejections *Rejections
 }
 
-// Refusals are the samples of a write that can never be stored.
-type Refusals struct {
+// Rejections are the samples of a write that can never be stored.
+type Rejections struct {
 	Observations []int // indexes in RecordRequest.Observations, in no particular order, each once
 	First        error // says why the first one is refused
 }
 
 // Note adds refused observations.
-func (r *Refusals) Note(why error, indexes ...int) {
+func (r *Rejections) Note(why error, indexes ...int) {
 	if r.First == nil {
 		r.First = why
 	}

@@ -20,7 +20,7 @@ type Backup struct {
 	Placement         shard.Map
 	ReplicationFactor int
 	Retention         metric.RetentionPolicy
-	Packs             bool // the data may have a form that release 03c388b refuses: samples in packs
+	Chunks            bool // the data may have a form that release 03c388b refuses: samples in packs
 	Documents         []cluster.Document
 	Shards            []BackupShard // every shard, ascending
 }

@@ -86,8 +86,8 @@ type Recruiter interface {
 	// Adopt makes the node at address a member and sends it the cluster's key. It is idempotent. It returns Conflict
 	// if the node belongs to another cluster or is not the one that the adoption names.
 	Adopt(ctx context.Context, address string, adoption Adoption) error
-	// Refuse sends the node at address the reason why this cluster does not adopt it, so that the node can log it
+	// Reject sends the node at address the reason why this cluster does not adopt it, so that the node can log it
 	// too. The reason is a sentence for people and is cut if it is long. The node's state does not change. An error
 	// only means that the node may not have received the reason.
-	Refuse(ctx context.Context, address, reason string) error
+	Reject(ctx context.Context, address, reason string) error
 }

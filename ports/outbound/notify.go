@@ -10,9 +10,9 @@ import (
 type Alertmanagers interface {
 	// Send queues notices for each of them, and returns at once. Where a queue is full, the oldest ones are dropped: as long as
 	// an alert lasts, its notice is repeated.
-	Send(notices []notification.Notice)
+	Send(notifications []notification.Notification)
 	// Try sends a notice to each of them now, and returns what they answered.
-	Try(ctx context.Context, n notification.Notice) []notification.Response
+	Try(ctx context.Context, n notification.Notification) []notification.Response
 	// Count returns, at once, how many there are.
 	Count() int
 	// Failing returns, at once, those of them that did not take what was sent last. If some are configured and none
@@ -24,5 +24,5 @@ type Alertmanagers interface {
 type Webhook interface {
 	// Post returns nil once the receiver has taken the notice. Errors of the kinds Unavailable, Timeout and Exhausted pass; after
 	// others it will never take this one. No error has the address.
-	Post(ctx context.Context, n notification.Notice) error
+	Post(ctx context.Context, n notification.Notification) error
 }

@@ -88,8 +88,8 @@ type ShardQuerier interface {
 	// Samples returns the samples that q selects in all of the shards, see ShardReader. Its errors are those of
 	// Partials.
 	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error)
-	// Sweep returns the answer to q for the series in all of the shards. Its errors are those of Samples.
-	Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
+	// Pushdown returns the answer to q for the series in all of the shards. Its errors are those of Samples.
+	Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest selected sample of the metric in all of the shards, and whether there is one. Ties
 	// are decided as in inbound.Queries. Its errors are those of Partials.
 	Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)

@@ -92,13 +92,13 @@ type SeriesLimits struct {
 	Metric int // series of one metric in the shard; 0: not limited
 }
 
-// RefusedSeriesError is the cause of the error series_limit.
-type RefusedSeriesError struct {
+// RejectedSeriesError is the cause of the error series_limit.
+type RejectedSeriesError struct {
 	Keys []uint32 // the series that do not fit, as indexes in Columns.Keys, ascending
 }
 
 // Error implements error.
-func (r *RefusedSeriesError) Error() string {
+func (r *RejectedSeriesError) Error() string {
 	return fmt.Sprintf("%d new series are refused", len(r.Keys))
 }
 
@@ -123,7 +123,7 @@ type ShardWriter interface {
 	//
 	// It refuses columns as a whole, and changes nothing, with one of these errors. Equal content gets the same
 	// one on every replica.
-	//   - series_limit (Unprocessable), with a RefusedSeriesError: new series would exceed Limits
+	//   - series_limit (Unprocessable), with a RejectedSeriesError: new series would exceed Limits
 	//   - timestamp_expired (Unprocessable): a sample is before its metric's cut-off
 	//   - series_removed (Conflict): Numbers has the number of a removed series, see RemoveEmptySeries
 	//
@@ -149,14 +149,14 @@ type ShardWriter interface {
 	// replica has learnt by applying the log may be used in any later proposal to any leader: every replica has applied the
 	// definition before it applies that proposal. If it has removed the series meanwhile, Append says so.
 
-	// SeriesEra returns, at once, an identifier of the storage that holds the shard's series on this node. Series
-	// numbers that were read in an era are valid as long as SeriesEra returns it. Removing series ends an era. Eras
+	// SeriesEpoch returns, at once, an identifier of the storage that holds the shard's series on this node. Series
+	// numbers that were read in an era are valid as long as SeriesEpoch returns it. Removing series ends an era. Eras
 	// are unique within a process. 0 means that the shard is not open here.
-	SeriesEra(id shard.ID) uint32
+	SeriesEpoch(id shard.ID) uint32
 	// NumberSeries sets numbers[i] to the number of the series keys[i] plus one, or to 0 if the shard has not
 	// applied that series here yet. Both slices must have the same length. It returns the era in which the
 	// numbers are valid.
-	NumberSeries(id shard.ID, keys []string, numbers []uint32) (era uint32)
+	NumberSeries(id shard.ID, keys []string, numbers []uint32) (epoch uint32)
 	// NewestSince returns, at once, the newest sample of each series of columns, where that is at or after a time. It is the same
 	// on every replica. Calls must be serial with Append.
 	NewestSince(id shard.ID, columns Columns, from metric.Timestamp) []SeriesSample
@@ -189,8 +189,8 @@ type ShardReader interface {
 	// the call may be in the answer to a later one only. It returns Unprocessable (too_many_samples) for more than
 	// rawdata.SamplesMax. Columns may be shared: nobody may change them.
 	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error)
-	// Sweep returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
-	Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
+	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
+	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
 	// are decided as in inbound.Queries.
 	Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)

@@ -175,12 +175,12 @@ func TestDependencyRule(t *testing.T) {
 	}
 }
 
-// TestRuleRefuses shows that each rule bites.
-func TestRuleRefuses(t *testing.T) {
+// TestRuleRejects shows that each rule bites.
+func TestRuleRejects(t *testing.T) {
 	m := func(rel string) string { return path.Join(modulePath, rel) }
 	for _, c := range []struct {
 		from, to string
-		refused  bool
+		rejected bool
 	}{
 		{"domain/metric", "strings", false},
 		{"domain/metric", m("domain/fault"), false},
@@ -208,8 +208,8 @@ func TestRuleRefuses(t *testing.T) {
 		{".", m("adapters/cli"), true},
 	} {
 		reason, ok := forbidden(c.from, c.to)
-		if !ok || (reason != "") != c.refused {
-			t.Errorf("%s imports %s: reason=%q covered=%v, want refused=%v", c.from, c.to, reason, ok, c.refused)
+		if !ok || (reason != "") != c.rejected {
+			t.Errorf("%s imports %s: reason=%q covered=%v, want refused=%v", c.from, c.to, reason, ok, c.rejected)
 		}
 	}
 	if _, ok := forbidden("util", "fmt"); ok {

@@ -28,7 +28,7 @@ const (
 
 // asked is what a question took of one system.
 type asked struct {
-	refused  string          // why it has no figures
+	rejected string          // why it has no figures
 	wrong    error           // a wrong answer, which makes the figures worthless
 	rounds   []time.Duration // the median of each round
 	cpu      time.Duration   // of the server, over all rounds
@@ -41,8 +41,8 @@ func (a *asked) String() string {
 	switch {
 	case a.wrong != nil:
 		return "wrong: " + a.wrong.Error()
-	case a.refused != "":
-		return "refused: " + a.refused
+	case a.rejected != "":
+		return "refused: " + a.rejected
 	}
 	return fmt.Sprintf("%v, CPU %v", a.median().Round(time.Microsecond), a.cpuEach().Round(time.Microsecond))
 }
@@ -149,14 +149,14 @@ func (a *asked) warmUpAt(ctx context.Context, url string, variants []workload.As
 // judge keeps what is not as it should be.
 func (a *asked) judge(ask workload.Ask, response node.Response) {
 	if response.Status != http.StatusOK {
-		a.refused = fmt.Sprintf("%s answered %d: %.300s", ask.Path, response.Status, response.Body)
+		a.rejected = fmt.Sprintf("%s answered %d: %.300s", ask.Path, response.Status, response.Body)
 	} else if err := ask.Check(response.Body); err != nil {
 		a.wrong = fmt.Errorf("%s: %w", ask.Path, err)
 	}
 }
 
 // valid reports whether the figures count.
-func (a *asked) valid() bool { return a.refused == "" && a.wrong == nil }
+func (a *asked) valid() bool { return a.rejected == "" && a.wrong == nil }
 
 // round asks a number of times on one connection and returns what checks all answers.
 func (a *asked) round(ctx context.Context, s *system, q workload.Query, count int) (judge func(), err error) {

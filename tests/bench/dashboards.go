@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	viewers       = 8 // each looks at the dashboard of an application
-	panelsEach    = 20
-	repeatsMin    = 3 // of a question about everything
-	repeatsMax    = 30
-	repeatSpan    = 3 * time.Second
-	emptyResponse = `"result":[]`
-	refusedFigure = "refused"
+	viewers        = 8 // each looks at the dashboard of an application
+	panelsEach     = 20
+	repeatsMin     = 3 // of a question about everything
+	repeatsMax     = 30
+	repeatSpan     = 3 * time.Second
+	emptyResponse  = `"result":[]`
+	rejectedFigure = "refused"
 )
 
 // query is what a kind of question took of each system.
@@ -36,7 +36,7 @@ type query struct {
 type timing struct {
 	cpu       time.Duration // of all requests
 	latencies []time.Duration
-	refused   string
+	rejected  string
 }
 
 func (t timing) cpuEach() float64 { return float64(t.cpu) / milliseconds / float64(len(t.latencies)) }
@@ -89,7 +89,7 @@ func (t *trial) watch(ctx context.Context) error {
 		var latencies []time.Duration
 		for fleet.Pause(ctx, compressed(time.Minute, t.shape.Speed)) == nil {
 			taken, err := t.view(context.WithoutCancel(ctx), s, now)
-			if err != nil || taken.refused != "" {
+			if err != nil || taken.rejected != "" {
 				return cmp.Or(err, errors.New("a panel was refused"))
 			}
 			latencies = append(latencies, taken.latencies...)
@@ -179,7 +179,7 @@ func (t *trial) view(ctx context.Context, s *system, now func() time.Time) (all 
 	all.cpu = s.cpu() - cpu
 	for _, one := range each {
 		all.latencies = append(all.latencies, one.latencies...)
-		all.refused += one.refused
+		all.rejected += one.rejected
 	}
 	return all, errors.Join(errs...)
 }
@@ -201,7 +201,7 @@ func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, er
 		t.latencies = append(t.latencies, time.Since(sent))
 		if a.Status != http.StatusOK {
 			progress("%s of %s answered %d: %.300s", path, s.name, a.Status, a.Body)
-			t.refused = refusedFigure
+			t.rejected = rejectedFigure
 		} else if strings.Contains(a.Body, emptyResponse) {
 			return t, fmt.Errorf("%s: %s is empty: %.300s", s.name, path, a.Body)
 		}
@@ -223,8 +223,8 @@ func (t *trial) printQueries(out io.Writer) {
 				continue
 			}
 			cpu, median := compared(q.times, i, peer, timing.cpuEach), compared(q.times, i, peer, timing.median)
-			if q.times[i].refused != "" {
-				cpu, median = refusedFigure, refusedFigure
+			if q.times[i].rejected != "" {
+				cpu, median = rejectedFigure, rejectedFigure
 			}
 			_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %s \t| %s \t|\n", q.says, s.name, cpu, median)
 		}

@@ -131,8 +131,8 @@ func failures(queries []workload.Query, all []*measured) error {
 	var errs []error
 	for _, m := range all {
 		for q, a := range m.asked {
-			if a.refused != "" {
-				errs = append(errs, fmt.Errorf("%s of %s is refused: %s", queries[q].Name, m.system.name, a.refused))
+			if a.rejected != "" {
+				errs = append(errs, fmt.Errorf("%s of %s is refused: %s", queries[q].Name, m.system.name, a.rejected))
 			}
 			if a.wrong != nil {
 				errs = append(errs, fmt.Errorf("%s of %s is wrong: %w", queries[q].Name, m.system.name, a.wrong))

@@ -220,18 +220,18 @@ func TestDiskFull(t *testing.T) {
 	filler := filepath.Join(n.Dir, "filler")
 	fill(t, filler, smallDiskBytes-leftBytes)
 	n.Avoid()
-	refused := ""
+	rejected := ""
 	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
 		a, err := n.Client.Do(ctx, http.MethodPost, "/metrics", `{"metric_name":"full","value":1}`)
 		if err == nil && a.Status == http.StatusInsufficientStorage {
-			refused = a.Body
+			rejected = a.Body
 			return nil
 		}
 		return fmt.Errorf("write through the full node: %d %s %w", a.Status, a.Body, err)
 	}); err != nil {
 		t.Error(err)
 	}
-	t.Logf("the full node: %s", strings.TrimSpace(refused))
+	t.Logf("the full node: %s", strings.TrimSpace(rejected))
 	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric, ""); err != nil || a.Status != http.StatusOK {
 		t.Errorf("read through the full node: %d %s %v, want 200", a.Status, a.Body, err)
 	}

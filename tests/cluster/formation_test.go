@@ -97,10 +97,10 @@ func expectLog(t *testing.T, n *fleet.Node, texts ...string) {
 	}
 }
 
-// TestRefusals has nodes that must not come together say so on both sides.
+// TestRejections has nodes that must not come together say so on both sides.
 //
 //nolint:tparallel // they share a cluster
-func TestRefusals(t *testing.T) {
+func TestRejections(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)

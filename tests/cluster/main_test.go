@@ -38,7 +38,7 @@ var (
 	gapWorstMax    = 5 * time.Second
 	gracefulGapMax = 500 * time.Millisecond // while a node stops in order
 	recoveryMax    = 15 * time.Second
-	refusalMax     = 5 * time.Second
+	rejectionMax   = 5 * time.Second
 	returnMax      = 5 * time.Second
 	silenceMax     = 7 * time.Second // a link that loses everything in silence is noticed later than a closed one
 )
@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	if !*longFlag {
 		for _, limit := range []*time.Duration{
-			&gapMedianMax, &gapWorstMax, &gracefulGapMax, &recoveryMax, &refusalMax, &returnMax, &silenceMax,
+			&gapMedianMax, &gapWorstMax, &gracefulGapMax, &recoveryMax, &rejectionMax, &returnMax, &silenceMax,
 		} {
 			*limit *= busySlack
 		}

@@ -194,7 +194,7 @@ func (m *monitored) check(since time.Time, repeatsMax int) {
 	t.Logf("evaluations: %d due, 0 missing, 0 double", evaluations)
 
 	repeats := 0
-	missing := fleet.Await(ctx, noticeMax, func(context.Context) (err error) {
+	missing := fleet.Await(ctx, notificationMax, func(context.Context) (err error) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		var lost []notification

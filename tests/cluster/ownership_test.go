@@ -100,7 +100,7 @@ func TestNodeWithoutWebhook(t *testing.T) {
 		fmt.Fprintf(&rules, "- {name: n%[1]d, rules: [{alert: New, expr: vector(1), labels: {group: n%[1]d}}]}\n", i)
 	}
 	m.setRules(rules.String())
-	must(t, fleet.Await(t.Context(), noticeMax, func(context.Context) error {
+	must(t, fleet.Await(t.Context(), notificationMax, func(context.Context) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delivered := 0

@@ -83,7 +83,7 @@ func TestMajorityGone(t *testing.T) {
 			{http.MethodGet, "/aggregate?metric=" + fleet.LoadMetric, ""},
 			{http.MethodGet, "/metrics/" + fleet.LoadMetric, ""},
 		} {
-			wg.Go(func() { expectRefusal(t, last, ask[0], ask[1], ask[2]) })
+			wg.Go(func() { expectRejection(t, last, ask[0], ask[1], ask[2]) })
 		}
 		wg.Wait()
 	}
@@ -135,8 +135,8 @@ func expectGone(t *testing.T, n *fleet.Node, gone []*fleet.Node) {
 	}
 }
 
-// expectRefusal asks for what needs a majority.
-func expectRefusal(t *testing.T, n *fleet.Node, method, path, body string) {
+// expectRejection asks for what needs a majority.
+func expectRejection(t *testing.T, n *fleet.Node, method, path, body string) {
 	t.Helper()
 	began := time.Now()
 	a, err := n.Client.Do(t.Context(), method, path, body)
@@ -145,8 +145,8 @@ func expectRefusal(t *testing.T, n *fleet.Node, method, path, body string) {
 	if err != nil || a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Body, `"shards":[`) {
 		t.Errorf("%s %s without a majority: %d %s %v, want 503 that names the shards", method, path, a.Status, a.Body, err)
 	}
-	if took > refusalMax {
-		t.Errorf("%s %s without a majority took %v, want at most %v", method, path, took, refusalMax)
+	if took > rejectionMax {
+		t.Errorf("%s %s without a majority took %v, want at most %v", method, path, took, rejectionMax)
 	}
 }
 

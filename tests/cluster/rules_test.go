@@ -20,8 +20,8 @@ import (
 // an alert that is active every other period. These overlap: at any time one of the alerts is active, whenever the test runs.
 var ruleGroups = []string{"a", "b", "c"}
 
-// noticeMax is how long a notice may take on a machine with much else to do.
-const noticeMax = 30 * time.Second
+// notificationMax is how long a notice may take on a machine with much else to do.
+const notificationMax = 30 * time.Second
 
 // ruled returns a fleet that evaluates rules, whose clocks the test may set.
 func ruled(t *testing.T, interval, period time.Duration, alertmanager string) *ruledFleet {
@@ -187,7 +187,7 @@ func (w *ruledFleet) check(interval time.Duration, am *alertmanager) {
 		}
 		w.t.Logf("group %s: %d evaluations were due and done, none of them twice", g, done)
 		alerts, summary := 0, ""
-		err = fleet.Await(w.t.Context(), noticeMax, func(ctx context.Context) error { // an alert is stored before people are notified
+		err = fleet.Await(w.t.Context(), notificationMax, func(ctx context.Context) error { // an alert is stored before people are notified
 			shown, err := readings(ctx, w.Nodes[0], `ALERTS{alertstate="firing",group="`+g+`"}`)
 			if err != nil {
 				return err

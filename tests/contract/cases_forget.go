@@ -108,7 +108,7 @@ func (s *script) step(o operation) {
 	case o.retain != nil:
 		s.retain(0, *o.retain)
 	default:
-		s.write(0, o, contentOf(s.log).refuses(o))
+		s.write(0, o, contentOf(s.log).rejects(o))
 	}
 	s.log = append(s.log, o)
 }

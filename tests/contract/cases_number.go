@@ -18,18 +18,18 @@ func testNumbers(t env) {
 	check := func() uint32 {
 		t.Helper()
 		numbers := []uint32{7, 7, 7}
-		era := s.store.NumberSeries(0, keys, numbers)
-		if !slices.Equal(numbers, want) || era == 0 || era != s.store.SeriesEra(0) {
-			t.Fatalf("numbers %d of era %d (now %d), want %d", numbers, era, s.store.SeriesEra(0), want)
+		epoch := s.store.NumberSeries(0, keys, numbers)
+		if !slices.Equal(numbers, want) || epoch == 0 || epoch != s.store.SeriesEpoch(0) {
+			t.Fatalf("numbers %d of era %d (now %d), want %d", numbers, epoch, s.store.SeriesEpoch(0), want)
 		}
 		// Only b has a sample so late, and only once c is there.
 		newest := s.store.NewestSince(0, outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
 		if len(newest) != min(int(want[0]), 1) || len(newest) > 0 && (newest[0].Key != 1 || newest[0].Series.Key() != b.Key() || newest[0].At != 6 || newest[0].Value != 2) {
 			t.Fatalf("the newest samples from 6 on are %+v", newest)
 		}
-		return era
+		return epoch
 	}
-	era := check()
+	epoch := check()
 	byNumber := outbound.Columns{
 		Keys: []string{"", c.Key(), ""}, Numbers: []uint32{2, 0, 1},
 		Series: []uint32{0, 0, 1, 2}, Timestamps: []int64{5, 6, 5, 5}, Values: []float64{1, 2, 3, 4},
@@ -40,19 +40,19 @@ func testNumbers(t env) {
 	stored = append(stored, sample{b, 5, 1}, sample{b, 6, 2}, sample{c, 5, 3}, sample{a, 5, 4})
 	s.check(rampSpec(t), stored, 0)
 	want = []uint32{3, 2, 1}
-	if again := check(); again != era {
-		t.Fatalf("era %d after %d", again, era)
+	if again := check(); again != epoch {
+		t.Fatalf("era %d after %d", again, epoch)
 	}
 	s.cut(0, 1)
 	s.flush(0, 1)
 	s.crash()
 	s.begin(1)
-	if again := check(); again == era {
+	if again := check(); again == epoch {
 		t.Fatal("an era outlived its shard")
 	}
 	numbers := []uint32{7}
-	if era := s.store.NumberSeries(1, keys[:1], numbers); era != 0 || numbers[0] != 0 || s.store.SeriesEra(1) != 0 {
-		t.Fatalf("a shard that is not open gave the number %d in era %d", numbers[0], era)
+	if epoch := s.store.NumberSeries(1, keys[:1], numbers); epoch != 0 || numbers[0] != 0 || s.store.SeriesEpoch(1) != 0 {
+		t.Fatalf("a shard that is not open gave the number %d in era %d", numbers[0], epoch)
 	}
 	if n := s.store.CountSeries(0); n != (outbound.SeriesCount{Stored: 3}) {
 		t.Fatalf("%+v series, want 3", n)

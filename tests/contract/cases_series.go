@@ -57,13 +57,13 @@ func testRemovedNumbers(t env) {
 			samples = append(samples, sample{seriesOf(t, fmt.Sprintf(`m{h="%d"}`, i)), 1, float64(round)})
 		}
 		s.append(0, samples...) // The limit counts only what is left.
-		era := s.store.SeriesEra(0)
+		epoch := s.store.SeriesEpoch(0)
 		if err := byNumber(3*round + 2); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 		s.delete(0, everything, true)
 		s.removeEmpty(0, 3)
-		if s.store.SeriesEra(0) == era {
+		if s.store.SeriesEpoch(0) == epoch {
 			t.Fatal("the numbers of removed series are still valid")
 		}
 		for number := range 3*round + 4 {

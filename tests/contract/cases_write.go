@@ -116,28 +116,28 @@ func testSeriesLimit(t env) {
 	}
 	stored := []sample{{series[0], 1, 1}, {series[1], 1, 1}}
 	s.append(0, stored...)
-	refused := []sample{{series[0], 2, 2}, {series[2], 2, 2}, {series[3], 2, 2}}
-	refuse := func() {
+	rejected := []sample{{series[0], 2, 2}, {series[2], 2, 2}, {series[3], 2, 2}}
+	reject := func() {
 		t.Helper()
-		err := s.store.Append(s.ctx, 0, columnsOf(refused))
+		err := s.store.Append(s.ctx, 0, columnsOf(rejected))
 		if e := fault.From(err); e.Kind() != fault.Unprocessable || e.Code() != "series_limit" {
 			t.Fatalf("Append over the limit: %v, want series_limit", err)
 		}
 		s.check(rampSpec(t), stored, 0)
 	}
-	refuse()
+	reject()
 	s.cut(0, 1)
 	s.flush(0, 1)
-	refuse()
+	reject()
 	s.crash()
 	s.begin(2)
-	refuse()
+	reject()
 	third := sample{series[4], 3, 3} // The refused batch defined none of its series.
 	s.append(0, third)
 	stored = append(stored, third)
-	refused = refused[1:2]
-	refuse()
-	s.append(1, refused...) // The limit is a shard's own.
+	rejected = rejected[1:2]
+	reject()
+	s.append(1, rejected...) // The limit is a shard's own.
 }
 
 // testLarge writes more samples than fit into an adapter's chunks, vectors and row groups.

@@ -160,7 +160,7 @@ func (d *differential) appendBatch(r *rapid.T, replace bool, draw func() sample)
 			continue
 		}
 		o := operation{samples: batch, replace: replace, drop: rapid.Bool().Draw(r, "drop")}
-		d.write(shard.ID(id), o, d.shards[id].content().refuses(o))
+		d.write(shard.ID(id), o, d.shards[id].content().rejects(o))
 		d.shards[id].note(o)
 	}
 }

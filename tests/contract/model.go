@@ -53,7 +53,7 @@ func (c *content) apply(o operation) {
 		}
 		c.cutoffs = append(c.cutoffs, *o.retain)
 		c.samples = slices.DeleteFunc(c.samples, c.expired)
-	case !c.refuses(o):
+	case !c.rejects(o):
 		for _, s := range o.samples {
 			if c.numbers[s.series.Key()] == 0 {
 				c.last++
@@ -89,8 +89,8 @@ func (c *content) epoch() uint64 {
 	return c.cutoffs[0].Epoch
 }
 
-// refuses reports whether storage must refuse what o appends.
-func (c *content) refuses(o operation) bool {
+// rejects reports whether storage must refuse what o appends.
+func (c *content) rejects(o operation) bool {
 	return !o.drop && slices.ContainsFunc(o.samples, c.expired)
 }
 

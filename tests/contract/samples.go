@@ -29,12 +29,12 @@ func (d *differential) readAny(r *rapid.T) {
 	}
 	d.checkSamples(selectors, samples, ids...)
 	if len(samples) > 0 {
-		d.checkSweep(r, selectors, samples[rapid.IntRange(0, len(samples)-1).Draw(r, "around")].at, ids)
+		d.checkPushdown(r, selectors, samples[rapid.IntRange(0, len(samples)-1).Draw(r, "around")].at, ids)
 	}
 }
 
-// checkSweep compares functions of each series of selectors around a time with those of its samples.
-func (d *differential) checkSweep(r *rapid.T, selectors []rawdata.Selector, at int64, shards []shard.ID) {
+// checkPushdown compares functions of each series of selectors around a time with those of its samples.
+func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, at int64, shards []shard.ID) {
 	const steps = 4
 	width := rapid.SampledFrom([]time.Duration{time.Millisecond, time.Minute, 1000 * time.Hour}).Draw(r, "width")
 	parts := make([]rangefunc.Part, len(selectors))
@@ -50,7 +50,7 @@ func (d *differential) checkSweep(r *rapid.T, selectors []rawdata.Selector, at i
 	}
 	samples, readErr := d.store.ReadSamples(d.ctx, shards, q.Samples())
 	want, computeErr := rangefunc.Compute(q, samples, d.ctx.Err)
-	got, err := d.store.Sweep(d.ctx, shards, q)
+	got, err := d.store.Pushdown(d.ctx, shards, q)
 	if err := errors.Join(readErr, computeErr, err); err != nil {
 		d.Fatalf("Sweep: %v", err)
 	}
@@ -58,7 +58,7 @@ func (d *differential) checkSweep(r *rapid.T, selectors []rawdata.Selector, at i
 		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int { return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags)) })
 	}
 	for i := range want {
-		if got[i].Refused && want[i].Refused {
+		if got[i].Rejected && want[i].Rejected {
 			continue // after any number of samples
 		}
 		if !reflect.DeepEqual(got[i], want[i]) {

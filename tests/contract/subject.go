@@ -89,15 +89,15 @@ func (s *subject) append(id shard.ID, samples ...sample) {
 }
 
 // write appends the samples of o. With refused the store must return an error for samples that are too old.
-func (s *subject) write(id shard.ID, o operation, refused bool) {
+func (s *subject) write(id shard.ID, o operation, rejected bool) {
 	s.Helper()
 	c := columnsOf(o.samples)
 	c.Replace, c.DropExpired = o.replace, o.drop
 	err := s.store.Append(s.ctx, id, c)
-	if refused && !errors.Is(err, errExpired) {
+	if rejected && !errors.Is(err, errExpired) {
 		s.Fatalf("Append(%d) of samples behind a cut-off: %v, want timestamp_expired", id, err)
 	}
-	if !refused && err != nil {
+	if !rejected && err != nil {
 		s.Fatalf("Append(%d): %v", id, err)
 	}
 }

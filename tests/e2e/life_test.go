@@ -29,7 +29,7 @@ func runToEnd(t *testing.T, environment []string, args ...string) (code int, out
 	return code, p.Log()
 }
 
-func TestRefusedStarts(t *testing.T) {
+func TestRejectedStarts(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(file, []byte("COLOUR=red\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ func TestAgentsLoseNothingToOverload(t *testing.T) {
 	const lines, batchesMax, attemptsMax = 100_000, 10, 100
 	c := connect(t, start(t, t.TempDir(), "SHARDS=1", "MEMTABLE_MEMORY_LIMIT=1MiB"))
 	sent := 0
-	for refused := false; !refused; {
+	for rejected := false; !rejected; {
 		if sent == batchesMax*lines {
 			t.Fatalf("%d samples were taken at once: the node is never busy", sent)
 		}
@@ -33,7 +33,7 @@ func TestAgentsLoseNothingToOverload(t *testing.T) {
 			if a.Status == http.StatusNoContent {
 				break
 			}
-			refused = refused || strings.Contains(a.Body, `"memtable_full"`)
+			rejected = rejected || strings.Contains(a.Body, `"memtable_full"`)
 			path = "/write"
 		}
 	}

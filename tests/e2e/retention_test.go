@@ -30,7 +30,7 @@ func TestRetentionLengthened(t *testing.T) {
 		do(t, c, http.StatusNoContent, http.MethodPost, "/write?precision=s", line)
 		stored[metric] += 4
 	}
-	refused := func(metric string) {
+	rejected := func(metric string) {
 		t.Helper()
 		sample := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`, metric, old.Format(time.RFC3339))
 		for _, key := range [][]string{nil, {"Idempotency-Key", metric}} {
@@ -66,7 +66,7 @@ func TestRetentionLengthened(t *testing.T) {
 	retention(`{"default":"1d"}`)
 	stored["known"] = 0
 	check("with a day")
-	refused("known")
+	rejected("known")
 	retention(`{"default":"0"}`)
 	check("with everything again")
 	write("known", 0)
@@ -81,8 +81,8 @@ func TestRetentionLengthened(t *testing.T) {
 	retention(`{"default":"0","rules":[{"metric":"n*","keep":"1d"}]}`)
 	stored["new"] = 0
 	check("with a rule")
-	refused("new")
-	refused("next")
+	rejected("new")
+	rejected("next")
 	write("known", time.Hour)
 	retention(`{"default":"10d"}`)
 	write("new", 0)

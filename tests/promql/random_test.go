@@ -38,9 +38,9 @@ func (s *store) Reserve(context.Context) (aggregate.Allowance, func(), error) {
 	return outbound.NewMemoryScope(nil), func() {}, nil
 }
 
-// TestSweptQueriesAgree asks random queries over random samples twice: once the engine computes everything, once it leaves
+// TestPushedQueriesAgree asks random queries over random samples twice: once the engine computes everything, once it leaves
 // aggregations to package rangefunc.
-func TestSweptQueriesAgree(t *testing.T) {
+func TestPushedQueriesAgree(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+randomStores; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := random{Rand: rand.New(rand.NewPCG(seed, 1))}
@@ -49,14 +49,14 @@ func TestSweptQueriesAgree(t *testing.T) {
 			r.fill(t, s.AppenderV2(t.Context()))
 			counting := &sweeping{}
 			plain := adapter.New(whole{s}, adapter.Options{DisablePushdown: true})
-			swept := adapter.New(sweeper{counting, s}, adapter.Options{})
+			pushed := adapter.New(sweeper{counting, s}, adapter.Options{})
 			points := 0
 			for range randomQueries {
 				q := r.query()
-				points += compareResponses(t, q, plain, swept)
+				points += compareResponses(t, q, plain, pushed)
 			}
-			t.Logf("%d aggregations swept, %d refused, %d points compared", counting.swept, counting.refused, points)
-			if counting.swept < randomQueries/4 || counting.refused == 0 || points < 10*randomQueries {
+			t.Logf("%d aggregations swept, %d refused, %d points compared", counting.pushed, counting.rejected, points)
+			if counting.pushed < randomQueries/4 || counting.rejected == 0 || points < 10*randomQueries {
 				t.Error("too little was compared")
 			}
 		})
@@ -127,9 +127,9 @@ func ask(ctx context.Context, e *adapter.Engine, q adapter.Query) response {
 }
 
 // compareResponses asks both engines and returns how many points the answers have.
-func compareResponses(t *testing.T, q adapter.Query, plain, swept *adapter.Engine) (points int) {
+func compareResponses(t *testing.T, q adapter.Query, plain, pushed *adapter.Engine) (points int) {
 	t.Helper()
-	return compare(t, q, ask(t.Context(), swept, q), ask(t.Context(), plain, q))
+	return compare(t, q, ask(t.Context(), pushed, q), ask(t.Context(), plain, q))
 }
 
 // compare reports the first difference between two responses, and returns how many points they have.

@@ -54,7 +54,7 @@ func openStore(tb testing.TB) *store {
 func openCaching(tb testing.TB, cacheBytes int64) *store {
 	tb.Helper()
 	files, err := duckdb.New(duckdb.Options{
-		Directory: tb.TempDir(), Cluster: "c", Packs: func() bool { return true }, CacheBytesMax: cacheBytes,
+		Directory: tb.TempDir(), Cluster: "c", Chunks: func() bool { return true }, CacheBytesMax: cacheBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -20,14 +20,14 @@ import (
 // sweeping is an engine that has a part of each query computed on the nodes with the samples, as a node's engine has.
 type sweeping struct {
 	*promql.Engine
-	swept, refused int
+	pushed, rejected int
 }
 
-// Sweep implements inbound.Queries. Each shard is another node.
-func (s *store) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
+// Pushdown implements inbound.Queries. Each shard is another node.
+func (s *store) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
 	b := rangefunc.NewBuilder(req.Query)
 	for _, id := range s.shards.All() {
-		response, err := s.data.Sweep(ctx, []shard.ID{id}, req.Query)
+		response, err := s.data.Pushdown(ctx, []shard.ID{id}, req.Query)
 		if err != nil {
 			return nil, err
 		}
@@ -51,13 +51,13 @@ type sweeper struct {
 	*store
 }
 
-func (s sweeper) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
-	response, err := s.store.Sweep(ctx, req)
+func (s sweeper) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
+	response, err := s.store.Pushdown(ctx, req)
 	for i := range response {
-		if response[i].Refused {
-			s.engine.refused++
+		if response[i].Rejected {
+			s.engine.rejected++
 		} else {
-			s.engine.swept++
+			s.engine.pushed++
 		}
 	}
 	return response, err
@@ -69,7 +69,7 @@ func replace(ctx context.Context, from storage.Queryable, query promql.Query) er
 	if !ok {
 		return errors.New("the query evaluates nothing")
 	}
-	return adapter.Sweep(ctx, from, statement)
+	return adapter.Pushdown(ctx, from, statement)
 }
 
 // NewInstantQuery implements promqltest's engine.
@@ -92,13 +92,13 @@ func (e *sweeping) NewRangeQuery(ctx context.Context, q storage.Queryable, opts 
 	return query, err
 }
 
-// TestBuiltinsSwept is TestBuiltins with aggregations computed by package rangefunc where it can.
-func TestBuiltinsSwept(t *testing.T) {
+// TestBuiltinsPushed is TestBuiltins with aggregations computed by package rangefunc where it can.
+func TestBuiltinsPushed(t *testing.T) {
 	t.Parallel()
 	engine := &sweeping{Engine: promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)}
 	promqltest.RunBuiltinTestsWithStorage(t, engine, newStore)
-	t.Logf("%d aggregations were computed next to the samples, %d refused", engine.swept, engine.refused)
-	if engine.swept < 200 {
-		t.Errorf("only %d aggregations were computed next to the samples", engine.swept)
+	t.Logf("%d aggregations were computed next to the samples, %d refused", engine.pushed, engine.rejected)
+	if engine.pushed < 200 {
+		t.Errorf("only %d aggregations were computed next to the samples", engine.pushed)
 	}
 }

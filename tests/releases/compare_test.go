@@ -64,8 +64,8 @@ const (
 	exitUsage  = 2
 )
 
-// refused reports whether the answer says that the request was wrong.
-func (a response) refused() bool {
+// rejected reports whether the answer says that the request was wrong.
+func (a response) rejected() bool {
 	return a.status == exitUsage || a.status >= http.StatusBadRequest && a.status < http.StatusInternalServerError
 }
 
@@ -141,7 +141,7 @@ func lost(place string, was, is any, report func(place, difference string)) {
 
 // compare calls report for what today's answer lacks. What was refused may be taken today.
 func compare(was, is response, report func(place, difference string)) {
-	if was.refused() && !is.refused() && is.status < http.StatusInternalServerError && is.status != exitFailed {
+	if was.rejected() && !is.rejected() && is.status < http.StatusInternalServerError && is.status != exitFailed {
 		return
 	}
 	if was.status != is.status {

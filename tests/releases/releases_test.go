@@ -113,7 +113,7 @@ func write(t *testing.T, release string) {
 			continue
 		}
 		e.response.header, _ = merged(first.header, second.header).(map[string]any)
-		e.response.body = lasting(merged(first.body, second.body), first.refused() || first.status == exitFailed, "")
+		e.response.body = lasting(merged(first.body, second.body), first.rejected() || first.status == exitFailed, "")
 		text.WriteString("\n" + e.String())
 	}
 	if err := os.WriteFile(filepath.Join("testdata", release+".txt"), []byte(text.String()), 0o600); err != nil {

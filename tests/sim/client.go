@@ -205,7 +205,7 @@ func (op *operation) answered(reply inbound.RecordReply, err error) {
 		return
 	default:
 		op.mayBeStored(err)
-		op.refusedOrUnknown(err)
+		op.rejectedOrUnknown(err)
 	}
 	op.over = true
 	op.done()
@@ -229,7 +229,7 @@ func (op *operation) acknowledged(reply inbound.RecordReply) {
 
 // mayBeStored notes that an attempt may have left something behind.
 func (op *operation) mayBeStored(err error) {
-	if refused(err) {
+	if rejected(err) {
 		return
 	}
 	for _, s := range op.samples {
@@ -237,16 +237,16 @@ func (op *operation) mayBeStored(err error) {
 	}
 }
 
-func (op *operation) refusedOrUnknown(err error) {
-	if refused(err) {
-		op.counts.Refused++
+func (op *operation) rejectedOrUnknown(err error) {
+	if rejected(err) {
+		op.counts.Rejected++
 	} else {
 		op.counts.Unknown++
 	}
 }
 
-// refused reports whether the answer says that nothing is stored.
-func refused(err error) bool {
+// rejected reports whether the answer says that nothing is stored.
+func rejected(err error) bool {
 	var f *fault.Error
 	if !errors.As(err, &f) {
 		return false

@@ -247,9 +247,9 @@ type numberer struct {
 	node *node
 }
 
-func (n numberer) SeriesEra(id shard.ID) uint32 {
+func (n numberer) SeriesEpoch(id shard.ID) uint32 {
 	if store := n.node.shards[id].store; store != nil {
-		return store.SeriesEra(id)
+		return store.SeriesEpoch(id)
 	}
 	return 0
 }

@@ -132,11 +132,11 @@ func (op *operation) checkAge(err error) {
 		before = newest.cutoff()
 	}
 	old := slices.ContainsFunc(op.samples, func(x *written) bool { return isAged(x) && x.observation.At(0).Timestamp() < before })
-	refused := err != nil && fault.From(err).Code() == "timestamp_expired"
+	rejected := err != nil && fault.From(err).Code() == "timestamp_expired"
 	if err == nil && old && op.original == nil {
 		op.failf("operation %d: samples were acknowledged that are older than the cut-off %v", op.id, before)
 	}
-	if refused && !old {
+	if rejected && !old {
 		op.failf("operation %d: samples were refused as too old, and the cut-off is %v", op.id, before)
 	}
 }

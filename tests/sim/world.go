@@ -74,7 +74,7 @@ type Result struct {
 
 // Counts say how much a run exercised.
 type Counts struct {
-	Events, Applied, Acked, Refused, Unknown, Reads, Crashes, Elections, Flushes, Snapshots, Wipes, Lost, Moves, Killed, Removed, Cut, Retired int
+	Events, Applied, Acked, Rejected, Unknown, Reads, Crashes, Elections, Flushes, Snapshots, Wipes, Lost, Moves, Killed, Removed, Cut, Retired int
 }
 
 // add sums two counts.
@@ -82,7 +82,7 @@ func (c *Counts) add(d Counts) {
 	c.Events += d.Events
 	c.Applied += d.Applied
 	c.Acked += d.Acked
-	c.Refused += d.Refused
+	c.Rejected += d.Rejected
 	c.Unknown += d.Unknown
 	c.Reads += d.Reads
 	c.Crashes += d.Crashes

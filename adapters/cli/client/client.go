@@ -195,17 +195,17 @@ var kinds = map[int]fault.Kind{
 // DetailSamples is the detail of an error with the number of samples that it is about.
 const DetailSamples = "samples"
 
-// detailRefused is the detail of an error with the number of samples that can't be stored, while the others of the request are.
-const detailRefused = "refused"
+// detailRejected is the detail of an error with the number of samples that can't be stored, while the others of the request are.
+const detailRejected = "refused"
 
-// RefusedIn returns how many samples of a request can't be stored. If it is not 0, the others are.
-func RefusedIn(err error) int {
+// RejectedIn returns how many samples of a request can't be stored. If it is not 0, the others are.
+func RejectedIn(err error) int {
 	if err == nil {
 		return 0
 	}
 	for _, d := range fault.From(err).Details() {
-		if refused, ok := d.Value.(int); ok && d.Name == detailRefused {
-			return refused
+		if rejected, ok := d.Value.(int); ok && d.Name == detailRejected {
+			return rejected
 		}
 	}
 	return 0
@@ -246,7 +246,7 @@ func faultOf(resp *http.Response) error {
 		e = e.WithDetail(DetailSamples, found.Samples)
 	}
 	if found.Refused > 0 {
-		e = e.WithDetail(detailRefused, found.Refused)
+		e = e.WithDetail(detailRejected, found.Refused)
 	}
 	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
 		e = e.WithRetryAfter(time.Duration(seconds) * time.Second)

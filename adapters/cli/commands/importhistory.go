@@ -94,11 +94,11 @@ func (h *historian) report() error {
 	if len(h.series) >= seriesCountedMax {
 		series = "over " + series
 	}
-	if err := h.say("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.refused, "sample"), plural(len(h.metrics), "metric"), series, left); err != nil {
+	if err := h.say("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"), plural(len(h.metrics), "metric"), series, left); err != nil {
 		return err
 	}
-	if h.mu.refused > 0 {
-		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; the first request with such: %v", plural(h.mu.refused, "sample"), h.mu.why)
+	if h.mu.rejected > 0 {
+		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; the first request with such: %v", plural(h.mu.rejected, "sample"), h.mu.why)
 	}
 	return nil
 }
@@ -118,8 +118,8 @@ type historian struct {
 
 	mu struct {
 		sync.Mutex
-		refused int
-		why     error
+		rejected int
+		why      error
 	}
 }
 
@@ -176,13 +176,13 @@ func (h *historian) send(ctx context.Context, batch []prompb.TimeSeries) error {
 	err = h.sendBatch(ctx, client.Request{
 		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body), ContentType: "application/x-protobuf", Encoding: "snappy",
 	})
-	refused := client.RefusedIn(err)
-	if refused == 0 {
+	rejected := client.RejectedIn(err)
+	if rejected == 0 {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.mu.refused += refused; h.mu.why == nil {
+	if h.mu.rejected += rejected; h.mu.why == nil {
 		h.mu.why = err
 	}
 	return nil

@@ -139,13 +139,13 @@ func (p *Proof) write(ctx context.Context, w *writer) error {
 // store repeats a batch until it is acknowledged. When ctx ends before, it is unknown whether it was stored. An error says that the
 // store refuses such samples.
 func (p *Proof) store(ctx context.Context, w *writer, batch []sample) (stored bool, err error) {
-	refusals := []fault.Kind{fault.Invalid, fault.Unauthenticated, fault.Forbidden, fault.NotFound}
+	rejections := []fault.Kind{fault.Invalid, fault.Unauthenticated, fault.Forbidden, fault.NotFound}
 	for ctx.Err() == nil {
 		err := p.request(ctx, w.node, func(ctx context.Context, c *client.Client) error { return w.send(ctx, c, w.number, batch) })
 		switch {
 		case err == nil:
 			return true, nil
-		case slices.Contains(refusals, fault.KindOf(err)):
+		case slices.Contains(rejections, fault.KindOf(err)):
 			return false, err
 		case ctx.Err() == nil:
 			p.count(func(r *Result) { r.Failures++ })

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type store struct {
 	t            *testing.T
 	lose, double int // numbers in each series; 0: none
-	refuse       bool
+	reject       bool
 
 	mu     sync.Mutex
 	failed map[string]bool  // batches that were refused once
@@ -53,7 +53,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.t.Error(err)
 	}
 	if r.Method == http.MethodPost && r.URL.Path != "/api/v1/admin/tsdb/delete_series" {
-		if s.refuse {
+		if s.reject {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
@@ -164,7 +164,7 @@ func TestProof(t *testing.T) {
 			t.Errorf("a store that doubles, own %v: %+v, %v", own, r, err)
 		}
 	}
-	if _, err := (&store{t: t, refuse: true}).run(false); err == nil {
+	if _, err := (&store{t: t, reject: true}).run(false); err == nil {
 		t.Error("a store that refuses samples passes")
 	}
 }

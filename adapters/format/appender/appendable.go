@@ -155,7 +155,7 @@ func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inb
 		if !isPassing(err) {
 			return reply, err
 		}
-		*req.Refusals = inbound.Refusals{}
+		*req.Rejections = inbound.Rejections{}
 		select {
 		case <-ctx.Done():
 			return reply, err
@@ -233,7 +233,7 @@ func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, 
 	if a.batch.Room() < microsPerMilli {
 		a.next()
 	}
-	refused, _ := a.batch.Refused()
+	rejected, _ := a.batch.Rejected()
 	switch {
 	case fh != nil:
 		of := writev2.FromFloatHistogram(st, t, fh)
@@ -244,7 +244,7 @@ func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, 
 	default:
 		err = a.batch.Number(e.series, t, v, st)
 	}
-	if after, why := a.batch.Refused(); err == nil && after != refused {
+	if after, why := a.batch.Rejected(); err == nil && after != rejected {
 		a.early++
 		return ref, why
 	}
@@ -281,7 +281,7 @@ func (a *appender) Commit() (err error) {
 		if err == nil {
 			err = b.Flush()
 		}
-		counts, first := b.Refused()
+		counts, first := b.Rejected()
 		lost, why = lost+counts[Number]+counts[Histogram], cmp.Or(why, first)
 	}
 	if err == nil && lost > 0 {

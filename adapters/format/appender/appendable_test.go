@@ -36,12 +36,12 @@ func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.R
 	if len(l.failures) > 0 {
 		err := l.failures[0]
 		l.failures = l.failures[1:]
-		req.Refusals.Note(err, 0)
+		req.Rejections.Note(err, 0)
 		return inbound.RecordReply{}, err
 	}
 	for i, o := range req.Observations {
 		if o.Series().Name().String() == "full" {
-			req.Refusals.Note(errors.New("too many series"), i)
+			req.Rejections.Note(errors.New("too many series"), i)
 			continue
 		}
 		l.samples++
@@ -150,7 +150,7 @@ func TestAppendersShareWrites(t *testing.T) {
 	f([]metric.Timestamp{1, 1, 1}, []error{fault.New(fault.TooLarge, "batch_too_large", "")}, 4)
 }
 
-func TestRefusedSamplesAreReported(t *testing.T) {
+func TestRejectedSamplesAreReported(t *testing.T) {
 	t.Parallel()
 	a, to := openAppendable(t)
 	p := a.Appender(t.Context(), target.Slot{})
@@ -172,7 +172,7 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	ref := add(t, p, 0, "a", 1000, 1)
 	for _, at := range []int64{999, 1000, 1001} {
 		_, err := p.Append(ref, labels.FromStrings("__name__", "a"), 0, at, math.Float64frombits(value.StaleNaN), nil, nil, storage.AOptions{RejectOutOfOrder: true})
-		if refused := errors.Is(err, storage.ErrOutOfOrderSample); refused != (at <= 1000) {
+		if rejected := errors.Is(err, storage.ErrOutOfOrderSample); rejected != (at <= 1000) {
 			t.Error(fmt.Sprint("the marker at ", at, ": ", err))
 		}
 	}

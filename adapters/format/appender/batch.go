@@ -66,10 +66,10 @@ type Batch struct {
 	values []float64 // scratch
 	text   []byte    // scratch
 
-	stored  Counts
-	refused Counts
-	lost    map[int32]int // refused numbers and histograms, by unit
-	refusal error
+	stored    Counts
+	rejected  Counts
+	lost      map[int32]int // refused numbers and histograms, by unit
+	rejection error
 }
 
 // place is where the next exemplar of a series goes if it has the same time as the last one.
@@ -115,8 +115,8 @@ func (b *Batch) Room() int {
 // Stored returns the number of readings that were stored.
 func (b *Batch) Stored() Counts { return b.stored }
 
-// Refused returns the number of readings that can never be stored, and why the first of them cannot.
-func (b *Batch) Refused() (Counts, error) { return b.refused, b.refusal }
+// Rejected returns the number of readings that can never be stored, and why the first of them cannot.
+func (b *Batch) Rejected() (Counts, error) { return b.rejected, b.rejection }
 
 // Of says that the readings that follow are parts of one thing, which has a number above 0.
 func (b *Batch) Of(unit int32) { b.unit = unit }
@@ -124,19 +124,19 @@ func (b *Batch) Of(unit int32) { b.unit = unit }
 // Lost returns how many of the things that Of named lack a number or a histogram, since it was refused.
 func (b *Batch) Lost() int { return len(b.lost) }
 
-// Refuse counts a reading that can never be stored.
-func (b *Batch) Refuse(kind Kind, why error) { b.refuse(kind, b.unit, why) }
+// Reject counts a reading that can never be stored.
+func (b *Batch) Reject(kind Kind, why error) { b.reject(kind, b.unit, why) }
 
-func (b *Batch) refuse(kind Kind, unit int32, why error) {
-	b.refused[kind]++
+func (b *Batch) reject(kind Kind, unit int32, why error) {
+	b.rejected[kind]++
 	if unit > 0 && (kind == Number || kind == Histogram) {
 		if b.lost == nil {
 			b.lost = map[int32]int{}
 		}
 		b.lost[unit]++
 	}
-	if b.refusal == nil {
-		b.refusal = why
+	if b.rejection == nil {
+		b.rejection = why
 	}
 }
 
@@ -152,7 +152,7 @@ func (b *Batch) Number(series metric.Series, at int64, value float64, start int6
 // Histogram adds a native histogram with its own time.
 func (b *Batch) Histogram(series metric.Series, h *writev2.Histogram) (err error) {
 	if b.values, err = payload.AppendHistogram(b.values[:0], h); err != nil {
-		b.Refuse(Histogram, err)
+		b.Reject(Histogram, err)
 		return nil
 	}
 	return b.add(Histogram, series, h.Timestamp, 0)
@@ -165,7 +165,7 @@ func (b *Batch) Exemplar(series metric.Series, e prompb.Exemplar) error {
 		b.values, err = payload.AppendExemplar(b.values[:0], e)
 	}
 	if err != nil {
-		b.Refuse(Exemplar, err)
+		b.Reject(Exemplar, err)
 		return nil
 	}
 	last := &b.lastExemplar
@@ -183,7 +183,7 @@ var errCrowded = fault.New(fault.Invalid, "too_many_exemplars", "a series has to
 // add adds the reading that b.values has, from beyond microseconds after the millisecond at on.
 func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error {
 	if beyond+len(b.values) > microsPerMilli {
-		b.Refuse(kind, errCrowded)
+		b.Reject(kind, errCrowded)
 		return nil
 	}
 	if len(b.observations)+len(b.values) > metric.BatchSamplesMax || b.keyBytes >= keyBytesMax {
@@ -203,7 +203,7 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error
 		o, err := metric.NewReadingAt(series, metric.Timestamp(first+int64(i)), value)
 		if err != nil {
 			b.observations, b.owners = b.observations[:before], b.owners[:before]
-			b.Refuse(kind, err)
+			b.Reject(kind, err)
 			return nil
 		}
 		b.observations, b.owners = append(b.observations, o), append(b.owners, int32(len(b.kinds)))
@@ -218,8 +218,8 @@ func (b *Batch) Flush() error {
 	if len(b.observations) == 0 {
 		return nil
 	}
-	var refusals inbound.Refusals
-	_, err := b.record(inbound.RecordRequest{Observations: b.observations, Replace: true, Special: b.special, Refusals: &refusals})
+	var rejections inbound.Rejections
+	_, err := b.record(inbound.RecordRequest{Observations: b.observations, Replace: true, Special: b.special, Rejections: &rejections})
 	if err != nil {
 		return err
 	}
@@ -227,12 +227,12 @@ func (b *Batch) Flush() error {
 		b.stored[kind]++
 	}
 	lost := map[int32]struct{}{}
-	for _, i := range refusals.Observations {
+	for _, i := range rejections.Observations {
 		lost[b.owners[i]] = struct{}{}
 	}
 	for i := range lost {
 		b.stored[b.kinds[i]]--
-		b.refuse(b.kinds[i], b.units[i], refusals.First)
+		b.reject(b.kinds[i], b.units[i], rejections.First)
 	}
 	b.known.announce(b.announced, b.now)
 	b.empty()

@@ -115,9 +115,9 @@ func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
 		found++
 		return true
 	})
-	refused, why := rg.Refused()
-	if found < 100 || found != rg.Stored()[appender.Exemplar] || found+refused[appender.Exemplar] != many || why == nil {
-		t.Errorf("%d exemplars are found, %d were stored, %d refused: %v", found, rg.Stored()[appender.Exemplar], refused[appender.Exemplar], why)
+	rejected, why := rg.Rejected()
+	if found < 100 || found != rg.Stored()[appender.Exemplar] || found+rejected[appender.Exemplar] != many || why == nil {
+		t.Errorf("%d exemplars are found, %d were stored, %d refused: %v", found, rg.Stored()[appender.Exemplar], rejected[appender.Exemplar], why)
 	}
 }
 

@@ -40,7 +40,7 @@ func (b *Batch) Metadata(m prompb.MetricMetadata) error {
 		b.values, err = payload.AppendMetadata(b.values[:0], m)
 	}
 	if err != nil {
-		b.Refuse(Metadata, err)
+		b.Reject(Metadata, err)
 		return nil
 	}
 	if !b.part.Has(of) {

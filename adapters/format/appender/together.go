@@ -72,7 +72,7 @@ func (a *Appendable) share(members []*appender) (rejected []error, err error) {
 	err = all.batch.Flush()
 	rejected = make([]error, len(members))
 	for unit, samples := range all.batch.lost {
-		rejected[unit-1] = &target.RejectedError{Samples: samples, Reason: all.batch.refusal}
+		rejected[unit-1] = &target.RejectedError{Samples: samples, Reason: all.batch.rejection}
 	}
 	return rejected, err
 }

@@ -38,8 +38,8 @@ type Options struct {
 	Precision Precision
 	// Assumed says that the client named no precision, so a timestamp that is plainly in another unit counts in that.
 	Assumed bool
-	// RefuseStrings makes a string field a fault of its line; else it is left out and counted.
-	RefuseStrings bool
+	// RejectStrings makes a string field a fault of its line; else it is left out and counted.
+	RejectStrings bool
 }
 
 // Skipped reports what was left out.

@@ -172,7 +172,7 @@ func TestOnlyTheFirstBadLinesAreReported(t *testing.T) {
 	}
 }
 
-func TestStringsAreSkippedOrRefused(t *testing.T) {
+func TestStringsAreSkippedOrRejected(t *testing.T) {
 	d := newDecoder(t)
 	var b strings.Builder
 	for i := range 2 * SkippedNamesMax {
@@ -195,7 +195,7 @@ func TestStringsAreSkippedOrRefused(t *testing.T) {
 		t.Errorf("the first skipped metrics are %q, want m_s0 and m", first)
 	}
 	d.Reset()
-	if _, _, err := d.Decode(strings.NewReader("m a=1\n"+b.String()), Options{RefuseStrings: true}); err == nil || !strings.Contains(err.Error(), `line 2: field "s0": is a string`) {
+	if _, _, err := d.Decode(strings.NewReader("m a=1\n"+b.String()), Options{RejectStrings: true}); err == nil || !strings.Contains(err.Error(), `line 2: field "s0": is a string`) {
 		t.Errorf("strings=error: %v", err)
 	}
 }

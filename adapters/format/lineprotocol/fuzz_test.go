@@ -88,7 +88,7 @@ const oneLine = `cpu,host=h1,region=r usage_user=12.34,usage_system=3i 170000000
 func TestCorpusAgrees(t *testing.T) {
 	for _, body := range corpus {
 		for p := Nanoseconds; p <= Hours; p++ {
-			agreeInAllWays(t, t, body, Options{Precision: p, RefuseStrings: p == Hours})
+			agreeInAllWays(t, t, body, Options{Precision: p, RejectStrings: p == Hours})
 		}
 	}
 }
@@ -101,7 +101,7 @@ func FuzzDecode(f *testing.F) {
 		if bytes.ContainsAny(body, escapedSigns) {
 			t.Skip("the reference uses these characters")
 		}
-		agreeInAllWays(t, t, string(body), Options{Precision: Precision(how % 6), RefuseStrings: how >= 128})
+		agreeInAllWays(t, t, string(body), Options{Precision: Precision(how % 6), RejectStrings: how >= 128})
 	})
 }
 

@@ -41,8 +41,8 @@ func TestOneLineMayHoldAllSamplesOfABatch(t *testing.T) {
 	}
 }
 
-// TestLinesWithFarTooManyFieldsAreRefused does not end within a test's time if fields are compared with each other.
-func TestLinesWithFarTooManyFieldsAreRefused(t *testing.T) {
+// TestLinesWithFarTooManyFieldsAreRejected does not end within a test's time if fields are compared with each other.
+func TestLinesWithFarTooManyFieldsAreRejected(t *testing.T) {
 	_, _, err := newDecoder(t).Decode(bytes.NewReader(longLine(20*metric.BatchSamplesMax)), Options{})
 	if !errors.Is(err, metric.ErrTooManySamples) {
 		t.Errorf("got %v, want %v", err, metric.ErrTooManySamples)

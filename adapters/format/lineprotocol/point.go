@@ -296,7 +296,7 @@ func (p *point) create(cache *Cache, key []byte) (metric.Series, error) {
 
 // text skips the string that starts at i.
 func (p *point) text(key, text []byte, i int, options Options) (end int, problem error) {
-	if options.RefuseStrings {
+	if options.RejectStrings {
 		return i, fault.Field("field "+shown(key), "is a string, which strings=error refuses", "a number or a boolean")
 	}
 	for end = i + 1; end < len(text); end++ {

@@ -109,7 +109,7 @@ func (r *reference) field(measurement string, tags metric.Tags, s string, o Opti
 	}
 	key, s := inTags.Replace(s[:end]), s[end+1:]
 	if text := quoted.FindString(s); text != "" {
-		if o.RefuseStrings {
+		if o.RejectStrings {
 			return "", errReference
 		}
 		r.inner += strings.Count(text, "\n")

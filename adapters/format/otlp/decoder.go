@@ -125,7 +125,7 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 		series, err = d.series(targetInfo)
 	}
 	if err != nil {
-		d.batch.Refuse(appender.Number, err)
+		d.batch.Reject(appender.Number, err)
 		return nil
 	}
 	step := targetInfoStep.Milliseconds()
@@ -163,7 +163,7 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	case *metrics.Metric_Summary:
 		about.Type, kind, count = otlptranslator.MetricTypeSummary, prompb.MetricMetadata_SUMMARY, noteTimes(d, data.Summary.GetDataPoints())
 	default:
-		d.batch.Refuse(appender.Metadata, errNothing)
+		d.batch.Reject(appender.Metadata, errNothing)
 		return nil
 	}
 	name, err := d.metrics.Build(about)
@@ -178,7 +178,7 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	if err != nil {
 		for range count {
 			d.next()
-			d.batch.Refuse(appender.Number, err)
+			d.batch.Reject(appender.Number, err)
 		}
 		return nil
 	}

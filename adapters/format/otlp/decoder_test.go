@@ -85,9 +85,9 @@ func (rg *rig) decode(body []byte, asJSON bool) error {
 func TestMetricsBecomeThoseOfPrometheus(t *testing.T) {
 	rg := newRig(t)
 	err := rg.decode([]byte(exported), true)
-	refused, why := rg.batch.Refused()
-	if err != nil || rg.batch.Lost() != 1 || refused != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(why), "cumulative") {
-		t.Fatalf("%v; lost %d, refused %v: %v", err, rg.batch.Lost(), refused, why)
+	rejected, why := rg.batch.Rejected()
+	if err != nil || rg.batch.Lost() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(why), "cumulative") {
+		t.Fatalf("%v; lost %d, refused %v: %v", err, rg.batch.Lost(), rejected, why)
 	}
 	const of = `instance="i-1",job="eu/shop"`
 	want := map[string]float64{

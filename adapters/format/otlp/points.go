@@ -61,7 +61,7 @@ func (d *Decoder) begin(p point, kind appender.Kind) (at int64, ok bool) {
 	d.next()
 	at = d.timeOf(p)
 	if err := d.setLabels(p.GetAttributes()); err != nil {
-		d.batch.Refuse(kind, err)
+		d.batch.Reject(kind, err)
 		return at, false
 	}
 	return at, true
@@ -103,7 +103,7 @@ func (d *Decoder) addPoints(name string, m *metrics.Metric) error {
 func (d *Decoder) number(name string, at int64, number float64, exemplars []*metrics.Exemplar, more ...label) error {
 	series, err := d.series(name, more...)
 	if err != nil {
-		d.batch.Refuse(appender.Number, err)
+		d.batch.Reject(appender.Number, err)
 		return nil
 	}
 	if err := d.batch.Number(series, at, number, 0); err != nil {
@@ -198,7 +198,7 @@ func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDat
 		err = errScale
 	}
 	if err != nil {
-		d.batch.Refuse(appender.Histogram, err)
+		d.batch.Reject(appender.Histogram, err)
 		return nil
 	}
 	h := &histogram.Histogram{

@@ -104,14 +104,14 @@ func (d *Decoder) histogram(series metric.Series, text []byte) error {
 	return d.batch.Histogram(series, &h)
 }
 
-// refuseSeries counts all samples of a series that cannot be stored because of why. The numbers are those of the fields
+// rejectSeries counts all samples of a series that cannot be stored because of why. The numbers are those of the fields
 // with its samples, histograms and exemplars.
-func (d *Decoder) refuseSeries(text []byte, numbers [3]int, why error) error {
+func (d *Decoder) rejectSeries(text []byte, numbers [3]int, why error) error {
 	m := message{rest: text}
 	for m.next() {
 		for i, kind := range []appender.Kind{appender.Number, appender.Histogram, appender.Exemplar} {
 			if m.number == numbers[i] {
-				d.batch.Refuse(kind, why)
+				d.batch.Reject(kind, why)
 			}
 		}
 	}

@@ -131,12 +131,12 @@ func TestOneBadSampleCostsOneSample(t *testing.T) {
 		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Timestamp: math.MaxInt64}, {Timestamp: math.MinInt64}, {Value: 2, Timestamp: 1000}}},
 		{Labels: labels("__name__", "h"), Histograms: []prompb.Histogram{prompb.FromIntHistogram(1000, &bad)}},
 	}}))
-	refused, why := rg.batch.Refused()
+	rejected, why := rg.batch.Rejected()
 	if err != nil || len(found) != 1 || !slices.Equal(found["a"], []float64{1_000_000, 2}) {
 		t.Errorf("stored %v, %v, want one sample of a", found, err)
 	}
-	if refused != (appender.Counts{6, 1, 1}) || why == nil || !strings.Contains(why.Error(), "__name__") {
-		t.Errorf("refused %v: %v", refused, why)
+	if rejected != (appender.Counts{6, 1, 1}) || why == nil || !strings.Contains(why.Error(), "__name__") {
+		t.Errorf("refused %v: %v", rejected, why)
 	}
 }
 
@@ -157,8 +157,8 @@ func TestSymbolsAreChecked(t *testing.T) {
 			Metadata: writev2.Metadata{HelpRef: 9},
 		})
 	found, err := rg.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: []string{"", "__name__", "a", long}, Timeseries: series}))
-	if refused, _ := rg.batch.Refused(); err != nil || len(found) != 1 || refused != (appender.Counts{3, 0, 2, 1}) {
-		t.Errorf("stored %v, refused %v, %v", found, refused, err)
+	if rejected, _ := rg.batch.Rejected(); err != nil || len(found) != 1 || rejected != (appender.Counts{3, 0, 2, 1}) {
+		t.Errorf("stored %v, refused %v, %v", found, rejected, err)
 	}
 }
 
@@ -192,7 +192,7 @@ func FuzzDecode(f *testing.F) {
 		if second {
 			version, valid = remotewrite.Version2, two.Unmarshal
 		}
-		refusal := valid(body)
+		rejection := valid(body)
 		want := 0
 		for i := range one.Timeseries {
 			want += len(one.Timeseries[i].Samples)
@@ -201,8 +201,8 @@ func FuzzDecode(f *testing.F) {
 			want += len(two.Timeseries[i].Samples)
 		}
 		_, err := rg.decode(version, body)
-		refused, _ := rg.batch.Refused()
-		if got := rg.batch.Stored()[appender.Number] + refused[appender.Number]; err == nil && refusal == nil && got != want {
+		rejected, _ := rg.batch.Rejected()
+		if got := rg.batch.Stored()[appender.Number] + rejected[appender.Number]; err == nil && rejection == nil && got != want {
 			t.Errorf("%q: %d samples, want %d", body, got, want)
 		}
 	})

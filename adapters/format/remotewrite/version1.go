@@ -52,7 +52,7 @@ func (d *Decoder) series1(text []byte) error {
 	}
 	series, err := find(d.labels)
 	if err != nil {
-		return d.refuseSeries(text, [3]int{2, 4, 3}, err)
+		return d.rejectSeries(text, [3]int{2, 4, 3}, err)
 	}
 	d.batch.Spell(labels, series)
 	return d.values1(series, text)

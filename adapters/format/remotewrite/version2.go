@@ -74,7 +74,7 @@ func (d *Decoder) series2(text []byte) error {
 	}
 	series, err := d.seriesOf(d.refs)
 	if err != nil {
-		return d.refuseSeries(text, [3]int{2, 3, 4}, err)
+		return d.rejectSeries(text, [3]int{2, 3, 4}, err)
 	}
 	for m = (message{rest: text}); m.next(); {
 		var err error
@@ -149,7 +149,7 @@ func (d *Decoder) exemplar2(series metric.Series, e writev2.Exemplar) error {
 		as1.Labels = append(as1.Labels, prompb.Label{Name: string(name), Value: string(value)})
 	})
 	if err != nil {
-		d.batch.Refuse(appender.Exemplar, err)
+		d.batch.Reject(appender.Exemplar, err)
 		return nil
 	}
 	return d.batch.Exemplar(series, as1)
@@ -161,7 +161,7 @@ func (d *Decoder) metadata2(name string, text []byte) error {
 		return errMalformed
 	}
 	if int(max(about.HelpRef, about.UnitRef)) >= len(d.symbols) {
-		d.batch.Refuse(appender.Metadata, errReference)
+		d.batch.Reject(appender.Metadata, errReference)
 		return nil
 	}
 	help, unit := d.symbols[about.HelpRef], d.symbols[about.UnitRef]

@@ -53,7 +53,7 @@ func (k kind) isHours(name string) bool {
 func (h *dayHours) parse(text string, line int) (int, error) {
 	hour, err := strconv.Atoi(text)
 	if _, most := unit(h.name); err != nil || hour < 0 || hour > most {
-		return 0, refusal(h.name, text, line, "the hour of a day")
+		return 0, rejection(h.name, text, line, "the hour of a day")
 	}
 	return hour, nil
 }
@@ -78,7 +78,7 @@ func (h *dayHours) decide(form string) error {
 	case h.most > 23 || strings.Contains(form, "k"):
 		h.numbered = true
 	default:
-		return refusal(h.name, h.text, h.line, "an hour 0 or 24 in the column, which shows how hours are counted; or --time-format \"yyyy-mm-dd hh\" for 0 to 23, \"yyyy-mm-dd kk\" for 1 to 24, with the date in the file's order")
+		return rejection(h.name, h.text, h.line, "an hour 0 or 24 in the column, which shows how hours are counted; or --time-format \"yyyy-mm-dd hh\" for 0 to 23, \"yyyy-mm-dd kk\" for 1 to 24, with the date in the file's order")
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (h *dayHours) add(midnight metric.Timestamp, text string, line int, zone *t
 	long, _ := unit(h.name)
 	at := from.Add(time.Duration(hour-1) * long)
 	if at.Day() != from.Day() {
-		return 0, refusal(h.name, text, line, fmt.Sprintf("an hour of that day in %s; --time-zone with a place such as Europe/Madrid knows the days on which clocks change", zone))
+		return 0, rejection(h.name, text, line, fmt.Sprintf("an hour of that day in %s; --time-zone with a place such as Europe/Madrid knows the days on which clocks change", zone))
 	}
 	return metric.TimestampOf(at)
 }

@@ -143,11 +143,11 @@ func (n *numbers) learn(text string, line int) error {
 		return nil // read reports it
 	case isPoint && point == 0 || isComma && comma == 0: // in any unit
 	case unit != "" && strings.Contains(scales, " "+unit+" "):
-		return n.refuse(text, line, "a plain number, for "+quote(unit)+" may be a factor or a unit")
+		return n.reject(text, line, "a plain number, for "+quote(unit)+" may be a factor or a unit")
 	case n.unitText == "":
 		n.unit, n.unitText, n.unitLine = unit, text, line
 	case unit != n.unit:
-		return n.refuse(text, line, "the unit of "+quote(n.unitText)+" on line "+strconv.Itoa(n.unitLine)+"; save the numbers in one unit, or without any")
+		return n.reject(text, line, "the unit of "+quote(n.unitText)+" on line "+strconv.Itoa(n.unitLine)+"; save the numbers in one unit, or without any")
 	}
 	switch {
 	case isPoint && isComma:
@@ -160,7 +160,7 @@ func (n *numbers) learn(text string, line int) error {
 			mark = ','
 		}
 		if n.mark != 0 && n.mark != mark {
-			return n.refuse(text, line, "the decimal mark of "+quote(n.markText)+" on line "+strconv.Itoa(n.markLine))
+			return n.reject(text, line, "the decimal mark of "+quote(n.markText)+" on line "+strconv.Itoa(n.markLine))
 		}
 		if n.mark == 0 {
 			n.mark, n.markText, n.markLine = mark, text, line
@@ -169,8 +169,8 @@ func (n *numbers) learn(text string, line int) error {
 	return nil
 }
 
-func (n *numbers) refuse(text string, line int, expected string) error {
-	return refusal(n.name, text, line, expected)
+func (n *numbers) reject(text string, line int, expected string) error {
+	return rejection(n.name, text, line, expected)
 }
 
 // read returns the number of a cell that has a value.
@@ -183,9 +183,9 @@ func (n *numbers) read(text string, line int) (float64, error) {
 		return value, nil
 	}
 	if unit != n.unit && n.unit != "" {
-		return 0, n.refuse(text, line, "a number in "+n.unit+", as on line "+strconv.Itoa(n.unitLine))
+		return 0, n.reject(text, line, "a number in "+n.unit+", as on line "+strconv.Itoa(n.unitLine))
 	}
-	return 0, n.refuse(text, line, "a number with a decimal "+marks[n.mark]+", or --tag if it is none")
+	return 0, n.reject(text, line, "a number with a decimal "+marks[n.mark]+", or --tag if it is none")
 }
 
 // checkUnits refuses several units within one metric.
@@ -199,7 +199,7 @@ func checkUnits(columns []valueColumn) error {
 		if !known {
 			firsts[v.metric] = v.numbers
 		} else if first.unit != v.unit {
-			return v.refuse(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+quote(first.name)+", for both are samples of one metric")
+			return v.reject(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+quote(first.name)+", for both are samples of one metric")
 		}
 	}
 	return nil
@@ -214,7 +214,7 @@ func decideNumbers(columns []*numbers, separator, given byte) error {
 	for _, n := range columns {
 		switch {
 		case given != 0 && n.mark != 0 && n.mark != given:
-			return n.refuse(n.markText, n.markLine, "a number with a decimal "+marks[given]+", as the option says")
+			return n.reject(n.markText, n.markLine, "a number with a decimal "+marks[given]+", as the option says")
 		case given != 0:
 			n.mark = given
 		case n.mark != 0:
@@ -229,7 +229,7 @@ func decideNumbers(columns []*numbers, separator, given byte) error {
 			number, _ := split(n.unsure)
 			point, _ := readNumber(number, '.')
 			comma, _ := readNumber(number, ',')
-			return n.refuse(n.unsure, n.unsureLine, fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
+			return n.reject(n.unsure, n.unsureLine, fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
 		}
 	}
 	return nil

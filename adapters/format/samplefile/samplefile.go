@@ -172,8 +172,8 @@ func (f *File) text() (io.Reader, error) {
 	return f.spelling.reader(raw), nil
 }
 
-// refusal is the error for a cell.
-func refusal(column, text string, line int, expected string) error {
+// rejection is the error for a cell.
+func rejection(column, text string, line int, expected string) error {
 	if quoted := quote(column); quoted != `"`+column+`"` {
 		column = quoted
 	}

@@ -157,7 +157,7 @@ func (t *times) learn(text string, line int) error {
 		if t.form != "" {
 			expected = t.form
 		}
-		return t.refuse(text, line, expected)
+		return t.reject(text, line, expected)
 	}
 	if t.order &= could; could&(could-1) != 0 && t.unsure == "" && m.ambiguous() {
 		t.unsure, t.line = text, line
@@ -191,11 +191,11 @@ func (t *times) decide() error {
 		}
 	}
 	slices.Sort(could)
-	return t.refuse(t.unsure, t.line, strings.Join(could, " or ")+", whichever is meant")
+	return t.reject(t.unsure, t.line, strings.Join(could, " or ")+", whichever is meant")
 }
 
-func (t *times) refuse(text string, line int, expected string) error {
-	return refusal(t.name, text, line, expected)
+func (t *times) reject(text string, line int, expected string) error {
+	return rejection(t.name, text, line, expected)
 }
 
 // isISO reports whether a text is a date and a time of day with seconds as metric.ParseTimestamp reads them, but for the T
@@ -240,7 +240,7 @@ func (t *times) read(text string, line int) (metric.Timestamp, error) {
 		return at, nil
 	}
 	if t.hours && len(text) == len(hourLayout) && digitsOf(text) == len(text) {
-		return 0, t.refuse(text, line, "a date and an hour as yyyymmddhh")
+		return 0, t.reject(text, line, "a date and an hour as yyyymmddhh")
 	}
 	m, ok := readMoment(text)
 	could := m.orders()
@@ -257,7 +257,7 @@ func (t *times) read(text string, line int) (metric.Timestamp, error) {
 	}
 	at, err := t.local(clock, m.zone)
 	if err != nil {
-		return 0, t.refuse(text, line, err.Error())
+		return 0, t.reject(text, line, err.Error())
 	}
 	return metric.TimestampOf(at)
 }
@@ -291,7 +291,7 @@ func (t *times) readLoose(text string, line int) (metric.Timestamp, error) {
 		if len(text) <= len("20060102") && t.zone != time.UTC { // no epoch is so short
 			local, err := t.local(at.Time(), "")
 			if err != nil {
-				return 0, t.refuse(text, line, err.Error())
+				return 0, t.reject(text, line, err.Error())
 			}
 			return metric.TimestampOf(local)
 		}
@@ -299,13 +299,13 @@ func (t *times) readLoose(text string, line int) (metric.Timestamp, error) {
 		return at, nil
 	}
 	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialLeast && days < serialMost {
-		return 0, t.refuse(text, line, "a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
+		return 0, t.reject(text, line, "a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
 	}
 	_, expected, _ := strings.Cut(err.Error(), "; expected ")
 	if strings.Contains(expected, "now") {
 		expected = "a time such as 2025-11-27 10:30:00 or 27.11.2025 10:30, or the seconds, ms, µs or ns since 1970"
 	}
-	return 0, t.refuse(text, line, expected)
+	return 0, t.reject(text, line, expected)
 }
 
 // beforeAll has times before now refused in files: they would change with each import.

@@ -63,7 +63,7 @@ func TestDecodeAccepts(t *testing.T) {
 	f(` [ {"metric_name":"a","value":1} , {"metric_name":"b","value":2,} ] `, true, "a"+at+"1", "b"+at+"2")
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestDecodeRejects(t *testing.T) {
 	d := newDecoder(t)
 	f := func(body, code, message string) {
 		t.Helper()

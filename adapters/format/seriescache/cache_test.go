@@ -62,7 +62,7 @@ func TestCacheStaysWithinItsBytes(t *testing.T) {
 	}
 }
 
-func TestNewRefusesBoundsWithoutRoom(t *testing.T) {
+func TestNewRejectsBoundsWithoutRoom(t *testing.T) {
 	for _, config := range []Config{{EntriesMax: 1}, {BytesMax: 1}} {
 		if _, err := New(config); err == nil {
 			t.Fatalf("New(%+v) succeeded", config)

@@ -153,8 +153,8 @@ func (c *limitedConn) drop() {
 // NetConn returns the underlying connection, for callers that set socket options.
 func (c *limitedConn) NetConn() net.Conn { return c.Conn }
 
-// PlainRefused reports whether the request of ctx came unencrypted to a server that has a certificate.
-func PlainRefused(ctx context.Context) bool {
+// PlainRejected reports whether the request of ctx came unencrypted to a server that has a certificate.
+func PlainRejected(ctx context.Context) bool {
 	c, limited := ctx.Value(connKey{}).(*limitedConn)
 	if !limited {
 		return false

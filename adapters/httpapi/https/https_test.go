@@ -126,7 +126,7 @@ func TestClientCertificates(t *testing.T) {
 	f(true, own)
 }
 
-func TestReplaceRefuses(t *testing.T) {
+func TestReplaceRejects(t *testing.T) {
 	a, b := certs.New(t, "a", expiry(), nil), certs.New(t, "b", expiry(), nil)
 	c := &Certificate{}
 	if err := c.Replace(files(a, nil)); err != nil {

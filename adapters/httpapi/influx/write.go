@@ -65,13 +65,13 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 		return err
 	}
 	together := whole(req)
-	if err != nil && (together || options.RefuseStrings) {
+	if err != nil && (together || options.RejectStrings) {
 		bad := fault.From(err)
 		return bad.Restated(bad.Kind(), bad.Message()+"; nothing was stored")
 	}
-	var refusals inbound.Refusals
+	var rejections inbound.Rejections
 	if !together {
-		req.Refusals = &refusals
+		req.Rejections = &rejections
 	}
 	stored := 0
 	if len(req.Observations) > 0 {
@@ -89,10 +89,10 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 		x.Header()[HeaderSkipped] = []string{skippedText(skipped)}
 	}
 	if err == nil {
-		err = refusals.First
+		err = rejections.First
 	}
 	if err != nil {
-		return partialWrite(fault.From(err), skipped.Lines+len(refusals.Observations), stored)
+		return partialWrite(fault.From(err), skipped.Lines+len(rejections.Observations), stored)
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
@@ -124,7 +124,7 @@ func lineOptions(p params.Params) (options lineprotocol.Options, err error) {
 	switch what, _ := p.Get("strings"); what {
 	case "", "skip":
 	case "error":
-		options.RefuseStrings = true
+		options.RejectStrings = true
 	default:
 		return options, fault.Field("strings", "is unknown", "error or skip (the default)")
 	}
@@ -139,7 +139,7 @@ func (a *API) readLines(x *response.Exchange, r *http.Request, decoder *lineprot
 	if req.Idempotency, err = admission.Idempotency(x, r.Header); err != nil {
 		return req, skipped, err
 	}
-	meaning := "line protocol\x00" + options.Precision.String() + "\x00" + strconv.FormatBool(options.RefuseStrings) + "\x00"
+	meaning := "line protocol\x00" + options.Precision.String() + "\x00" + strconv.FormatBool(options.RejectStrings) + "\x00"
 	b, err := a.config.Bodies.OpenBody(x, r, req.Idempotency != nil, meaning)
 	if err != nil {
 		return req, skipped, err

@@ -52,8 +52,8 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 		return err
 	}
 	rejected, message := 0, ""
-	if refusal := refusalOf(w.batch); refusal != nil {
-		rejected, message = w.batch.Lost(), refusal.Message()
+	if rejection := rejectionOf(w.batch); rejection != nil {
+		rejected, message = w.batch.Lost(), rejection.Message()
 	}
 	x.Send(r, http.StatusOK, contentType, otlp.Answer(rejected, message, asJSON))
 	return nil

@@ -71,8 +71,8 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	if err != nil {
 		return err
 	}
-	if refusal := refusalOf(w.batch); refusal != nil {
-		return refusal
+	if rejection := rejectionOf(w.batch); rejection != nil {
+		return rejection
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
@@ -97,19 +97,19 @@ func (a *API) countReadings(b *appender.Batch) appender.Counts {
 	return stored
 }
 
-// refusalOf returns the error of a request if some of its readings can never be stored, else nil.
-func refusalOf(b *appender.Batch) *fault.Error {
-	counts, why := b.Refused()
+// rejectionOf returns the error of a request if some of its readings can never be stored, else nil.
+func rejectionOf(b *appender.Batch) *fault.Error {
+	counts, why := b.Rejected()
 	if why == nil {
 		return nil
 	}
-	refused := 0
+	rejected := 0
 	for _, count := range counts {
-		refused += count
+		rejected += count
 	}
 	first := fault.From(why)
 	return fault.Newf(fault.Invalid, first.Code(), "%d samples, exemplars or metadata cannot be stored, the others are; the first: %s",
-		refused, first.Message()).WithCause(why).WithDetail("refused", refused)
+		rejected, first.Message()).WithCause(why).WithDetail("refused", rejected)
 }
 
 // read reads and decompresses a body.

@@ -90,7 +90,7 @@ func (x *Exchange) SendFault(r *http.Request, err error) {
 		seconds := int64(math.Ceil(wait.Seconds()))
 		x.Header().Set("Retry-After", strconv.FormatInt(max(seconds, 1), 10))
 	}
-	if x.Early = x.refusedEarly(r); x.Early {
+	if x.Early = x.rejectedEarly(r); x.Early {
 		x.Header().Set("Connection", "close")
 	}
 	message := e.Message() + messageEnds[e.Code()]

@@ -110,9 +110,9 @@ func (x *Exchange) CutRead() {
 	_ = http.NewResponseController(x.ResponseWriter).SetReadDeadline(time.Unix(1, 0))
 }
 
-// refusedEarly reports whether the client may still be sending much. A client that waits for 100 Continue sends nothing
+// rejectedEarly reports whether the client may still be sending much. A client that waits for 100 Continue sends nothing
 // after another answer.
-func (x *Exchange) refusedEarly(r *http.Request) bool {
+func (x *Exchange) rejectedEarly(r *http.Request) bool {
 	waits := r.Header.Get("Expect") != "" && !x.Upload.begun
 	return (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.Upload.ended && !waits
 }

@@ -22,8 +22,8 @@ type Sender struct {
 		sync.Mutex
 		feeds   map[string]*running // by address
 		stopped bool
-		found   bool                  // Use was called, with Alertmanagers if any are expected
-		early   []notification.Notice // sent before
+		found   bool                        // Use was called, with Alertmanagers if any are expected
+		early   []notification.Notification // sent before
 		// expected says that the configuration asks for at least one Alertmanager.
 		expected bool
 		failures []target.Failure // of clients and discoveries
@@ -76,13 +76,13 @@ func (s *Sender) Use(servers []Server) {
 }
 
 // keep keeps the newest notices for Use, unless it has found the Alertmanagers.
-func (s *Sender) keep(notices []notification.Notice) bool {
+func (s *Sender) keep(notifications []notification.Notification) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.found {
 		return false
 	}
-	s.mu.early = append(s.mu.early, notices...)
+	s.mu.early = append(s.mu.early, notifications...)
 	s.mu.early = s.mu.early[max(0, len(s.mu.early)-queueMax):]
 	return true
 }
@@ -125,23 +125,23 @@ func (s *Sender) Addresses() (addresses []string) {
 }
 
 // Send implements outbound.Alertmanagers. A node may evaluate rules before it has found the Alertmanagers: they get its notices then.
-func (s *Sender) Send(notices []notification.Notice) {
-	if s.keep(notices) {
+func (s *Sender) Send(notifications []notification.Notification) {
+	if s.keep(notifications) {
 		return
 	}
 	for _, f := range s.feeds() {
-		f.queue.add(notices)
+		f.queue.add(notifications)
 	}
 }
 
 // Try implements outbound.Alertmanagers.
-func (s *Sender) Try(ctx context.Context, n notification.Notice) []notification.Response {
+func (s *Sender) Try(ctx context.Context, n notification.Notification) []notification.Response {
 	feeds := s.feeds()
 	results := make([]notification.Response, len(feeds))
 	var all sync.WaitGroup
 	for i, f := range feeds {
 		all.Go(func() {
-			results[i] = notification.Response{Receiver: f.server.Name(), Err: f.server.post(ctx, []notification.Notice{n})}
+			results[i] = notification.Response{Receiver: f.server.Name(), Err: f.server.post(ctx, []notification.Notification{n})}
 		})
 	}
 	all.Wait()

@@ -21,10 +21,10 @@ import (
 )
 
 // one returns a notice that an alert fires, or has ended.
-func one(name string, ends bool) notification.Notice {
+func one(name string, ends bool) notification.Notification {
 	fired := time.Now().Add(-time.Minute).Truncate(time.Second)
 	labels := map[string]string{"alertname": name}
-	n := notification.Notice{Group: "g", Identity: labels, Labels: labels, Fired: fired, Until: time.Now().Add(time.Hour)}
+	n := notification.Notification{Group: "g", Identity: labels, Labels: labels, Fired: fired, Until: time.Now().Add(time.Hour)}
 	if ends {
 		n.Ended = fired.Add(time.Second)
 	}
@@ -68,8 +68,8 @@ func TestSlowOneDelaysNoOther(t *testing.T) {
 	defer s.Stop()
 	defer close(stuck)
 	s.Use([]alertmanagers.Server{slow, good})
-	s.Send([]notification.Notice{one("a", false), one("b", false)})
-	s.Send([]notification.Notice{one("a", true)})
+	s.Send([]notification.Notification{one("a", false), one("b", false)})
+	s.Send([]notification.Notification{one("a", true)})
 	for _, want := range []string{"a true", "b true", "a false"} {
 		if text := <-got; text != want {
 			t.Errorf("the Alertmanager got %q, want %q", text, want)
@@ -77,18 +77,18 @@ func TestSlowOneDelaysNoOther(t *testing.T) {
 	}
 }
 
-// refusing is an Alertmanager that cannot be reached.
-type refusing struct{}
+// rejecting is an Alertmanager that cannot be reached.
+type rejecting struct{}
 
-func (refusing) RoundTrip(*http.Request) (*http.Response, error) { return nil, errors.New("refused") }
+func (rejecting) RoundTrip(*http.Request) (*http.Response, error) { return nil, errors.New("refused") }
 
 // TestOldFailuresAreForgotten expects that a node which has nothing to send any more does not fail for ever.
 func TestOldFailuresAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s alertmanagers.Sender
 		defer s.Stop()
-		s.Use([]alertmanagers.Server{{URL: &url.URL{Scheme: "http", Host: "am"}, Client: &http.Client{Transport: refusing{}}, Timeout: time.Second}})
-		s.Send([]notification.Notice{one("a", false)}) // for an hour
+		s.Use([]alertmanagers.Server{{URL: &url.URL{Scheme: "http", Host: "am"}, Client: &http.Client{Transport: rejecting{}}, Timeout: time.Second}})
+		s.Send([]notification.Notification{one("a", false)}) // for an hour
 		time.Sleep(time.Minute)
 		if len(s.Failing()) != 1 {
 			t.Error("a failure is not shown")
@@ -161,7 +161,7 @@ alerting:
 			t.Fatal("the alert is dropped")
 		}
 		for found := false; !found; { // discovery takes a while
-			s.Send([]notification.Notice{n})
+			s.Send([]notification.Notification{n})
 			select {
 			case r := <-got:
 				if r.path != "/am/api/v2/alerts" || r.label != "rome" {

@@ -18,31 +18,31 @@ type queue struct {
 	filled chan struct{}
 	mu     struct {
 		sync.Mutex
-		order   []string // keys
-		notices map[string]notification.Notice
+		order         []string // keys
+		notifications map[string]notification.Notification
 	}
 }
 
 func newQueue() *queue {
 	q := &queue{filled: make(chan struct{}, 1)}
-	q.mu.notices = map[string]notification.Notice{}
+	q.mu.notifications = map[string]notification.Notification{}
 	return q
 }
 
 // add adds notices, of which the newest repetition counts. If there are too many, it drops the oldest ones.
-func (q *queue) add(notices []notification.Notice) {
+func (q *queue) add(notifications []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, n := range notices {
+	for _, n := range notifications {
 		key := n.Key()
-		if _, waits := q.mu.notices[key]; !waits {
+		if _, waits := q.mu.notifications[key]; !waits {
 			q.mu.order = append(q.mu.order, key)
 		}
-		q.mu.notices[key] = n
+		q.mu.notifications[key] = n
 	}
 	if dropped := len(q.mu.order) - queueMax; dropped > 0 {
 		for _, key := range q.mu.order[:dropped] {
-			delete(q.mu.notices, key)
+			delete(q.mu.notifications, key)
 		}
 		q.mu.order = append([]string(nil), q.mu.order[dropped:]...)
 	}
@@ -53,33 +53,33 @@ func (q *queue) add(notices []notification.Notice) {
 }
 
 // next returns the oldest notices that still say something at a time, and leaves them in the queue.
-func (q *queue) next(now time.Time) (batch []notification.Notice) {
+func (q *queue) next(now time.Time) (batch []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	kept := q.mu.order[:0]
 	for _, key := range q.mu.order {
-		if n := q.mu.notices[key]; n.Fires() && n.Until.Before(now) {
-			delete(q.mu.notices, key) // the Alertmanager would take it for ended
+		if n := q.mu.notifications[key]; n.Fires() && n.Until.Before(now) {
+			delete(q.mu.notifications, key) // the Alertmanager would take it for ended
 			continue
 		}
 		kept = append(kept, key)
 	}
 	q.mu.order = kept
 	for _, key := range kept[:min(len(kept), batchMax)] {
-		batch = append(batch, q.mu.notices[key])
+		batch = append(batch, q.mu.notifications[key])
 	}
 	return batch
 }
 
 // done removes notices that were sent, unless they were repeated meanwhile.
-func (q *queue) done(batch []notification.Notice) {
+func (q *queue) done(batch []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	sent := map[string]bool{}
 	for _, n := range batch {
-		if key := n.Key(); q.mu.notices[key].Until.Equal(n.Until) {
+		if key := n.Key(); q.mu.notifications[key].Until.Equal(n.Until) {
 			sent[key] = true
-			delete(q.mu.notices, key)
+			delete(q.mu.notifications, key)
 		}
 	}
 	kept := q.mu.order[:0]

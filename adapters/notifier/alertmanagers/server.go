@@ -49,9 +49,9 @@ type alert struct {
 }
 
 // alerts returns notices as Prometheus sends them.
-func (s Server) alerts(notices []notification.Notice) []alert {
-	list := make([]alert, 0, len(notices))
-	for _, n := range notices {
+func (s Server) alerts(notifications []notification.Notification) []alert {
+	list := make([]alert, 0, len(notifications))
+	for _, n := range notifications {
 		a := alert{Labels: n.Labels, Annotations: n.Annotations, StartsAt: n.Fired, EndsAt: n.Until, GeneratorURL: n.Source}
 		if !n.Fires() {
 			a.EndsAt = n.Ended
@@ -69,8 +69,8 @@ func (s Server) alerts(notices []notification.Notice) []alert {
 }
 
 // post sends notices in one request.
-func (s Server) post(ctx context.Context, notices []notification.Notice) error {
-	list := s.alerts(notices)
+func (s Server) post(ctx context.Context, notifications []notification.Notification) error {
+	list := s.alerts(notifications)
 	if len(list) == 0 {
 		return nil
 	}

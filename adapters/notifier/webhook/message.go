@@ -125,7 +125,7 @@ func (p Pairs) String() string {
 }
 
 // newMessage returns what is sent about an alert: a group of its own, as with Alertmanager's group_by: ['...'].
-func newMessage(n notification.Notice, external string) message {
+func newMessage(n notification.Notification, external string) message {
 	labels, status := make(model.LabelSet, len(n.Labels)), firing
 	for name, value := range n.Labels {
 		labels[model.LabelName(name)] = model.LabelValue(value)

@@ -72,7 +72,7 @@ func (w *Webhook) UseTemplate(text string) error {
 func (w *Webhook) Name() string { return "the webhook at " + w.address.Host }
 
 // Post implements outbound.Webhook.
-func (w *Webhook) Post(ctx context.Context, n notification.Notice) error {
+func (w *Webhook) Post(ctx context.Context, n notification.Notification) error {
 	body, kind, err := w.body(n)
 	if err != nil {
 		return err
@@ -128,11 +128,11 @@ func (w *Webhook) judge(response *http.Response, said []byte) error {
 	case code >= http.StatusInternalServerError:
 		kind = fault.Unavailable
 	}
-	refusal := fault.Newf(kind, "webhook_refused", "%s answered %d %s%s", w.Name(), code, http.StatusText(code), shown)
+	rejection := fault.Newf(kind, "webhook_refused", "%s answered %d %s%s", w.Name(), code, http.StatusText(code), shown)
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds > 0 {
-		return refusal.WithRetryAfter(min(time.Duration(min(seconds, 1<<20))*time.Second, retryAfterMax))
+		return rejection.WithRetryAfter(min(time.Duration(min(seconds, 1<<20))*time.Second, retryAfterMax))
 	}
-	return refusal
+	return rejection
 }
 
 // hide takes those parts of the address out of a text that may be secrets, in the forms in which a receiver may repeat
@@ -168,7 +168,7 @@ func (w *Webhook) hide(text string) string {
 }
 
 // body returns the request's body and its type.
-func (w *Webhook) body(n notification.Notice) (body []byte, kind string, err error) {
+func (w *Webhook) body(n notification.Notification) (body []byte, kind string, err error) {
 	message := newMessage(n, w.external)
 	if !w.templated {
 		body, err = json.Marshal(message)

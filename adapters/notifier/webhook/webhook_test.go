@@ -16,9 +16,9 @@ import (
 
 var fired = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-func disk() notification.Notice {
+func disk() notification.Notification {
 	labels := map[string]string{"alertname": "DiskFull", "host": `a"b`}
-	return notification.Notice{
+	return notification.Notification{
 		Group: "g", Identity: labels, Labels: labels, Annotations: map[string]string{"summary": "no room\nat all"}, Fired: fired, Source: "http://console/graph?g0.expr=x",
 	}
 }
@@ -31,7 +31,7 @@ func serve(t *testing.T, answer http.HandlerFunc) string {
 	return server.URL + "/services/SECRET-TOKEN"
 }
 
-func post(t *testing.T, address, template string, n notification.Notice) error {
+func post(t *testing.T, address, template string, n notification.Notification) error {
 	t.Helper()
 	w, err := webhook.New(address, "http://console", template != "")
 	if err != nil {
@@ -57,7 +57,7 @@ func TestFormOfAlertmanager(t *testing.T) {
 	})
 	ended := disk()
 	ended.Ended = fired.Add(time.Minute)
-	for _, n := range []notification.Notice{ended, disk(), disk()} {
+	for _, n := range []notification.Notification{ended, disk(), disk()} {
 		if err := post(t, address, "", n); err != nil {
 			t.Fatal(err)
 		}

@@ -42,7 +42,7 @@ func TestEnvelopeGolden(t *testing.T) {
 	}
 }
 
-func TestEnvelopeRefusesWhatNobodyWrote(t *testing.T) {
+func TestEnvelopeRejectsWhatNobodyWrote(t *testing.T) {
 	good := appendEnvelope(nil, 5, [][]byte{[]byte("ab"), []byte("c")})
 	f := func(name string, data []byte) {
 		t.Helper()

@@ -50,13 +50,13 @@ func Membership(voters ...uint64) ([]byte, error) {
 }
 
 func (r *Replica) changeMembership(e ChangeMembership, out *Effects) {
-	refuse := func(err error) { out.Done = append(out.Done, ProposalDone{Ticket: e.Ticket, Err: err}) }
+	reject := func(err error) { out.Done = append(out.Done, ProposalDone{Ticket: e.Ticket, Err: err}) }
 	if !r.settled {
-		refuse(outbound.ErrNotProposed)
+		reject(outbound.ErrNotProposed)
 		return
 	}
 	if r.change.active || len(r.confState.GetVotersOutgoing()) > 0 {
-		refuse(errChangePending)
+		reject(errChangePending)
 		return
 	}
 	context := binary.LittleEndian.AppendUint64(make([]byte, 0, 24), r.id)
@@ -64,11 +64,11 @@ func (r *Replica) changeMembership(e ChangeMembership, out *Effects) {
 	context = binary.LittleEndian.AppendUint64(context, uint64(e.Ticket))
 	cc := &raftpb.ConfChangeV2{Changes: e.Changes, Context: context}
 	if err := checkChange(r.confState, cc); err != nil || len(e.Changes) == 0 {
-		refuse(errChangeInvalid.WithCause(err))
+		reject(errChangeInvalid.WithCause(err))
 		return
 	}
 	if err := r.node.ProposeConfChange(cc); err != nil {
-		refuse(outbound.ErrNotProposed)
+		reject(outbound.ErrNotProposed)
 		return
 	}
 	r.change = change{active: true, ticket: e.Ticket, context: context}

@@ -424,7 +424,7 @@ func TestShardsAndTruncation(t *testing.T) {
 	})
 }
 
-func TestNewRefusesWhatDoesNotFit(t *testing.T) {
+func TestNewRejectsWhatDoesNotFit(t *testing.T) {
 	_, cfg := newRig(1)
 	cfg.Shards[0].Applied.Index = 5
 	if _, err := New(cfg); fault.KindOf(err) != fault.Corrupt {

@@ -57,17 +57,17 @@ func (p *proposals) uncommitted() int { return len(p.proposed) + len(p.logged) -
 
 func (r *Replica) propose(e Propose, out *Effects) {
 	p := &r.proposals
-	var refused error
+	var rejected error
 	switch {
 	case r.role != raft.StateLeader:
-		refused = outbound.ErrNotProposed
+		rejected = outbound.ErrNotProposed
 	case len(e.Command) > r.limits.CommandBytesMax:
-		refused = errCommandTooLarge.WithDetail("limit", r.limits.CommandBytesMax)
+		rejected = errCommandTooLarge.WithDetail("limit", r.limits.CommandBytesMax)
 	case len(p.waiting) >= r.limits.ProposalsWaitingMax, p.waitingBytes+len(e.Command) > r.limits.ProposalsWaitingBytesMax:
-		refused = errQueueFull
+		rejected = errQueueFull
 	}
-	if refused != nil {
-		out.Done = append(out.Done, ProposalDone{Ticket: e.Ticket, Err: refused})
+	if rejected != nil {
+		out.Done = append(out.Done, ProposalDone{Ticket: e.Ticket, Err: rejected})
 		return
 	}
 	p.waiting = append(p.waiting, waitingProposal{ticket: e.Ticket, command: e.Command, deadline: e.Deadline})
@@ -95,7 +95,7 @@ func (r *Replica) proposeWaiting(out *Effects) {
 		envelopes.Put(data)
 		if err != nil {
 			// Dropped: leadership is being transferred or was just lost.
-			r.refuse(b.tickets, outbound.ErrNotProposed, out)
+			r.reject(b.tickets, outbound.ErrNotProposed, out)
 			continue
 		}
 		p.proposed = append(p.proposed, b)
@@ -174,7 +174,7 @@ func (r *Replica) answerProposed(e *inbound.Entry, outcomes [][]byte, out *Effec
 	p.logged = p.logged[1:]
 	p.committed--
 	if b.term != e.Term || len(b.tickets) != len(outcomes) {
-		r.refuse(b.tickets, outbound.ErrAmbiguous, out)
+		r.reject(b.tickets, outbound.ErrAmbiguous, out)
 		return
 	}
 	for i, t := range b.tickets {
@@ -187,10 +187,10 @@ func (r *Replica) answerProposed(e *inbound.Entry, outcomes [][]byte, out *Effec
 func (r *Replica) abandonProposals(out *Effects) {
 	p := &r.proposals
 	for _, b := range p.logged {
-		r.refuse(b.tickets, outbound.ErrAmbiguous, out)
+		r.reject(b.tickets, outbound.ErrAmbiguous, out)
 	}
 	for _, b := range p.proposed {
-		r.refuse(b.tickets, outbound.ErrAmbiguous, out)
+		r.reject(b.tickets, outbound.ErrAmbiguous, out)
 	}
 	for _, w := range p.waiting {
 		out.Done = append(out.Done, ProposalDone{Ticket: w.ticket, Err: outbound.ErrNotProposed})
@@ -201,7 +201,7 @@ func (r *Replica) abandonProposals(out *Effects) {
 	}
 }
 
-func (r *Replica) refuse(tickets []Ticket, err error, out *Effects) {
+func (r *Replica) reject(tickets []Ticket, err error, out *Effects) {
 	for _, t := range tickets {
 		out.Done = append(out.Done, ProposalDone{Ticket: t, Err: err})
 	}

@@ -154,17 +154,17 @@ func (r *Replica) reviewReads(ticks int, out *Effects) {
 	clear(q.asked[len(asked):])
 	q.asked = asked
 	leaderless := r.leader == raft.None && r.now-r.leaderAge >= r.limits.LeaderWaitMax
-	q.waiting = r.refuseLate(q.waiting, leaderless, out)
+	q.waiting = r.rejectLate(q.waiting, leaderless, out)
 	for i := range q.asked {
-		q.asked[i].reads = r.refuseLate(q.asked[i].reads, false, out)
+		q.asked[i].reads = r.rejectLate(q.asked[i].reads, false, out)
 	}
 	for i := range q.indexed {
-		q.indexed[i].reads = r.refuseLate(q.indexed[i].reads, false, out)
+		q.indexed[i].reads = r.rejectLate(q.indexed[i].reads, false, out)
 	}
 }
 
-// refuseLate refuses the reads past their deadline, or all of them, and returns the others.
-func (r *Replica) refuseLate(list []waitingRead, all bool, out *Effects) []waitingRead {
+// rejectLate refuses the reads past their deadline, or all of them, and returns the others.
+func (r *Replica) rejectLate(list []waitingRead, all bool, out *Effects) []waitingRead {
 	kept := list[:0]
 	for _, w := range list {
 		if !all && (w.deadline == 0 || w.deadline > r.now) {

@@ -181,7 +181,7 @@ func TestLostLeaderAnswersAmbiguous(t *testing.T) {
 	}
 }
 
-func TestReadWithoutLeaderIsRefused(t *testing.T) {
+func TestReadWithoutLeaderIsRejected(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	for _, m := range c.others(l) {
@@ -314,7 +314,7 @@ func (c *trio) change(l *member, ticket Ticket, kind raftpb.ConfChangeType, id u
 	c.wantDone(l, ticket, nil, "")
 }
 
-func TestUnfitMembershipChangeIsRefused(t *testing.T) {
+func TestUnfitMembershipChangeIsRejected(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	c.step(l, ChangeMembership{Ticket: 1})

@@ -95,7 +95,7 @@ func verdict(t *testing.T, image *vfs.MemFS, history []model) string {
 	o := options(t, image)
 	store, err := raftlog.Open(o)
 	if err != nil {
-		return refused(err)
+		return rejected(err)
 	}
 	defer func() {
 		if err := store.Close(); err != nil {
@@ -104,7 +104,7 @@ func verdict(t *testing.T, image *vfs.MemFS, history []model) string {
 	}()
 	for id := range multiraft.GroupID(modelGroups) {
 		if _, err := store.Load(id); err != nil {
-			return refused(err)
+			return rejected(err)
 		}
 	}
 	whole := differ(store, history[len(history)-1])
@@ -119,7 +119,7 @@ func verdict(t *testing.T, image *vfs.MemFS, history []model) string {
 	return "wrong: " + whole
 }
 
-func refused(err error) string {
+func rejected(err error) string {
 	var f *fault.Error
 	if errors.As(err, &f) && f.Kind() == fault.Corrupt {
 		return "corrupt"
@@ -287,7 +287,7 @@ func TestTheNewestOfSeveralLogsIsMissed(t *testing.T) {
 	if err == nil {
 		err = errors.Join(errors.New("opened without its last entries"), store.Close())
 	}
-	if got := refused(err); got != "corrupt" {
+	if got := rejected(err); got != "corrupt" {
 		t.Errorf("without the newest of %d logs: %s, want corrupt", len(names), got)
 	}
 }

@@ -115,8 +115,8 @@ func TestDiskFullCallback(t *testing.T) {
 	}
 }
 
-// TestRefusedWrites: an invalid write changes nothing.
-func TestRefusedWrites(t *testing.T) {
+// TestRejectedWrites: an invalid write changes nothing.
+func TestRejectedWrites(t *testing.T) {
 	t.Parallel()
 	store := open(t, newFS(t))
 	defer func() { _ = store.Close() }()

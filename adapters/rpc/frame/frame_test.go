@@ -37,8 +37,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestChangedFrameIsRefused flips every bit and cuts at every byte.
-func TestChangedFrameIsRefused(t *testing.T) {
+// TestChangedFrameIsRejected flips every bit and cuts at every byte.
+func TestChangedFrameIsRejected(t *testing.T) {
 	whole := framed(frame.Ping, []byte("some payload"))
 	for bit := range len(whole) * 8 {
 		changed := bytes.Clone(whole)

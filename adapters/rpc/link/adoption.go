@@ -60,7 +60,7 @@ type AdoptionOptions struct {
 	// Key is the AdoptionKey of this node's secret.
 	Key []byte
 	// Adopt stores a valid offer durably and calls Keyring.Join before it returns. It gets an equal offer again when
-	// the answer to the first was lost. The other end gets the *RefusalError that it returns. Calls are serial.
+	// the answer to the first was lost. The other end gets the *RejectionError that it returns. Calls are serial.
 	Adopt func(ctx context.Context, offer Offer) error
 	// Rejected, when not nil, gets the rejections by nodes with the same secret, also when this node is a member of a
 	// cluster. It returns at once; calls may be concurrent.
@@ -91,7 +91,7 @@ func (d *Dialer) Probe(ctx context.Context, address string, key []byte) (Status,
 func (d *Dialer) Adopt(ctx context.Context, address string, key []byte, offer Offer) (Status, error) {
 	self, member := d.Keyring.read()
 	if member == nil {
-		return Status{}, Refuse(NotAdopted, "node %s belongs to no cluster yet", self.ID())
+		return Status{}, Reject(NotAdopted, "node %s belongs to no cluster yet", self.ID())
 	}
 	offer.ClusterID, offer.ClusterKey = member.clusterID, member.key
 	s, err := d.requestAdoption(ctx, address, key, adoptionRequest{Offer: &offer})
@@ -116,7 +116,7 @@ func (d *Dialer) Reject(ctx context.Context, address string, key []byte, reason 
 
 func (d *Dialer) requestAdoption(ctx context.Context, address string, key []byte, request adoptionRequest) (Status, error) {
 	if len(key) == 0 {
-		return Status{}, Refuse(NoAdoption, "this node has no secret to adopt with; set CLUSTER_SECRET on it")
+		return Status{}, Reject(NoAdoption, "this node has no secret to adopt with; set CLUSTER_SECRET on it")
 	}
 	var status Status
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
@@ -142,8 +142,8 @@ func (x *exchange) readStatus() (Status, error) {
 	if err := readMessage(x, adopting, &reply); err != nil {
 		return Status{}, err
 	}
-	if reply.Refusal != nil {
-		return Status{}, reply.Refusal.remote()
+	if reply.Rejection != nil {
+		return Status{}, reply.Rejection.remote()
 	}
 	node, err := reply.node(x.key)
 	return Status{Node: node, ClusterID: reply.ClusterID, Settings: reply.Settings.settings()}, err
@@ -153,7 +153,7 @@ func (x *exchange) readStatus() (Status, error) {
 func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	options := s.options.Adoption
 	if options == nil || len(options.Key) == 0 {
-		return Peer{}, Refuse(NoAdoption, "this node cannot be adopted; set CLUSTER_SECRET on it")
+		return Peer{}, Reject(NoAdoption, "this node cannot be adopted; set CLUSTER_SECRET on it")
 	}
 	from, err := h.node(x.key)
 	if err != nil {
@@ -161,7 +161,7 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	}
 	peer := Peer{ClusterID: h.ClusterID, Node: from, Purpose: adoption}
 	if x.keyOf(h, options.Key) == nil {
-		return peer, Refuse(WrongKey, "AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; set the same on both. If they are equal, somebody is between the nodes", from.ID(), from.Address())
+		return peer, Reject(WrongKey, "AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; set the same on both. If they are equal, somebody is between the nodes", from.ID(), from.Address())
 	}
 	if err := writeMessage(x, greeting, verdict{Proof: x.proof(options.Key, endServer)}); err != nil {
 		return peer, err
@@ -170,21 +170,21 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	if err := readMessage(x, adopting, &request); err != nil {
 		return peer, err
 	}
-	var refusal error
+	var rejection error
 	switch {
 	case request.Offer != nil:
-		refusal = s.accept(*request.Offer)
+		rejection = s.accept(*request.Offer)
 	case request.Rejection != "":
-		refusal = s.reject(Rejection{By: from, ClusterID: h.ClusterID, Reason: request.Rejection})
+		rejection = s.reject(Rejection{By: from, ClusterID: h.ClusterID, Reason: request.Rejection})
 	}
 	self := s.options.Keyring.Self()
-	if refusal == nil && self.Key() != x.own { // The other end would take the old key for that of the new incarnation.
-		refusal = Refuse(Busy, "node %s begins another incarnation; try again", self.ID())
+	if rejection == nil && self.Key() != x.own { // The other end would take the old key for that of the new incarnation.
+		rejection = Reject(Busy, "node %s begins another incarnation; try again", self.ID())
 	}
 	reply := verdict{Settings: wireSettings(options.Settings)}
-	if reply.identity = identityOf(self, s.options.Keyring.ClusterID()); refusal != nil {
-		reply.Refusal = wireRefusalOf(refusalOf(refusal))
-		s.log.Warn().Err(refusal).Stringer("peer", from.ID()).Str("address", from.Address()).
+	if reply.identity = identityOf(self, s.options.Keyring.ClusterID()); rejection != nil {
+		reply.Rejection = wireRejectionOf(rejectionOf(rejection))
+		s.log.Warn().Err(rejection).Stringer("peer", from.ID()).Str("address", from.Address()).
 			Str("cluster", h.ClusterID).Msg("refused an adoption")
 	}
 	return peer, writeMessage(x, adopting, reply)
@@ -195,10 +195,10 @@ func (s *Server) accept(offer Offer) error {
 	defer s.adopting.Unlock()
 	self := s.options.Keyring.Self()
 	if offer.Node != self.ID().String() || offer.Incarnation != uint64(self.Incarnation()) {
-		return Refuse(WrongNode, "node %s, or another incarnation of it, answers where %s was expected", self.ID(), offer.Node)
+		return Reject(WrongNode, "node %s, or another incarnation of it, answers where %s was expected", self.ID(), offer.Node)
 	}
 	if len(offer.ClusterKey) != ClusterKeyBytes || offer.ClusterID == "" || len(offer.ClusterID) > clusterIDBytesMax {
-		return Refuse(Malformed, "the offer's cluster id or key is not valid")
+		return Reject(Malformed, "the offer's cluster id or key is not valid")
 	}
 	if id := s.options.Keyring.ClusterID(); id != "" && id != offer.ClusterID {
 		return errAdopted(self, id)
@@ -210,7 +210,7 @@ func (s *Server) accept(offer Offer) error {
 
 func (s *Server) reject(r Rejection) error {
 	if len(r.Reason) > rejectionBytesMax {
-		return Refuse(Malformed, "the reason of a rejection exceeds %d bytes", rejectionBytesMax)
+		return Reject(Malformed, "the reason of a rejection exceeds %d bytes", rejectionBytesMax)
 	}
 	if s.options.Adoption.Rejected != nil {
 		s.options.Adoption.Rejected(r)

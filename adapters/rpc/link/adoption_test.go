@@ -75,7 +75,7 @@ func TestAdoptionHandsOverTheKey(t *testing.T) {
 	}
 }
 
-func TestAdoptionRefusals(t *testing.T) {
+func TestAdoptionRejections(t *testing.T) {
 	control := ring(t, "control", 1, key(5))
 	d := &link.Dialer{Keyring: control}
 	t.Run("wrong secret", func(t *testing.T) {
@@ -134,7 +134,7 @@ func TestAdoptionRefusals(t *testing.T) {
 			Key: secret, Adopt: func(context.Context, link.Offer) error { return errors.New("disk is full") },
 		}})
 		_, err := d.Adopt(t.Context(), s.address, secret, offer())
-		wantReason(t, err, link.Refused)
+		wantReason(t, err, link.Rejected)
 	})
 }
 

@@ -54,7 +54,7 @@ func secure(ctx context.Context, conn *tls.Conn) (*exchange, error) {
 	state := conn.ConnectionState()
 	public, ok := state.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok {
-		return nil, Refuse(Malformed, "the other end's key is not an Ed25519 key")
+		return nil, Reject(Malformed, "the other end's key is not an Ed25519 key")
 	}
 	binding, err := state.ExportKeyingMaterial("EXPORTER-Channel-Binding", nil, sha256.Size) // RFC 9266
 	if err != nil {

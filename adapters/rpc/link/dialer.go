@@ -23,7 +23,7 @@ type Dialer struct {
 
 // Dial opens a link to the node at address (host:port), which must prove to be node; the zero NodeID accepts any
 // node of the cluster. The name is resolved each time. Dial returns within DialMax and HandshakeMax. The connection has
-// no deadlines. The error is a *RefusalError when either end refuses the link, and another one when the node does
+// no deadlines. The error is a *RejectionError when either end refuses the link, and another one when the node does
 // not answer.
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) { return x.connect(d.Keyring, node, purpose) })
@@ -96,11 +96,11 @@ func upgrade(raw net.Conn, address string) error {
 	}
 	defer func() { _ = resp.Body.Close() }() // it has no resources of its own
 	if resp.StatusCode != http.StatusSwitchingProtocols {
-		return refusalOfResponse(resp, address)
+		return rejectionOfResponse(resp, address)
 	}
 	// The server sends nothing more until the client begins TLS, so the reader holds nothing that follows the answer.
 	if reader.Buffered() > 0 || resp.Header.Get("Upgrade") != Protocol {
-		return Refuse(Malformed, "the address does not speak %s", Protocol)
+		return Reject(Malformed, "the address does not speak %s", Protocol)
 	}
 	return nil
 }

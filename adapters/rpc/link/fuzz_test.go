@@ -92,7 +92,7 @@ func FuzzServerHandshake(f *testing.F) {
 func FuzzClientHandshake(f *testing.F) {
 	ring := fuzzRing(f, "client")
 	f.Add(framed(f, verdict{Proof: make([]byte, 32), identity: identityOf(ring.Self(), "c")}))
-	f.Add(framed(f, verdict{Refusal: &wireRefusal{Reason: WrongKey}}))
+	f.Add(framed(f, verdict{Rejection: &wireRejection{Reason: WrongKey}}))
 	f.Fuzz(func(t *testing.T, input []byte) {
 		x := &exchange{Conn: scripted{Reader: bytes.NewReader(input)}, binding: []byte("binding")}
 		if peer, err := x.connect(ring, cluster.NodeID{}, Raft); err == nil {

@@ -32,11 +32,11 @@ func (x *exchange) ask(h hello, keys ...[]byte) (identity, error) {
 	if err := readMessage(x, greeting, &v); err != nil {
 		return identity{}, err
 	}
-	if v.Refusal != nil {
-		return identity{}, v.Refusal.remote()
+	if v.Rejection != nil {
+		return identity{}, v.Rejection.remote()
 	}
 	if !slices.ContainsFunc(keys, func(key []byte) bool { return hmac.Equal(v.Proof, x.proof(key, endServer)) }) {
-		return identity{}, Refuse(WrongKey, "the node at this address does not hold the cluster's key")
+		return identity{}, Reject(WrongKey, "the node at this address does not hold the cluster's key")
 	}
 	return v.identity, nil
 }
@@ -52,11 +52,11 @@ func (x *exchange) keyOf(h hello, keys ...[]byte) []byte {
 	return nil
 }
 
-// refuse sends the client this end's refusal.
-func (x *exchange) refuse(err error) {
-	var r *RefusalError
+// reject sends the client this end's refusal.
+func (x *exchange) reject(err error) {
+	var r *RejectionError
 	if errors.As(err, &r) && !r.Remote {
-		_ = writeMessage(x, greeting, verdict{Refusal: wireRefusalOf(r)}) // the connection itself may have failed
+		_ = writeMessage(x, greeting, verdict{Rejection: wireRejectionOf(r)}) // the connection itself may have failed
 	}
 }
 
@@ -64,7 +64,7 @@ func (x *exchange) refuse(err error) {
 func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpose) (Peer, error) {
 	self, member := ring.read()
 	if member == nil {
-		return Peer{}, Refuse(NotAdopted, "node %s belongs to no cluster yet", self.ID())
+		return Peer{}, Reject(NotAdopted, "node %s belongs to no cluster yet", self.ID())
 	}
 	i, err := x.ask(hello{Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String()}, member.keys()...)
 	if err != nil {
@@ -75,10 +75,10 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 		return Peer{}, err
 	}
 	if i.ClusterID != member.clusterID {
-		return Peer{}, Refuse(WrongCluster, "node %s belongs to cluster %s, this node to %s", node.ID(), i.ClusterID, member.clusterID)
+		return Peer{}, Reject(WrongCluster, "node %s belongs to cluster %s, this node to %s", node.ID(), i.ClusterID, member.clusterID)
 	}
 	if !expects.IsZero() && node.ID() != expects {
-		return Peer{}, Refuse(WrongNode, "node %s answers where %s was expected", node.ID(), expects)
+		return Peer{}, Reject(WrongNode, "node %s answers where %s was expected", node.ID(), expects)
 	}
 	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose}, ring.admit(node)
 }
@@ -93,14 +93,14 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose}
 	key := x.keyOf(h, member.keys()...)
 	if key == nil {
-		return peer, Refuse(WrongKey, "node %s (%s) holds another key than this node %s for cluster %s: it was removed, or its DATA_DIR is an old copy",
+		return peer, Reject(WrongKey, "node %s (%s) holds another key than this node %s for cluster %s: it was removed, or its DATA_DIR is an old copy",
 			node.ID(), node.Address(), self.ID(), member.clusterID)
 	}
 	if h.Expects != "" && h.Expects != self.ID().String() {
-		return peer, Refuse(WrongNode, "node %s answers where %s was expected", self.ID(), h.Expects)
+		return peer, Reject(WrongNode, "node %s answers where %s was expected", self.ID(), h.Expects)
 	}
 	if err := admit(peer); err != nil {
-		return peer, refusalOf(err)
+		return peer, rejectionOf(err)
 	}
 	return peer, writeMessage(x, greeting, verdict{Proof: x.proof(key, endServer), identity: identityOf(self, member.clusterID)})
 }

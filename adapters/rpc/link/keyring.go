@@ -65,8 +65,8 @@ func (k *Keyring) Join(clusterID string, key []byte) error {
 	return nil
 }
 
-func errAdopted(self cluster.Node, clusterID string) *RefusalError {
-	return Refuse(AlreadyAdopted, "node %s belongs to cluster %s; empty its DATA_DIR to let another cluster adopt it", self.ID(), clusterID)
+func errAdopted(self cluster.Node, clusterID string) *RejectionError {
+	return Reject(AlreadyAdopted, "node %s belongs to cluster %s; empty its DATA_DIR to let another cluster adopt it", self.ID(), clusterID)
 }
 
 // Leave ends the node's membership, so that it can be adopted again. Call SetSelf with the next incarnation first:

@@ -44,7 +44,7 @@ func TestLinkCarriesBytesAndIdentity(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejections(t *testing.T) {
 	other := loneRing(t, "client", 9)
 	if err := other.Join("another", key(1)); err != nil {
 		t.Fatal(err)
@@ -118,7 +118,7 @@ func TestAnotherReleaseIsNamed(t *testing.T) {
 	}
 }
 
-func TestPlainRequestIsRefused(t *testing.T) {
+func TestPlainRequestIsRejected(t *testing.T) {
 	s := serve(t, link.ServerOptions{Keyring: ring(t, "server", 7, key(1))})
 	resp, err := http.Get("http://" + s.address + link.Path)
 	if err != nil {
@@ -162,7 +162,7 @@ func recording(rec **recorder) func(context.Context, string, string) (net.Conn, 
 	}
 }
 
-func TestReplayedHandshakeIsRefused(t *testing.T) {
+func TestReplayedHandshakeIsRejected(t *testing.T) {
 	s := serve(t, link.ServerOptions{Keyring: ring(t, "server", 7, key(1))})
 	var rec *recorder
 	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: recording(&rec)}

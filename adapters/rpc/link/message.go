@@ -39,21 +39,21 @@ type hello struct {
 type verdict struct {
 	Proof []byte `json:"proof,omitempty"`
 	identity
-	Settings wireSettings `json:"settings,omitzero"` // in an adoption only
-	Refusal  *wireRefusal `json:"refusal,omitempty"`
+	Settings  wireSettings   `json:"settings,omitzero"` // in an adoption only
+	Rejection *wireRejection `json:"refusal,omitempty"`
 }
 
-type wireRefusal struct {
+type wireRejection struct {
 	Reason  Reason `json:"reason"`
 	Message string `json:"message"`
 }
 
-func (w *wireRefusal) remote() *RefusalError {
-	return &RefusalError{Reason: w.Reason, Message: w.Message, Remote: true}
+func (w *wireRejection) remote() *RejectionError {
+	return &RejectionError{Reason: w.Reason, Message: w.Message, Remote: true}
 }
 
-func wireRefusalOf(r *RefusalError) *wireRefusal {
-	return &wireRefusal{Reason: r.Reason, Message: r.Message}
+func wireRejectionOf(r *RejectionError) *wireRejection {
+	return &wireRejection{Reason: r.Reason, Message: r.Message}
 }
 
 func identityOf(n cluster.Node, clusterID string) identity {
@@ -66,19 +66,19 @@ func identityOf(n cluster.Node, clusterID string) identity {
 // node returns the node of this identity, which has proved to hold key.
 func (i identity) node(key cluster.NodeKey) (cluster.Node, error) {
 	if len(i.ClusterID) > clusterIDBytesMax {
-		return cluster.Node{}, Refuse(Malformed, "the cluster id is too long")
+		return cluster.Node{}, Reject(Malformed, "the cluster id is too long")
 	}
 	id, err := cluster.NewNodeID(i.Node)
 	if err != nil {
-		return cluster.Node{}, Refuse(Malformed, "the node's id is not valid")
+		return cluster.Node{}, Reject(Malformed, "the node's id is not valid")
 	}
 	role, err := cluster.ParseRole(i.Role)
 	if err != nil {
-		return cluster.Node{}, Refuse(Malformed, "the node's role is not valid")
+		return cluster.Node{}, Reject(Malformed, "the node's role is not valid")
 	}
 	n, err := cluster.NewNode(id, role, i.Address, cluster.Incarnation(i.Incarnation))
 	if err != nil {
-		return cluster.Node{}, Refuse(Malformed, "the node's identity is not valid: %v", err)
+		return cluster.Node{}, Reject(Malformed, "the node's identity is not valid: %v", err)
 	}
 	return n.WithKey(key), nil
 }
@@ -89,7 +89,7 @@ func writeMessage(w io.Writer, kind frame.Kind, v any) error {
 		return fmt.Errorf("encode handshake: %w", err)
 	}
 	if len(body) > int(frameLimits[kind]) {
-		return Refuse(Malformed, "a handshake message of %d bytes exceeds %d", len(body), frameLimits[kind])
+		return Reject(Malformed, "a handshake message of %d bytes exceeds %d", len(body), frameLimits[kind])
 	}
 	b := append(frame.Begin(make([]byte, 0, frame.HeadBytes+len(body)), kind), body...)
 	frame.Seal(b)
@@ -103,13 +103,13 @@ func writeMessage(w io.Writer, kind frame.Kind, v any) error {
 func readMessage(r io.Reader, kind frame.Kind, v any) error {
 	_, body, err := frame.NewReader(r, frame.Limits{kind: frameLimits[kind]}).Next()
 	if errors.Is(err, frame.ErrInvalid) {
-		return Refuse(Malformed, "a handshake message is not valid: %v", err)
+		return Reject(Malformed, "a handshake message is not valid: %v", err)
 	}
 	if err != nil {
 		return fmt.Errorf("handshake: %w", err)
 	}
 	if err := json.Unmarshal(body, v); err != nil {
-		return Refuse(Malformed, "a handshake message is not valid")
+		return Reject(Malformed, "a handshake message is not valid")
 	}
 	return nil
 }

@@ -23,25 +23,25 @@ const (
 	Busy           Reason = "busy"                   // too many connections, or the node is changing its identity
 	Stopping       Reason = "stopping"               // the node is shutting down
 	Malformed      Reason = "malformed"              // the other end breaks the protocol
-	Refused        Reason = "refused"                // a rule of the node, named in the message
+	Rejected       Reason = "refused"                // a rule of the node, named in the message
 	NotANode       Reason = "not_a_raftmetrics_node" // the server at the address is no RaftMetrics node
 )
 
-// RefusalError is the error of a connection that one end refuses. errors.Is compares refusals by their reasons.
-type RefusalError struct {
+// RejectionError is the error of a connection that one end refuses. errors.Is compares refusals by their reasons.
+type RejectionError struct {
 	Reason  Reason
 	Message string // for people; says what to do and holds no secret
 	// Remote is true when the other end refused. It is not authenticated then.
 	Remote bool
 }
 
-// Refuse returns a refusal by this end.
-func Refuse(reason Reason, format string, args ...any) *RefusalError {
-	return &RefusalError{Reason: reason, Message: fmt.Sprintf(format, args...)}
+// Reject returns a refusal by this end.
+func Reject(reason Reason, format string, args ...any) *RejectionError {
+	return &RejectionError{Reason: reason, Message: fmt.Sprintf(format, args...)}
 }
 
 // Error implements error.
-func (r *RefusalError) Error() string {
+func (r *RejectionError) Error() string {
 	by := "refused here"
 	if r.Remote {
 		by = "refused by the other node"
@@ -50,22 +50,22 @@ func (r *RefusalError) Error() string {
 }
 
 // Is reports whether target is a refusal for the same reason.
-func (r *RefusalError) Is(target error) bool {
-	t, ok := target.(*RefusalError)
+func (r *RejectionError) Is(target error) bool {
+	t, ok := target.(*RejectionError)
 	return ok && t.Reason == r.Reason
 }
 
 // ReasonOf returns why err refused a connection; "" when err is not a refusal.
 func ReasonOf(err error) Reason {
-	if r, ok := errors.AsType[*RefusalError](err); ok {
+	if r, ok := errors.AsType[*RejectionError](err); ok {
 		return r.Reason
 	}
 	return ""
 }
 
-func refusalOf(err error) *RefusalError {
-	if r, ok := errors.AsType[*RefusalError](err); ok {
+func rejectionOf(err error) *RejectionError {
+	if r, ok := errors.AsType[*RejectionError](err); ok {
 		return r
 	}
-	return &RefusalError{Reason: Refused, Message: err.Error()}
+	return &RejectionError{Reason: Rejected, Message: err.Error()}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// TestRelayedHandshakeIsRefused puts somebody between the ends who ends TLS on both sides and passes on what they say.
-func TestRelayedHandshakeIsRefused(t *testing.T) {
+// TestRelayedHandshakeIsRejected puts somebody between the ends who ends TLS on both sides and passes on what they say.
+func TestRelayedHandshakeIsRejected(t *testing.T) {
 	s := NewServer(ServerOptions{
 		Keyring: fuzzRing(t, "server"), Log: zerolog.New(zerolog.NewTestWriter(t)),
 		Acceptors: map[Purpose]func(context.Context, *Conn){Raft: func(context.Context, *Conn) { t.Error("the server accepted the relayed link") }},

@@ -78,7 +78,7 @@ func (s *Server) Close() error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), Protocol) {
 		w.Header().Set("Upgrade", Protocol)
-		refuseHTTP(w, http.StatusUpgradeRequired, Refuse(Malformed, "this path is for other nodes of the cluster, which must run the same release"))
+		rejectHTTP(w, http.StatusUpgradeRequired, Reject(Malformed, "this path is for other nodes of the cluster, which must run the same release"))
 		return
 	}
 	raw, err := s.hijack(w)
@@ -96,7 +96,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) hijack(w http.ResponseWriter) (net.Conn, error) {
 	raw, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		refuseHTTP(w, http.StatusInternalServerError, Refuse(Malformed, "this connection cannot be upgraded; use HTTP/1.1"))
+		rejectHTTP(w, http.StatusInternalServerError, Reject(Malformed, "this connection cannot be upgraded; use HTTP/1.1"))
 		return nil, fmt.Errorf("hijack: %w", err)
 	}
 	if err := errors.Join(raw.SetDeadline(time.Now().Add(HandshakeMax)), s.remember(raw)); err != nil {
@@ -105,7 +105,7 @@ func (s *Server) hijack(w http.ResponseWriter) (net.Conn, error) {
 	}
 	if buffered.Reader.Buffered() > 0 {
 		s.forget(raw)
-		return nil, Refuse(Malformed, "the other end sent data before the upgrade was answered")
+		return nil, Reject(Malformed, "the other end sent data before the upgrade was answered")
 	}
 	setKeepAlive(raw)
 	const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
@@ -127,7 +127,7 @@ func (s *Server) serve(raw net.Conn) {
 	x.own = own
 	peer, err := s.handshake(x)
 	if err != nil {
-		x.refuse(err)
+		x.reject(err)
 		level := zerolog.WarnLevel
 		if ReasonOf(err) == NotAdopted { // usual while a cluster is founded
 			level = zerolog.InfoLevel
@@ -155,15 +155,15 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 	}
 	switch {
 	case h.Version != Version:
-		return Peer{}, Refuse(WrongVersion, "this node uses version %d of the link, the other %d; run the same release on both", Version, h.Version)
+		return Peer{}, Reject(WrongVersion, "this node uses version %d of the link, the other %d; run the same release on both", Version, h.Version)
 	case h.Purpose == adoption:
 		return s.adopt(x, h)
 	case s.options.Acceptors[h.Purpose] == nil:
-		return Peer{}, Refuse(NotServed, "this node does not serve connections of that purpose")
+		return Peer{}, Reject(NotServed, "this node does not serve connections of that purpose")
 	case member == nil:
-		return Peer{}, Refuse(NotAdopted, "this node belongs to no cluster yet")
+		return Peer{}, Reject(NotAdopted, "this node belongs to no cluster yet")
 	case h.ClusterID != member.clusterID:
-		return Peer{}, Refuse(WrongCluster, "this node belongs to another cluster than %.*q", clusterIDBytesMax, h.ClusterID)
+		return Peer{}, Reject(WrongCluster, "this node belongs to another cluster than %.*q", clusterIDBytesMax, h.ClusterID)
 	}
 	arrived := false
 	peer, err := x.accept(h, self, member, func(p Peer) error {
@@ -192,7 +192,7 @@ func (s *Server) admit(node cluster.Node) error {
 		return err
 	}
 	if _, listed := s.options.Keyring.member(node.ID()); !listed {
-		return Refuse(Removed, "the cluster has no node %s; empty its DATA_DIR to let it join again", node.ID())
+		return Reject(Removed, "the cluster has no node %s; empty its DATA_DIR to let it join again", node.ID())
 	}
 	return s.options.Keyring.admit(node)
 }
@@ -202,7 +202,7 @@ func (s *Server) arrive(p Peer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.peers[p.Node.ID()] >= ConnsPerNodeMax {
-		return Refuse(Busy, "node %s has %d connections open here, the most allowed", p.Node.ID(), ConnsPerNodeMax)
+		return Reject(Busy, "node %s has %d connections open here, the most allowed", p.Node.ID(), ConnsPerNodeMax)
 	}
 	s.mu.peers[p.Node.ID()]++
 	return nil
@@ -221,7 +221,7 @@ func (s *Server) remember(raw net.Conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
-		return Refuse(Stopping, "this node is shutting down")
+		return Reject(Stopping, "this node is shutting down")
 	}
 	s.mu.conns[raw] = struct{}{}
 	s.done.Add(1)

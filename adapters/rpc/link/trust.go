@@ -65,7 +65,7 @@ func (k *Keyring) believe(err error, from cluster.NodeID, key cluster.NodeKey) e
 	if known, ok := k.member(from); ReasonOf(err) != Removed || ok && known.Key() == key {
 		return err
 	}
-	return Refuse(NotAMember, "a stranger answers at the address of node %s and says that this node was removed", from)
+	return Reject(NotAMember, "a stranger answers at the address of node %s and says that this node was removed", from)
 }
 
 // keys returns the keys that the members share: two while the cluster changes its key.
@@ -88,18 +88,18 @@ func (m *membership) keys() [][]byte {
 func (k *Keyring) admit(node cluster.Node) error {
 	self, member := k.read()
 	if member == nil {
-		return Refuse(NotAdopted, "node %s belongs to no cluster", self.ID())
+		return Reject(NotAdopted, "node %s belongs to no cluster", self.ID())
 	}
 	if member.state == nil {
-		return Refuse(NotServed, "node %s is starting", self.ID())
+		return Reject(NotServed, "node %s is starting", self.ID())
 	}
 	known, ok := member.state().Node(node.ID())
 	switch {
 	case !ok:
-		return Refuse(NotAMember, "the cluster, as node %s knows it, has no node %s; if it was removed, empty its DATA_DIR to let it join again. "+
+		return Reject(NotAMember, "the cluster, as node %s knows it, has no node %s; if it was removed, empty its DATA_DIR to let it join again. "+
 			"If all other members have changed while node %s did not run, empty the DATA_DIR of that one", self.ID(), node.ID(), self.ID())
 	case known.Incarnation() != node.Incarnation(), !known.Key().IsZero() && known.Key() != node.Key():
-		return Refuse(NotAMember, "node %s does not show the key that the cluster knows: its NODE_ID is used twice, or its DATA_DIR is an old copy", node.ID())
+		return Reject(NotAMember, "node %s does not show the key that the cluster knows: its NODE_ID is used twice, or its DATA_DIR is an old copy", node.ID())
 	}
 	return nil // the state of release 301cb36 has no keys of nodes; then the proof of the cluster's key must do
 }

@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// refusalBody has the form of every error of the client API.
-type refusalBody struct {
+// rejectionBody has the form of every error of the client API.
+type rejectionBody struct {
 	Error struct {
 		Code    Reason `json:"code"`
 		Message string `json:"message"`
 	} `json:"error"`
 }
 
-// refuseHTTP refuses before the connection is upgraded.
-func refuseHTTP(w http.ResponseWriter, status int, r *RefusalError) {
-	var body refusalBody
+// rejectHTTP refuses before the connection is upgraded.
+func rejectHTTP(w http.ResponseWriter, status int, r *RejectionError) {
+	var body rejectionBody
 	body.Error.Code, body.Error.Message = r.Reason, r.Message
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Connection", "close")
@@ -29,20 +29,20 @@ func refuseHTTP(w http.ResponseWriter, status int, r *RefusalError) {
 	_ = json.NewEncoder(w).Encode(body) // fails when the other end is gone
 }
 
-// refusalOfResponse reads the answer of refuseHTTP by the node at address, or of a server that is no RaftMetrics node.
-func refusalOfResponse(resp *http.Response, address string) *RefusalError {
+// rejectionOfResponse reads the answer of rejectHTTP by the node at address, or of a server that is no RaftMetrics node.
+func rejectionOfResponse(resp *http.Response, address string) *RejectionError {
 	if protocol := resp.Header.Get("Upgrade"); protocol != Protocol && strings.HasPrefix(protocol, protocolName) {
 		release := "another release, which speaks " + protocol
 		if protocol == firstProtocol {
 			release = "the earlier release 301cb36"
 		}
-		return Refuse(WrongVersion, "the node at %s runs %s: stop all nodes, then start all with this one", address, release)
+		return Reject(WrongVersion, "the node at %s runs %s: stop all nodes, then start all with this one", address, release)
 	}
-	var body refusalBody
+	var body rejectionBody
 	if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, messageBytesMax)).Decode(&body); err == nil && body.Error.Code != "" {
-		return &RefusalError{Reason: body.Error.Code, Message: body.Error.Message, Remote: true}
+		return &RejectionError{Reason: body.Error.Code, Message: body.Error.Message, Remote: true}
 	}
-	return &RefusalError{Reason: NotANode, Message: fmt.Sprintf("the address answers HTTP status %d and does not take links", resp.StatusCode), Remote: true}
+	return &RejectionError{Reason: NotANode, Message: fmt.Sprintf("the address answers HTTP status %d and does not take links", resp.StatusCode), Remote: true}
 }
 
 // setKeepAlive applies keepAlive to a connection that the HTTP server's listener accepted, and may have wrapped.

@@ -38,8 +38,8 @@ const (
 	WorkerPartialsProcedure = "/raftmetrics.worker.v1.Worker/Partials"
 	// WorkerSamplesProcedure is the fully-qualified name of the Worker's Samples RPC.
 	WorkerSamplesProcedure = "/raftmetrics.worker.v1.Worker/Samples"
-	// WorkerSweepProcedure is the fully-qualified name of the Worker's Sweep RPC.
-	WorkerSweepProcedure = "/raftmetrics.worker.v1.Worker/Sweep"
+	// WorkerPushdownProcedure is the fully-qualified name of the Worker's Pushdown RPC.
+	WorkerPushdownProcedure = "/raftmetrics.worker.v1.Worker/Sweep"
 	// WorkerLatestProcedure is the fully-qualified name of the Worker's Latest RPC.
 	WorkerLatestProcedure = "/raftmetrics.worker.v1.Worker/Latest"
 	// WorkerListSeriesProcedure is the fully-qualified name of the Worker's ListSeries RPC.
@@ -78,9 +78,9 @@ type WorkerClient interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples returns the selected samples in shards that have a replica there, in parts.
 	Samples(context.Context, *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error)
-	// Sweep returns aggregations of PromQL over the series in shards that have a replica there. One of release
+	// Pushdown returns aggregations of PromQL over the series in shards that have a replica there. One of release
 	// 03c388b does not know each function; then call Samples.
-	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
+	Pushdown(context.Context, *SweepRequest) (*SweepResponse, error)
 	// Latest returns the newest sample of a metric in shards that have a replica there.
 	Latest(context.Context, *LatestRequest) (*LatestResponse, error)
 	// ListSeries returns the series, metrics, tag keys or tag values in shards that have a replica there.
@@ -136,9 +136,9 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("Samples")),
 			connect.WithClientOptions(opts...),
 		),
-		sweep: connect.NewClient[SweepRequest, SweepResponse](
+		pushdown: connect.NewClient[SweepRequest, SweepResponse](
 			httpClient,
-			baseURL+WorkerSweepProcedure,
+			baseURL+WorkerPushdownProcedure,
 			connect.WithSchema(workerMethods.ByName("Sweep")),
 			connect.WithClientOptions(opts...),
 		),
@@ -239,7 +239,7 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 type workerClient struct {
 	partials    *connect.Client[PartialsRequest, PartialsResponse]
 	samples     *connect.Client[SamplesRequest, SamplesResponse]
-	sweep       *connect.Client[SweepRequest, SweepResponse]
+	pushdown    *connect.Client[SweepRequest, SweepResponse]
 	latest      *connect.Client[LatestRequest, LatestResponse]
 	listSeries  *connect.Client[ListSeriesRequest, ListSeriesResponse]
 	report      *connect.Client[ReportRequest, ReportResponse]
@@ -271,9 +271,9 @@ func (c *workerClient) Samples(ctx context.Context, req *SamplesRequest) (*conne
 	return c.samples.CallServerStream(ctx, connect.NewRequest(req))
 }
 
-// Sweep calls raftmetrics.worker.v1.Worker.Sweep.
-func (c *workerClient) Sweep(ctx context.Context, req *SweepRequest) (*SweepResponse, error) {
-	response, err := c.sweep.CallUnary(ctx, connect.NewRequest(req))
+// Pushdown calls raftmetrics.worker.v1.Worker.Pushdown.
+func (c *workerClient) Pushdown(ctx context.Context, req *SweepRequest) (*SweepResponse, error) {
+	response, err := c.pushdown.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -421,9 +421,9 @@ type WorkerHandler interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples returns the selected samples in shards that have a replica there, in parts.
 	Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error
-	// Sweep returns aggregations of PromQL over the series in shards that have a replica there. One of release
+	// Pushdown returns aggregations of PromQL over the series in shards that have a replica there. One of release
 	// 03c388b does not know each function; then call Samples.
-	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
+	Pushdown(context.Context, *SweepRequest) (*SweepResponse, error)
 	// Latest returns the newest sample of a metric in shards that have a replica there.
 	Latest(context.Context, *LatestRequest) (*LatestResponse, error)
 	// ListSeries returns the series, metrics, tag keys or tag values in shards that have a replica there.
@@ -475,9 +475,9 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("Samples")),
 		connect.WithHandlerOptions(opts...),
 	)
-	workerSweepHandler := connect.NewUnaryHandlerSimple(
-		WorkerSweepProcedure,
-		svc.Sweep,
+	workerPushdownHandler := connect.NewUnaryHandlerSimple(
+		WorkerPushdownProcedure,
+		svc.Pushdown,
 		connect.WithSchema(workerMethods.ByName("Sweep")),
 		connect.WithHandlerOptions(opts...),
 	)
@@ -577,8 +577,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerPartialsHandler.ServeHTTP(w, r)
 		case WorkerSamplesProcedure:
 			workerSamplesHandler.ServeHTTP(w, r)
-		case WorkerSweepProcedure:
-			workerSweepHandler.ServeHTTP(w, r)
+		case WorkerPushdownProcedure:
+			workerPushdownHandler.ServeHTTP(w, r)
 		case WorkerLatestProcedure:
 			workerLatestHandler.ServeHTTP(w, r)
 		case WorkerListSeriesProcedure:
@@ -626,7 +626,7 @@ func (UnimplementedWorkerHandler) Samples(context.Context, *SamplesRequest, *con
 	return connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Samples is not implemented"))
 }
 
-func (UnimplementedWorkerHandler) Sweep(context.Context, *SweepRequest) (*SweepResponse, error) {
+func (UnimplementedWorkerHandler) Pushdown(context.Context, *SweepRequest) (*SweepResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Sweep is not implemented"))
 }
 

@@ -28,17 +28,17 @@ type listed struct{ kind, name string }
 // judged has what functions.txt lists, and why statements may not use it: "" if they may.
 var judged = sync.OnceValue(func() map[listed]string {
 	found := map[listed]string{}
-	var kind, refusal string
+	var kind, rejection string
 	for line := range strings.Lines(functionsText) {
 		switch {
 		case strings.HasPrefix(line, "#"):
 		case strings.HasPrefix(line, " "):
 			for name := range strings.FieldsSeq(line) {
-				found[listed{kind, strings.ToLower(name)}] = refusal
+				found[listed{kind, strings.ToLower(name)}] = rejection
 			}
 		default:
-			kind, refusal, _ = strings.Cut(strings.TrimSpace(line), ", ")
-			refusal = strings.TrimPrefix(strings.TrimPrefix(refusal, "allowed"), "refused: ")
+			kind, rejection, _ = strings.Cut(strings.TrimSpace(line), ", ")
+			rejection = strings.TrimPrefix(strings.TrimPrefix(rejection, "allowed"), "refused: ")
 		}
 	}
 	return found
@@ -69,9 +69,9 @@ func calls(n node, kind string) (found []call) {
 
 const typeTableFunction = "TABLE_FUNCTION"
 
-// refuseCalls returns an error if the statement uses a function that functions.txt does not allow, and prepares those that
+// rejectCalls returns an error if the statement uses a function that functions.txt does not allow, and prepares those that
 // take the name of a table.
-func (i *instance) refuseCalls(parsed node) error {
+func (i *instance) rejectCalls(parsed node) error {
 	for _, c := range calls(parsed, kindValue) {
 		why, known := judged()[c.listed]
 		switch {
@@ -138,9 +138,9 @@ func unknownTables(n node, metrics map[string][]column, own []string) (unknown [
 	}
 	if name := n.text("table_name"); n.text("type") == typeTable {
 		_, isMetric := metrics[name]
-		refusal, isView := judged()[listed{kindView, strings.ToLower(name)}]
+		rejection, isView := judged()[listed{kindView, strings.ToLower(name)}]
 		isOwn := slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, name) })
-		if !isMetric && !isOwn && (!isView || refusal != "") {
+		if !isMetric && !isOwn && (!isView || rejection != "") {
 			unknown = append(unknown, n)
 		}
 	}

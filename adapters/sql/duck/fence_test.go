@@ -75,7 +75,7 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 			}
 			parsed, err := i.parse(definition)
 			if err == nil {
-				err = i.refuseCalls(parsed)
+				err = i.rejectCalls(parsed)
 			}
 			if err != nil {
 				t.Errorf("%s, one of the %s: %v", name, kind, err)
@@ -84,8 +84,8 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 	}
 }
 
-// TestRefusedFunctions hides functions in every part of a statement.
-func TestRefusedFunctions(t *testing.T) {
+// TestRejectedFunctions hides functions in every part of a statement.
+func TestRejectedFunctions(t *testing.T) {
 	i := openForTest(t)
 	if err := i.exec("CREATE MACRO sevenfold(x) AS 7 * x"); err != nil { // as a new version of DuckDB may have it
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func TestRefusedFunctions(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		err = i.refuseCalls(parsed)
+		err = i.rejectCalls(parsed)
 		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), "may not use the function "+want+":") {
 			t.Errorf("%s: %v, want that %s is refused", text, err, want)
 		}
@@ -177,7 +177,7 @@ func TestOtherTables(t *testing.T) {
 	} {
 		parsed, err := i.parse(text)
 		if err == nil {
-			err = i.refuseCalls(parsed)
+			err = i.rejectCalls(parsed)
 		}
 		if unknown := unknownTables(parsed, metrics, nil); err == nil && len(unknown) > 0 {
 			err = noMetric(unknown[0].text("table_name"), "")

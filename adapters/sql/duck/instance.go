@@ -4,7 +4,7 @@
 // Open returns a Database, and Database.Run takes these steps:
 //
 //  1. parse has DuckDB parse the statement, and rejects all but a single SELECT (parse.go).
-//  2. refuseCalls rejects functions that reach for more than values (fence.go, functions.txt).
+//  2. rejectCalls rejects functions that reach for more than values (fence.go, functions.txt).
 //  3. makeTables makes a view of each metric that the statement names (run.go).
 //  4. rewrite has the nodes compute the aggregations that they can (pushdown.go, rewrite.go).
 //  5. selects finds the times and tags that the rest of the statement can need (select.go).

@@ -93,7 +93,7 @@ func (r *run) execute(start wire.Start) error {
 		return err
 	}
 	locate(parsed, charactersOf(text))
-	if err := r.db.refuseCalls(parsed); err != nil {
+	if err := r.db.rejectCalls(parsed); err != nil {
 		return err
 	}
 	r.sql = r.db.withoutEnd(text)

@@ -75,7 +75,7 @@ func filter(calls []allowed) []unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: value, Jf: skip}
 	}
 	allow := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW}
-	refuse := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)}
+	reject := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)}
 	// A call of another architecture is compared by that one's name, which is no call.
 	program := []unix.SockFilter{load(dataArchitecture), unless(architectures[runtime.GOARCH], 1), load(dataCall)}
 	for _, c := range calls {
@@ -84,9 +84,9 @@ func filter(calls []allowed) []unix.SockFilter {
 			continue
 		}
 		mask := unix.SockFilter{Code: unix.BPF_ALU | unix.BPF_AND | unix.BPF_K, K: c.mask}
-		program = append(program, unless(c.call, 5), load(dataArguments+8*c.argument), mask, unless(c.want, 1), allow, refuse)
+		program = append(program, unless(c.call, 5), load(dataArguments+8*c.argument), mask, unless(c.want, 1), allow, reject)
 	}
-	return append(program, refuse)
+	return append(program, reject)
 }
 
 // fence takes the second step. It returns what the kernel refuses to do of both.

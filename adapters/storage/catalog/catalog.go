@@ -1,6 +1,6 @@
 // Package catalog numbers the series and metrics of one shard, and keeps the newest sample of each series.
 //
-// The main type is Catalogue. New series are added in two steps: Prepare looks keys up and checks the limits without
+// The main type is Catalog. New series are added in two steps: Prepare looks keys up and checks the limits without
 // changing anything, Define adds them. Series without samples are removed in two steps, too: WithoutEmpty and Replace.
 // Observe updates newest samples. Queries use Series, which returns an immutable List, and Index, which selects the
 // series of a metric by their tags.
@@ -43,10 +43,10 @@ const (
 	metricBytes = 120
 )
 
-// Catalogue is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
+// Catalog is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
 // WithoutEmpty and Replace. The owner provides the lock. Results of Series and Metric stay valid and unchanged while the
 // catalogue changes.
-type Catalogue struct {
+type Catalog struct {
 	seriesMax int
 	content   content // all series
 	list      List    // a copy of content
@@ -107,11 +107,11 @@ const notKnown = math.MinInt64
 func (n *newest) known() bool { return n.at != notKnown }
 
 // New returns an empty catalogue for up to seriesMax series; 0 means metric.SeriesPerShardMax.
-func New(seriesMax int) *Catalogue {
+func New(seriesMax int) *Catalog {
 	if seriesMax <= 0 {
 		seriesMax = metric.SeriesPerShardMax
 	}
-	return &Catalogue{seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}}
+	return &Catalog{seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}}
 }
 
 // Plan is the result of Prepare. It refers to the memory of the keys until Define.
@@ -134,10 +134,10 @@ var (
 // may be nil, are those of outbound.Columns. The catalogue never refers to the memory of keys. scratch is a plan to
 // reuse, or nil.
 //
-// Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RefusedSeriesError if some new
+// Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RejectedSeriesError if some new
 // series exceed a limit, Conflict (series_removed) for the number of a removed series, Corrupt for a number that no
 // series ever had. A key that is not canonical is Invalid.
-func (c *Catalogue) Prepare(keys []string, numbers []uint32, limits outbound.SeriesLimits, scratch *Plan) (*Plan, error) {
+func (c *Catalog) Prepare(keys []string, numbers []uint32, limits outbound.SeriesLimits, scratch *Plan) (*Plan, error) {
 	p := scratch
 	if p == nil {
 		p = &Plan{}
@@ -165,7 +165,7 @@ func (c *Catalogue) Prepare(keys []string, numbers []uint32, limits outbound.Ser
 }
 
 // missing returns the error for a number that no series has.
-func (c *Catalogue) missing(id SeriesID) error {
+func (c *Catalog) missing(id SeriesID) error {
 	if int64(id) < int64(c.Len()) {
 		return errRemoved
 	}
@@ -173,11 +173,11 @@ func (c *Catalogue) missing(id SeriesID) error {
 }
 
 // plan numbers the new series of a plan.
-func (c *Catalogue) plan(p *Plan, keys []string, limits outbound.SeriesLimits) error {
+func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) error {
 	if limits.Shard == 0 {
 		limits.Shard = c.seriesMax
 	}
-	var refused []uint32
+	var rejected []uint32
 	clear(p.perName)
 	for _, i := range p.unknown {
 		series, err := metric.ParseSeriesKey(keys[i])
@@ -185,26 +185,26 @@ func (c *Catalogue) plan(p *Plan, keys []string, limits outbound.SeriesLimits) e
 			return err
 		}
 		if c.content.stored+len(p.created) >= limits.Shard || limits.Metric > 0 && !c.fits(p, series.Name(), limits.Metric) {
-			refused = append(refused, uint32(i))
+			rejected = append(rejected, uint32(i))
 			continue
 		}
 		p.ids[i] = SeriesID(c.Len() + len(p.created))
 		p.created = append(p.created, series)
 	}
 	if int64(c.Len())+int64(len(p.created)) > math.MaxUint32 {
-		refused = nil
+		rejected = nil
 		for _, i := range p.unknown {
-			refused = append(refused, uint32(i))
+			rejected = append(rejected, uint32(i))
 		}
 	}
-	if len(refused) > 0 {
-		return errLimit.WithCause(&outbound.RefusedSeriesError{Keys: refused})
+	if len(rejected) > 0 {
+		return errLimit.WithCause(&outbound.RejectedSeriesError{Keys: rejected})
 	}
 	return nil
 }
 
 // fits counts another new series of a metric, and reports whether it is within the limit.
-func (c *Catalogue) fits(p *Plan, name metric.Metric, limit int) bool {
+func (c *Catalog) fits(p *Plan, name metric.Metric, limit int) bool {
 	_, known, _ := c.Metric(name)
 	if len(known)+p.perName[name.String()] >= limit {
 		return false
@@ -217,7 +217,7 @@ func (c *Catalogue) fits(p *Plan, name metric.Metric, limit int) bool {
 }
 
 // Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none.
-func (c *Catalogue) Number(keys []string, numbers []uint32) {
+func (c *Catalog) Number(keys []string, numbers []uint32) {
 	for i, key := range keys {
 		numbers[i] = 0
 		if id, ok := c.find(key); ok {
@@ -230,7 +230,7 @@ func (c *Catalogue) Number(keys []string, numbers []uint32) {
 func (p *Plan) IDs() []SeriesID { return p.ids }
 
 // Define adds the plan's new series. The catalogue must not have changed since Prepare.
-func (c *Catalogue) Define(p *Plan) {
+func (c *Catalog) Define(p *Plan) {
 	if len(p.created) == 0 {
 		return
 	}
@@ -243,14 +243,14 @@ func (c *Catalogue) Define(p *Plan) {
 }
 
 // refreshList makes Series return all current series.
-func (c *Catalogue) refreshList() {
+func (c *Catalog) refreshList() {
 	now := c.content
 	c.list = List{content: &now}
 }
 
 // Observe records a sample of id, which is later in the log than all earlier ones. It becomes the newest unless another
 // one has a later timestamp, or it lies before the cut-off.
-func (c *Catalogue) Observe(id SeriesID, at int64, value float64) {
+func (c *Catalog) Observe(id SeriesID, at int64, value float64) {
 	n := c.newest.At(uint32(id))
 	if at < n.at {
 		return
@@ -267,7 +267,7 @@ func (c *Catalogue) Observe(id SeriesID, at int64, value float64) {
 }
 
 // Forget removes the newest sample of id: the series then has no samples.
-func (c *Catalogue) Forget(id SeriesID) {
+func (c *Catalog) Forget(id SeriesID) {
 	if n := c.newest.At(uint32(id)); n.known() {
 		c.metric(c.metricOf(id)).live--
 		c.live--
@@ -278,7 +278,7 @@ func (c *Catalogue) Forget(id SeriesID) {
 // SetCutoffs sets the cut-offs of all metrics, future ones included, and forgets series that have only older samples.
 // If cut-offs fall it returns the old ones by metric, with TimestampMin for metrics whose cut-off did not fall;
 // otherwise nil.
-func (c *Catalogue) SetCutoffs(of func(metric.Metric) int64) (fallen []int64) {
+func (c *Catalog) SetCutoffs(of func(metric.Metric) int64) (fallen []int64) {
 	c.cutoffOf = of
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		before := m.cutoff
@@ -301,7 +301,7 @@ func (c *Catalogue) SetCutoffs(of func(metric.Metric) int64) (fallen []int64) {
 	return fallen
 }
 
-func (c *Catalogue) newCutoff(name metric.Metric) int64 {
+func (c *Catalog) newCutoff(name metric.Metric) int64 {
 	if c.cutoffOf == nil {
 		return int64(metric.TimestampMin)
 	}
@@ -309,11 +309,11 @@ func (c *Catalogue) newCutoff(name metric.Metric) int64 {
 }
 
 // Cutoff returns a metric's cut-off: samples before it are ignored.
-func (c *Catalogue) Cutoff(id MetricID) int64 { return c.metric(id).cutoff }
+func (c *Catalog) Cutoff(id MetricID) int64 { return c.metric(id).cutoff }
 
 // Cutoffs returns the cut-offs of all metrics, by metric number. Removed metrics have TimestampMax: what is left of
 // their samples is hidden.
-func (c *Catalogue) Cutoffs() []int64 {
+func (c *Catalog) Cutoffs() []int64 {
 	cutoffs := slices.Repeat([]int64{int64(metric.TimestampMax)}, c.byMetric.Len())
 	c.byMetric.Each(func(i uint32, m *metricEntry) { cutoffs[i] = m.cutoff })
 	return cutoffs
@@ -321,7 +321,7 @@ func (c *Catalogue) Cutoffs() []int64 {
 
 // PlannedCutoff returns the cut-off for a key of a plan that is not yet defined. key is its index in the keys given to
 // Prepare.
-func (c *Catalogue) PlannedCutoff(p *Plan, key uint32) int64 {
+func (c *Catalog) PlannedCutoff(p *Plan, key uint32) int64 {
 	id := p.ids[key]
 	if int(id) < c.Len() {
 		return c.metric(c.metricOf(id)).cutoff
@@ -334,10 +334,10 @@ func (c *Catalogue) PlannedCutoff(p *Plan, key uint32) int64 {
 }
 
 // Index returns the index of a metric's series.
-func (c *Catalogue) Index(id MetricID) *Index { return c.metric(id).index }
+func (c *Catalog) Index(id MetricID) *Index { return c.metric(id).index }
 
 // WantedIndexes returns the metrics whose index is Wanted.
-func (c *Catalogue) WantedIndexes() (names []metric.Metric) {
+func (c *Catalog) WantedIndexes() (names []metric.Metric) {
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		if m.index.Wanted() {
 			names = append(names, c.content.name(MetricID(i)))
@@ -347,7 +347,7 @@ func (c *Catalogue) WantedIndexes() (names []metric.Metric) {
 }
 
 // LargestMetric returns the metric with most series, and their number.
-func (c *Catalogue) LargestMetric() (name metric.Metric, series int) {
+func (c *Catalog) LargestMetric() (name metric.Metric, series int) {
 	if c.largest.series == 0 {
 		return metric.Metric{}, 0
 	}
@@ -355,7 +355,7 @@ func (c *Catalogue) LargestMetric() (name metric.Metric, series int) {
 }
 
 // RankMetrics returns every metric with its number of series.
-func (c *Catalogue) RankMetrics() []metric.Ranked {
+func (c *Catalog) RankMetrics() []metric.Ranked {
 	all := make([]metric.Ranked, 0, c.byMetric.Len())
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		all = append(all, metric.Ranked{Name: c.content.name(MetricID(i)).String(), Count: len(m.series)})
@@ -364,7 +364,7 @@ func (c *Catalogue) RankMetrics() []metric.Ranked {
 }
 
 // RankTags returns every tag key with the number of its different values.
-func (c *Catalogue) RankTags() []metric.Ranked {
+func (c *Catalog) RankTags() []metric.Ranked {
 	all := make([]metric.Ranked, 0, len(c.tagKeys))
 	for _, key := range c.tagKeys {
 		all = append(all, metric.Ranked{Name: key.text, Count: key.values})
@@ -373,7 +373,7 @@ func (c *Catalogue) RankTags() []metric.Ranked {
 }
 
 // EachLive calls use for every metric that has live series, with all its series, ascending, which must not be changed.
-func (c *Catalogue) EachLive(use func(id MetricID, series []SeriesID)) {
+func (c *Catalog) EachLive(use func(id MetricID, series []SeriesID)) {
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		if m.live > 0 {
 			use(MetricID(i), m.series)
@@ -382,7 +382,7 @@ func (c *Catalogue) EachLive(use func(id MetricID, series []SeriesID)) {
 }
 
 // MetricsAfter returns the names of the metrics with a series whose newest sample is after a time.
-func (c *Catalogue) MetricsAfter(at int64) (names []metric.Metric) {
+func (c *Catalog) MetricsAfter(at int64) (names []metric.Metric) {
 	found := make([]bool, c.byMetric.Len())
 	c.newest.Each(func(i uint32, n *newest) {
 		if n.at <= at {
@@ -397,14 +397,14 @@ func (c *Catalogue) MetricsAfter(at int64) (names []metric.Metric) {
 }
 
 // Live returns the number of a metric's series with samples.
-func (c *Catalogue) Live(id MetricID) int { return c.metric(id).live }
+func (c *Catalog) Live(id MetricID) int { return c.metric(id).live }
 
 // LiveSeries returns the number of all series with samples.
-func (c *Catalogue) LiveSeries() int { return c.live }
+func (c *Catalog) LiveSeries() int { return c.live }
 
 // Newest returns the newest sample of id, and whether there is one. The series may have been removed. Of several with one timestamp it is the last in the
 // log.
-func (c *Catalogue) Newest(id SeriesID) (at int64, value float64, ok bool) {
+func (c *Catalog) Newest(id SeriesID) (at int64, value float64, ok bool) {
 	if !c.newest.Has(uint32(id)) {
 		return 0, 0, false
 	}
@@ -413,17 +413,17 @@ func (c *Catalogue) Newest(id SeriesID) (at int64, value float64, ok bool) {
 }
 
 // Len returns the number of the next new series.
-func (c *Catalogue) Len() int { return c.content.series.Len() }
+func (c *Catalog) Len() int { return c.content.series.Len() }
 
 // Stored returns the number of series.
-func (c *Catalogue) Stored() int { return c.content.stored }
+func (c *Catalog) Stored() int { return c.content.stored }
 
 // Bytes estimates the memory in use.
-func (c *Catalogue) Bytes() int64 { return c.bytes }
+func (c *Catalog) Bytes() int64 { return c.bytes }
 
 // Metric returns a metric's number and its series, ascending, including those without samples. Callers must not change
 // them. ok is false if the metric never had a series.
-func (c *Catalogue) Metric(name metric.Metric) (id MetricID, series []SeriesID, ok bool) {
+func (c *Catalog) Metric(name metric.Metric) (id MetricID, series []SeriesID, ok bool) {
 	n, ok := c.metrics.find(maphash.String(c.seed, name.String()), func(n uint32) bool { return *c.content.names.At(n) == name })
 	if !ok {
 		return 0, nil, false
@@ -432,8 +432,8 @@ func (c *Catalogue) Metric(name metric.Metric) (id MetricID, series []SeriesID, 
 }
 
 // Series returns the list of all series so far.
-func (c *Catalogue) Series() List { return c.list }
+func (c *Catalog) Series() List { return c.list }
 
-func (c *Catalogue) metric(id MetricID) *metricEntry { return c.byMetric.At(uint32(id)) }
+func (c *Catalog) metric(id MetricID) *metricEntry { return c.byMetric.At(uint32(id)) }
 
-func (c *Catalogue) metricOf(id SeriesID) MetricID { return c.content.series.At(uint32(id)).metric }
+func (c *Catalog) metricOf(id SeriesID) MetricID { return c.content.series.At(uint32(id)).metric }

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func define(t *testing.T, c *catalog.Catalogue, keys ...string) []catalog.SeriesID {
+func define(t *testing.T, c *catalog.Catalog, keys ...string) []catalog.SeriesID {
 	t.Helper()
 	p, err := c.Prepare(keys, nil, outbound.SeriesLimits{}, nil)
 	if err != nil {

@@ -9,13 +9,13 @@ import (
 )
 
 // find returns the series with a key.
-func (c *Catalogue) find(key string) (SeriesID, bool) {
+func (c *Catalog) find(key string) (SeriesID, bool) {
 	n, ok := c.ids.find(maphash.String(c.seed, key), func(n uint32) bool { return c.content.hasKey(SeriesID(n), key) })
 	return SeriesID(n), ok
 }
 
 // add adds a new series. It copies its texts.
-func (c *Catalogue) add(series metric.Series) {
+func (c *Catalog) add(series metric.Series) {
 	id := SeriesID(c.Len())
 	m := c.metricNumber(series.Name())
 	c.content.series.Add(entry{metric: m, set: c.setPlace(series.Tags())})
@@ -29,7 +29,7 @@ func (c *Catalogue) add(series metric.Series) {
 }
 
 // metricNumber returns the number of a metric, and adds a new one.
-func (c *Catalogue) metricNumber(name metric.Metric) MetricID {
+func (c *Catalog) metricNumber(name metric.Metric) MetricID {
 	if id, _, ok := c.Metric(name); ok {
 		return id
 	}
@@ -42,7 +42,7 @@ func (c *Catalogue) metricNumber(name metric.Metric) MetricID {
 }
 
 // setPlace returns the index of a set of tags in content.sets, and adds a new one.
-func (c *Catalogue) setPlace(tags metric.Tags) uint32 {
+func (c *Catalog) setPlace(tags metric.Tags) uint32 {
 	run, text := append(c.scratch.run[:0], uint32(tags.Len())), c.scratch.text[:0]
 	for i := range tags.Len() {
 		n := c.tagNumber(tags.Checked(i))
@@ -60,7 +60,7 @@ func (c *Catalogue) setPlace(tags metric.Tags) uint32 {
 }
 
 // tagNumber returns the number of a tag, and adds a new one.
-func (c *Catalogue) tagNumber(checked metric.CheckedTag) uint32 {
+func (c *Catalog) tagNumber(checked metric.CheckedTag) uint32 {
 	tag := checked.Tag()
 	n, hash, ok := c.findTag(tag)
 	if ok {
@@ -81,7 +81,7 @@ func (c *Catalogue) tagNumber(checked metric.CheckedTag) uint32 {
 }
 
 // findTag returns the number and the hash of a tag.
-func (c *Catalogue) findTag(tag metric.Tag) (n uint32, hash uint64, ok bool) {
+func (c *Catalog) findTag(tag metric.Tag) (n uint32, hash uint64, ok bool) {
 	hash = hashTag(c.seed, tag.Key, tag.Value)
 	n, ok = c.tags.find(hash, func(n uint32) bool { return c.content.tags.At(n).Tag() == tag })
 	return n, hash, ok

@@ -178,7 +178,7 @@ var shapes = map[string]func(i int) string{
 	"metrics": func(i int) string { return fmt.Sprintf(`metric_with_a_name_of_its_own_%07d`, i) },
 }
 
-func defineAll(tb testing.TB, c *catalog.Catalogue, key func(i int) string, n int) {
+func defineAll(tb testing.TB, c *catalog.Catalog, key func(i int) string, n int) {
 	tb.Helper()
 	const perBatch = 5000
 	var plan *catalog.Plan
@@ -204,7 +204,7 @@ func BenchmarkBytes(b *testing.B) {
 		b.Run(shape, func(b *testing.B) {
 			for b.Loop() {
 				before := heapBytes()
-				all := make([]*catalog.Catalogue, shards)
+				all := make([]*catalog.Catalog, shards)
 				estimated := int64(0)
 				for s := range all {
 					all[s] = catalog.New(0)

@@ -16,7 +16,7 @@ type Removal struct {
 	metrics  numbers
 	largest  largest
 	bytes    int64
-	tags     *sweep // nil: they are swept later
+	tags     *pushdown // nil: they are swept later
 }
 
 // changedMetric has the series that a metric keeps.
@@ -32,7 +32,7 @@ func (r *Removal) Removed() int { return r.removed }
 // needs no lock if nothing else changes the catalogue until Replace. It returns nil if there are none.
 //
 // It takes some 50 ns of processor time for each series that stays.
-func (c *Catalogue) WithoutEmpty() *Removal {
+func (c *Catalog) WithoutEmpty() *Removal {
 	if c.live == c.content.stored {
 		return nil
 	}
@@ -48,18 +48,18 @@ func (c *Catalogue) WithoutEmpty() *Removal {
 	r.newest = c.newest.without(func(_ uint32, n *newest) bool { return n.known() }, func(*newest) {})
 	r.ids = c.ids.without(c.live, live)
 	c.removeMetrics(r, live)
-	if c.unswept+r.removed > c.live/sweepShare {
-		r.tags = c.sweep(r)
+	if c.unswept+r.removed > c.live/pushdownShare {
+		r.tags = c.pushdown(r)
 	}
 	return r
 }
 
-// sweepShare: tags and sets without series are removed when the series removed since the last time are more than
-// 1/sweepShare of those left.
-const sweepShare = 8
+// pushdownShare: tags and sets without series are removed when the series removed since the last time are more than
+// 1/pushdownShare of those left.
+const pushdownShare = 8
 
 // removeMetrics plans the lists of metrics.
-func (c *Catalogue) removeMetrics(r *Removal, live func(uint32) bool) {
+func (c *Catalog) removeMetrics(r *Removal, live func(uint32) bool) {
 	left := func(id uint32) bool { return c.byMetric.At(id).live > 0 }
 	count := 0
 	r.byMetric = c.byMetric.without(func(id uint32, m *metricEntry) bool {
@@ -87,8 +87,8 @@ func (c *Catalogue) removeMetrics(r *Removal, live func(uint32) bool) {
 	})
 }
 
-// sweep has the tags and sets of tags that series still use.
-type sweep struct {
+// pushdown has the tags and sets of tags that series still use.
+type pushdown struct {
 	tags       StableList[metric.CheckedTag]
 	sets       StableList[uint32]
 	tagNumbers numbers
@@ -97,8 +97,8 @@ type sweep struct {
 	texts      texts
 }
 
-// sweep finds the tags and sets of tags that the series of r use, and counts the bytes of r anew.
-func (c *Catalogue) sweep(r *Removal) *sweep {
+// pushdown finds the tags and sets of tags that the series of r use, and counts the bytes of r anew.
+func (c *Catalog) pushdown(r *Removal) *pushdown {
 	usedSets, usedTags := newSet(c.content.sets.Len(), false), newSet(c.content.tags.Len(), false)
 	sets, tags := 0, 0
 	r.bytes = 0
@@ -119,7 +119,7 @@ func (c *Catalogue) sweep(r *Removal) *sweep {
 		}
 	})
 	r.names.All(func(name *metric.Metric) { r.bytes += int64(metricBytes + len(name.String())) })
-	s := &sweep{
+	s := &pushdown{
 		keys: map[string]*tagKey{}, setNumbers: c.sets.without(sets, usedSets.has), tagNumbers: c.tags.without(tags, usedTags.has),
 	}
 	end := uint32(0) // of the latest used set
@@ -151,7 +151,7 @@ func (c *Catalogue) sweep(r *Removal) *sweep {
 }
 
 // Replace removes what r has planned. The catalogue must not have changed since WithoutEmpty.
-func (c *Catalogue) Replace(r *Removal) {
+func (c *Catalog) Replace(r *Removal) {
 	c.content.series, c.newest, c.ids = r.series, r.newest, r.ids
 	c.byMetric, c.content.names, c.metrics, c.largest = r.byMetric, r.names, r.metrics, r.largest
 	for _, m := range r.changed {

@@ -79,7 +79,7 @@ func TestRemovedSeries(t *testing.T) {
 }
 
 // restored returns a catalogue with the content of list.
-func restored(r *rapid.T, list catalog.List) *catalog.Catalogue {
+func restored(r *rapid.T, list catalog.List) *catalog.Catalog {
 	c := catalog.New(0)
 	for id := range catalog.MetricID(1 << 10) {
 		if list.HasMetric(id) {
@@ -98,7 +98,7 @@ func restored(r *rapid.T, list catalog.List) *catalog.Catalogue {
 }
 
 // checkNumbers looks every series up by its key and its metric.
-func checkNumbers(r *rapid.T, c *catalog.Catalogue, stored map[catalog.SeriesID]string) {
+func checkNumbers(r *rapid.T, c *catalog.Catalog, stored map[catalog.SeriesID]string) {
 	keys, numbers, want := make([]string, 0, len(stored)), make([]uint32, len(stored)), make([]uint32, 0, len(stored))
 	for id, key := range stored {
 		keys, want = append(keys, key), append(want, uint32(id)+1)
@@ -148,17 +148,17 @@ func TestSeriesLimits(t *testing.T) {
 	limits := outbound.SeriesLimits{Shard: 5, Metric: 3}
 	define(t, c, `a{h="1"}`, "b")
 	for _, f := range []struct {
-		keys    []string
-		refused []uint32
+		keys     []string
+		rejected []uint32
 	}{
 		{[]string{`a{h="2"}`, `a{h="3"}`, `a{h="4"}`, "c", "b"}, []uint32{2}},
 		{[]string{`a{h="1"}`, "c", "d", "e", "b", "f"}, []uint32{5}},
 		{[]string{`a{h="2"}`, `a{h="3"}`, "c"}, nil},
 	} {
 		_, err := c.Prepare(f.keys, nil, limits, nil)
-		var refused *outbound.RefusedSeriesError
-		if errors.As(err, &refused); (err == nil) != (f.refused == nil) || err != nil && !slices.Equal(refused.Keys, f.refused) {
-			t.Errorf("of %q are refused %v, want %v", f.keys, err, f.refused)
+		var rejected *outbound.RejectedSeriesError
+		if errors.As(err, &rejected); (err == nil) != (f.rejected == nil) || err != nil && !slices.Equal(rejected.Keys, f.rejected) {
+			t.Errorf("of %q are refused %v, want %v", f.keys, err, f.rejected)
 		}
 	}
 }

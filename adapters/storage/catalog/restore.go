@@ -7,7 +7,7 @@ import (
 )
 
 // RestoreMetric defines a stored metric under its number, which must be greater than all before. Series may follow.
-func (c *Catalogue) RestoreMetric(id MetricID, name metric.Metric) error {
+func (c *Catalog) RestoreMetric(id MetricID, name metric.Metric) error {
 	if _, _, known := c.Metric(name); known || int(id) < c.byMetric.Len() {
 		return fmt.Errorf("metric %d is defined twice", id)
 	}
@@ -18,7 +18,7 @@ func (c *Catalogue) RestoreMetric(id MetricID, name metric.Metric) error {
 
 // RestoreSeries defines a stored series under its number, which must be greater than all before. Limits do not apply.
 // Call Restored after the last one.
-func (c *Catalogue) RestoreSeries(id SeriesID, key string) error {
+func (c *Catalog) RestoreSeries(id SeriesID, key string) error {
 	series, err := metric.ParseSeriesKey(key)
 	if err != nil {
 		return fmt.Errorf("series %d: %w", id, err)
@@ -32,18 +32,18 @@ func (c *Catalogue) RestoreSeries(id SeriesID, key string) error {
 }
 
 // Restored ends the restoration. Numbers of new series and metrics continue at the given ones.
-func (c *Catalogue) Restored(series SeriesID, metrics MetricID) {
+func (c *Catalog) Restored(series SeriesID, metrics MetricID) {
 	c.skipSeries(series)
 	c.skipMetrics(metrics)
 	c.refreshList()
 }
 
-func (c *Catalogue) skipSeries(next SeriesID) {
+func (c *Catalog) skipSeries(next SeriesID) {
 	c.content.series.skip(int(next))
 	c.newest.skip(int(next))
 }
 
-func (c *Catalogue) skipMetrics(next MetricID) {
+func (c *Catalog) skipMetrics(next MetricID) {
 	c.content.names.skip(int(next))
 	c.byMetric.skip(int(next))
 }

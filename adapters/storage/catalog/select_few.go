@@ -7,7 +7,7 @@ const fewMax = 256
 
 // SelectFew is Index.Select for the usual question, and much faster: few series, and matchers that are tags. It compares
 // numbers instead of texts. ok is false for other questions.
-func (c *Catalogue) SelectFew(ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, ok bool) {
+func (c *Catalog) SelectFew(ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, ok bool) {
 	if len(ids) > fewMax {
 		return nil, false
 	}

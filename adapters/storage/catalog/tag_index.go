@@ -30,7 +30,7 @@ type linkedTag struct {
 
 // TagNumbers returns the numbers of the tags that matchers ask for. known is false if no series has one of them, all if there
 // are no other conditions.
-func (c *Catalogue) TagNumbers(matchers metric.Matchers) (numbers []uint32, known, all bool) {
+func (c *Catalog) TagNumbers(matchers metric.Matchers) (numbers []uint32, known, all bool) {
 	tags, all := matchers.AppendTags(nil)
 	for _, tag := range tags {
 		n, _, found := c.findTag(tag)

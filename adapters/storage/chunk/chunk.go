@@ -48,8 +48,8 @@ type Encoder struct {
 	groups, exceptions, out []byte
 }
 
-// Packs returns packs with samples in the given order. Each is valid until the next one. Times are metric.Timestamps.
-func (e *Encoder) Packs(times []int64, values []float64) iter.Seq2[Head, []byte] {
+// Chunks returns packs with samples in the given order. Each is valid until the next one. Times are metric.Timestamps.
+func (e *Encoder) Chunks(times []int64, values []float64) iter.Seq2[Head, []byte] {
 	return func(yield func(Head, []byte) bool) {
 		for from := 0; from < len(times); from += SamplesMax {
 			to := min(from+SamplesMax, len(times))

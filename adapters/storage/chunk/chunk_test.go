@@ -68,17 +68,17 @@ func series(r *rand.Rand, clock, kind, count int) (s chunk.Samples) {
 	return s
 }
 
-func packsOf(e *chunk.Encoder, s chunk.Samples) (packs [][]byte) {
-	for _, data := range e.Packs(s.Times, s.Values) {
-		packs = append(packs, slices.Clone(data))
+func chunksOf(e *chunk.Encoder, s chunk.Samples) (chunks [][]byte) {
+	for _, data := range e.Chunks(s.Times, s.Values) {
+		chunks = append(chunks, slices.Clone(data))
 	}
-	return packs
+	return chunks
 }
 
-func check(t *testing.T, packs [][]byte, want chunk.Samples) {
+func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 	t.Helper()
 	var got, part chunk.Samples
-	for _, data := range packs {
+	for _, data := range chunks {
 		if err := part.Unpack(data); err != nil {
 			t.Fatalf("%x: %v", data, err)
 		}
@@ -103,9 +103,9 @@ func TestAnySamplesComeBack(t *testing.T) {
 		for range 1 + r.IntN(3) {
 			s.Append(series(r, r.IntN(len(clocks)), r.IntN(len(kinds)), 1+r.IntN(1<<r.IntN(12))))
 		}
-		packs := packsOf(&e, s)
-		check(t, packs, s)
-		damaged := packs[0][:1+r.IntN(len(packs[0]))]
+		chunks := chunksOf(&e, s)
+		check(t, chunks, s)
+		damaged := chunks[0][:1+r.IntN(len(chunks[0]))]
 		damaged[r.IntN(len(damaged))] ^= 1 << r.IntN(8)
 		_ = s.Unpack(damaged)
 	}
@@ -114,8 +114,8 @@ func TestAnySamplesComeBack(t *testing.T) {
 func TestSizes(t *testing.T) {
 	const count = 10 * chunk.SamplesMax
 	for i, kind := range kinds {
-		packs := packsOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), 0, i, count))
-		if got := float64(len(slices.Concat(packs...))) / count; got > kind.bytesMax {
+		chunks := chunksOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), 0, i, count))
+		if got := float64(len(slices.Concat(chunks...))) / count; got > kind.bytesMax {
 			t.Errorf("%s: %.3f bytes a sample, want at most %v", kind.name, got, kind.bytesMax)
 		}
 	}
@@ -129,7 +129,7 @@ func TestGolden(t *testing.T) {
 	for i := range kinds {
 		s := series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 1+i*7)
 		want.Append(s)
-		for _, data := range packsOf(&chunk.Encoder{}, s) {
+		for _, data := range chunksOf(&chunk.Encoder{}, s) {
 			fmt.Fprintf(&text, "%x\n", data)
 		}
 	}
@@ -142,15 +142,15 @@ func TestGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var packs [][]byte
+	var chunks [][]byte
 	for line := range strings.FieldsSeq(string(stored)) {
 		data, err := hex.DecodeString(line)
 		if err != nil {
 			t.Fatal(err)
 		}
-		packs = append(packs, data)
+		chunks = append(chunks, data)
 	}
-	check(t, packs, want)
+	check(t, chunks, want)
 }
 
 // FuzzUnpack reads any bytes. Their values, if they have some, must come back from a pack.
@@ -167,8 +167,8 @@ func TestWindowsKeepTheirSamples(t *testing.T) {
 		step := 2 + (s.Times[s.Len()-1]-s.Times[0])/(1+r.Int64N(20))
 		windows := rawdata.Windows{Start: s.Times[r.IntN(s.Len())], Step: step, Width: 1 + r.Int64N(1+step/4)}
 		var got chunk.Samples
-		for _, data := range packsOf(&e, s) {
-			if err := got.AppendPack(data, windows); err != nil {
+		for _, data := range chunksOf(&e, s) {
+			if err := got.AppendChunk(data, windows); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -192,7 +192,7 @@ func TestWindowsKeepTheirSamples(t *testing.T) {
 
 func FuzzUnpack(f *testing.F) {
 	for i := range kinds {
-		f.Add(packsOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0])
+		f.Add(chunksOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0])
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var s chunk.Samples
@@ -202,26 +202,26 @@ func FuzzUnpack(f *testing.F) {
 		for i, at := range s.Times {
 			s.Times[i] = min(max(at, int64(metric.TimestampMin)), int64(metric.TimestampMax))
 		}
-		check(t, packsOf(&chunk.Encoder{}, s), s)
+		check(t, chunksOf(&chunk.Encoder{}, s), s)
 	})
 }
 
-func BenchmarkPacks(b *testing.B) {
+func BenchmarkChunks(b *testing.B) {
 	const count = 1000
 	for i, kind := range kinds[:8] {
 		s := series(rand.New(rand.NewPCG(1, 2)), 0, i, count)
 		var e chunk.Encoder
-		packs := packsOf(&e, s)
+		chunks := chunksOf(&e, s)
 		b.Run(kind.name+"/write", func(b *testing.B) {
 			for b.Loop() {
-				e.Packs(s.Times, s.Values)(func(chunk.Head, []byte) bool { return true })
+				e.Chunks(s.Times, s.Values)(func(chunk.Head, []byte) bool { return true })
 			}
-			b.ReportMetric(float64(len(slices.Concat(packs...)))/count, "B/sample")
+			b.ReportMetric(float64(len(slices.Concat(chunks...)))/count, "B/sample")
 		})
 		b.Run(kind.name+"/read", func(b *testing.B) {
 			var into chunk.Samples
 			for b.Loop() {
-				for _, data := range packs {
+				for _, data := range chunks {
 					_ = into.Unpack(data)
 				}
 			}

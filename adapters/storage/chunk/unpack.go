@@ -9,12 +9,12 @@ import (
 // Unpack replaces the samples by those of a pack.
 func (s *Samples) Unpack(data []byte) error {
 	s.Reset()
-	return s.AppendPack(data, rawdata.Windows{})
+	return s.AppendChunk(data, rawdata.Windows{})
 }
 
-// AppendPack appends the samples of a pack. It leaves out the groups of samples that lie between windows: values are
+// AppendChunk appends the samples of a pack. It leaves out the groups of samples that lie between windows: values are
 // differences, so those are only summed up, and only if a later group is needed.
-func (s *Samples) AppendPack(data []byte, windows rawdata.Windows) error {
+func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 	r := reader{rest: data}
 	h, times := r.head()
 	digits, number := r.byte(), r.varint()

@@ -25,8 +25,8 @@ func newNode(tb testing.TB, options duckdb.Options) *node {
 	n := &node{root: tb.TempDir(), options: options}
 	n.options.Directory = filepath.Join(n.root, "0")
 	n.options.Cluster = "test"
-	if options.Packs == nil {
-		n.options.Packs = yes
+	if options.Chunks == nil {
+		n.options.Chunks = yes
 	}
 	if err := os.Mkdir(n.options.Directory, 0o700); err != nil {
 		tb.Fatal(err)
@@ -36,7 +36,7 @@ func newNode(tb testing.TB, options duckdb.Options) *node {
 
 func yes() bool { return true }
 
-// no is for Options.Packs of a cluster with members that only read shardfile.FormatPlain.
+// no is for Options.Chunks of a cluster with members that only read shardfile.FormatPlain.
 func no() bool { return false }
 
 func (n *node) Start() (outbound.Storage, error) {
@@ -59,7 +59,7 @@ func (n *node) Crash() error {
 // files of the format that the last release writes.
 func TestContract(t *testing.T) {
 	for name, options := range map[string]duckdb.Options{
-		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1}, "plain": {CacheBytesMax: -1, Packs: no},
+		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1}, "plain": {CacheBytesMax: -1, Chunks: no},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && options.CacheBytesMax != 0 {

@@ -27,7 +27,7 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Packs: yes})
+	return newPairOf(t, duckdb.Options{Chunks: yes})
 }
 
 func newPairOf(t *testing.T, o duckdb.Options) *pair {

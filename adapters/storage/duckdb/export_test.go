@@ -30,7 +30,7 @@ const ReopeningsMax = reopeningsMax
 
 // Ask runs a statement on a shard's file and calls use with its rows. In text the file is called file, and its samples
 // file.samples().
-func (s *Store) Ask(ctx context.Context, id shard.ID, text string, use func(engine.Chunk) error) error {
+func (s *Store) Ask(ctx context.Context, id shard.ID, text string, use func(engine.DataChunk) error) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Store) Ask(ctx context.Context, id shard.ID, text string, use func(engi
 }
 
 // StreamSamples calls use with a row for each sample in a shard's file as they are read.
-func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.Chunk) error) error {
+func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.DataChunk) error) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
@@ -103,15 +103,15 @@ func (s *Store) ForgetRecent() {
 func (r *replica) unpackAll(ctx context.Context, c *engine.Conn) error {
 	err := c.Exec(ctx, "CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
 		shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
-	if err != nil || r.fileFormat() < shardfile.FormatPacks {
+	if err != nil || r.fileFormat() < shardfile.FormatChunks {
 		return err
 	}
 	a, err := c.Appender("temp", "samples")
 	if err != nil {
 		return err
 	}
-	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsPacks.Columns() + " FROM " + r.catalog + ".packs"
-	err = c.Query(ctx, text, nil, shardfile.AsPacks.Scanner(func(p *shardfile.Pack) error {
+	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsChunks.Columns() + " FROM " + r.catalog + ".packs"
+	err = c.Query(ctx, text, nil, shardfile.AsChunks.Scanner(func(p *shardfile.Chunk) error {
 		s, err := p.Samples(&chunk.Samples{})
 		for column, same := range []int64{p.Of >> 32, int64(shardfile.SeriesAt(p.Of)), p.Gen, p.Since} {
 			copy(a.Batch().Int64s(column), slices.Repeat([]int64{same}, s.Len()))

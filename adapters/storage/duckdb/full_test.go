@@ -197,7 +197,7 @@ func TestEndedStreamsHoldNoFile(t *testing.T) {
 		reading.Add(3)
 		for range 3 {
 			ended.Go(func() {
-				err := s.StreamSamples(t.Context(), 0, func(engine.Chunk) error {
+				err := s.StreamSamples(t.Context(), 0, func(engine.DataChunk) error {
 					reading.Done()
 					reading.Wait()
 					return enough

@@ -359,7 +359,7 @@ func timeBlocks(t *testing.T, path string) (blocks []int64) {
 		others.WriteString(" AND block_id NOT IN (SELECT block_id FROM pragma_storage_info('looked." + table + "') WHERE block_id >= 0)")
 	}
 	text := "SELECT DISTINCT block_id::BIGINT FROM pragma_storage_info('looked.packs') WHERE column_name = 'data' AND block_id >= 0" + others.String()
-	err = c.Query(t.Context(), text, nil, func(chunk engine.Chunk) error {
+	err = c.Query(t.Context(), text, nil, func(chunk engine.DataChunk) error {
 		blocks = append(blocks, chunk.Int64s(0)...)
 		return nil
 	})

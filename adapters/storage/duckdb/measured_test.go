@@ -26,7 +26,7 @@ func TestFlushBesideMeasuring(t *testing.T) {
 					return
 				default:
 				}
-				err := s.Ask(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()", func(engine.Chunk) error { return nil })
+				err := s.Ask(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()", func(engine.DataChunk) error { return nil })
 				if err != nil {
 					t.Error(err)
 					return

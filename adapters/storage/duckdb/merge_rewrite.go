@@ -36,7 +36,7 @@ func (s space) wasteful(freeBytesMin int64) bool {
 // measure updates the replica's space.
 func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 	text := "SELECT block_size, total_blocks, free_blocks FROM pragma_database_size() WHERE database_name = $1"
-	err := c.Query(ctx, text, []any{r.catalog}, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, text, []any{r.catalog}, func(chunk engine.DataChunk) error {
 		if chunk.Rows() > 0 {
 			block := chunk.Int64s(0)[0]
 			r.space.Store(&space{bytes: block * chunk.Int64s(1)[0], free: block * chunk.Int64s(2)[0]})

@@ -36,7 +36,7 @@ func mergeFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 // runsOf returns the numbers of runs and samples in the file of shard 0.
 func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 	t.Helper()
-	err := s.Ask(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs", func(c engine.Chunk) error {
+	err := s.Ask(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs", func(c engine.DataChunk) error {
 		runs, rows = c.Int64s(0)[0], c.Int64s(1)[0]
 		return nil
 	})
@@ -51,7 +51,7 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 func TestMergeKeepsContent(t *testing.T) {
 	t.Run("inside", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("anew", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
-	t.Run("plain", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{Packs: no}.WithRewriteFrom(1)) })
+	t.Run("plain", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{Chunks: no}.WithRewriteFrom(1)) })
 }
 
 func mergeKeepsContent(t *testing.T, o duckdb.Options) {
@@ -59,8 +59,8 @@ func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 1))
 	round := 0
-	if o.Packs == nil { // The cluster is upgraded after some flushes.
-		o.Packs = func() bool { return round > 15 }
+	if o.Chunks == nil { // The cluster is upgraded after some flushes.
+		o.Chunks = func() bool { return round > 15 }
 	}
 	p := newPairOf(t, o)
 	for round = range 60 {
@@ -428,7 +428,7 @@ func TestNewFilesKeepTheOrder(t *testing.T) {
 		t.Fatal("nothing was merged into a new file")
 	}
 	text := "SELECT count(*) FROM (SELECT value, lag(value) OVER (PARTITION BY series_id, since, gen ORDER BY place) AS before FROM file.samples()) WHERE value < before"
-	err := s.Ask(t.Context(), 0, text, func(c engine.Chunk) error {
+	err := s.Ask(t.Context(), 0, text, func(c engine.DataChunk) error {
 		if wrong := c.Int64s(0)[0]; wrong != 0 {
 			t.Errorf("%d samples come before one that was written before them", wrong)
 		}

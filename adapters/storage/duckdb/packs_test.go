@@ -21,7 +21,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 2))
 	round := 0
-	p := newPairOf(t, duckdb.Options{Packs: func() bool { return round > 8 }})
+	p := newPairOf(t, duckdb.Options{Chunks: func() bool { return round > 8 }})
 	for round = range 28 {
 		c := randomColumns(r, 1+r.IntN(6000))
 		if r.IntN(3) == 0 {

@@ -37,10 +37,10 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 	return result, err
 }
 
-// Sweep implements outbound.ShardReader.
-func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
+// Pushdown implements outbound.ShardReader.
+func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
 	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		result, err = s.reader.Sweep(running, open, q.Within(memory), how.Hold)
+		result, err = s.reader.Pushdown(running, open, q.Within(memory), how.Hold)
 		return err
 	})
 	return result, err

@@ -131,7 +131,7 @@ func benchmarkBytes(b *testing.B, of shape) {
 func fileBytes(b *testing.B, s *duckdb.Store, id shard.ID) (used, all int64) {
 	b.Helper()
 	text := "SELECT (used_blocks * block_size)::BIGINT, (total_blocks * block_size)::BIGINT FROM pragma_database_size() WHERE used_blocks > 0"
-	if err := s.Ask(b.Context(), id, text, func(c engine.Chunk) error {
+	if err := s.Ask(b.Context(), id, text, func(c engine.DataChunk) error {
 		used, all = c.Int64s(0)[0], c.Int64s(1)[0]
 		return nil
 	}); err != nil {
@@ -150,7 +150,7 @@ func logColumns(b *testing.B, s *duckdb.Store, samples float64) {
 	text := `SELECT tab || '.' || column_name, string_agg(DISTINCT compression, ','), sum(size)::BIGINT FROM (
 		SELECT *, coalesce(lead(block_offset) OVER (PARTITION BY block_id ORDER BY block_offset), (SELECT max(block_size) FROM pragma_database_size())) - block_offset AS size
 		FROM (` + strings.Join(parts, " UNION ALL ") + `) WHERE block_id >= 0) GROUP BY ALL ORDER BY 3 DESC LIMIT 14`
-	if err := s.Ask(b.Context(), 0, text, func(c engine.Chunk) error {
+	if err := s.Ask(b.Context(), 0, text, func(c engine.DataChunk) error {
 		for row := range c.Rows() {
 			b.Logf("%-20s %-30s %8d B %6.3f B/sample", c.Text(0, row), c.Text(1, row), c.Int64s(2)[row], float64(c.Int64s(2)[row])/samples)
 		}

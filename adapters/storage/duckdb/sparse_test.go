@@ -15,7 +15,7 @@ import (
 // hours: it reads hours once, and then nothing. A merge that gives the others hours leaves that so, and shows all theirs.
 func TestSparseSamplesOfOthers(t *testing.T) {
 	var read []string
-	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Packs: yes}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
+	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Chunks: yes}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
 		for _, table := range []string{"packs", "hours"} {
 			if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, "."+table) {
 				read = append(read, table)

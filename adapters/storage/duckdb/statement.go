@@ -10,14 +10,14 @@ import (
 )
 
 // Query implements read.Files.
-func (s *Store) Query(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.Chunk) error) error {
+func (s *Store) Query(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
 	return s.run(ctx, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
 		return c.Query(ctx, text, args, add)
 	})
 }
 
 // Stream implements read.Files.
-func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.Chunk) error) error {
+func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
 	return s.run(ctx, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
 		return c.Stream(ctx, text, args, add)
 	})
@@ -108,14 +108,14 @@ func (s *Store) findCorrupt(ctx context.Context, c *engine.Conn, replicas []*rep
 func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfile.Source {
 	return shardfile.Source{
 		Catalog: r.catalog, Runs: shardfile.RunsIn(r.runList(), in, int64(generation)),
-		Stream: func(ctx context.Context, text string, args []any, use func(engine.Chunk) error) error {
+		Stream: func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
 			return s.readFile(ctx, forQueries, r, text, args, use)
 		},
 	}
 }
 
 // readFile runs one statement on the file of r. It returns errReplaced if r is closed or replaced meanwhile.
-func (s *Store) readFile(ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.Chunk) error) error {
+func (s *Store) readFile(ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.DataChunk) error) error {
 	ctx, stop := untilEnded(ctx, []*replica{r})
 	defer stop()
 	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {

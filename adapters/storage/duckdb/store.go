@@ -83,9 +83,9 @@ type Options struct {
 	// OnlyCopy says that no other node has these shards. Then a file is opened however often the process has ended during that:
 	// it may be whole, and the process have been killed for want of memory.
 	OnlyCopy bool
-	// Packs reports whether every member of the cluster reads shardfile.FormatPacks. Then flushes and merges bring files to it.
+	// Chunks reports whether every member of the cluster reads shardfile.FormatChunks. Then flushes and merges bring files to it.
 	// nil: no.
-	Packs func() bool
+	Chunks func() bool
 	// Shrunk is called when DuckDB has freed much memory, which its allocator keeps. nil means no call.
 	Shrunk func()
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard refuses everything but
@@ -113,8 +113,8 @@ func (o Options) withDefaults() Options {
 		o.CacheBytesMax = CacheBytesMaxDefault
 	}
 	o.CacheBytesMax = max(0, o.CacheBytesMax)
-	if o.Packs == nil {
-		o.Packs = func() bool { return false }
+	if o.Chunks == nil {
+		o.Chunks = func() bool { return false }
 	}
 	if o.Shrunk == nil {
 		o.Shrunk = func() {}
@@ -130,8 +130,8 @@ func (o Options) withDefaults() Options {
 
 // format returns the format that files may have by now.
 func (o Options) format() shardfile.Format {
-	if o.Packs() {
-		return shardfile.FormatPacks
+	if o.Chunks() {
+		return shardfile.FormatChunks
 	}
 	return shardfile.FormatPlain
 }

@@ -21,11 +21,11 @@ import (
 // newUncachedPair returns a pair whose files have packs, and are read for every query.
 func newUncachedPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Packs: func() bool { return true }, CacheBytesMax: -1})
+	return newPairOf(t, duckdb.Options{Chunks: func() bool { return true }, CacheBytesMax: -1})
 }
 
-// sweepOf returns the bits of a function of each series of m0 at each step, by series.
-func sweepOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step int64, steps int) map[string][]uint64 {
+// pushdownOf returns the bits of a function of each series of m0 at each step, by series.
+func pushdownOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step int64, steps int) map[string][]uint64 {
 	t.Helper()
 	part.Metric, _ = metric.New("m0")
 	part.Aggregation, part.Without = rangefunc.Max, true
@@ -33,8 +33,8 @@ func sweepOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step int
 	if err != nil {
 		t.Fatal(err)
 	}
-	result, err := s.Sweep(t.Context(), []shard.ID{0}, q)
-	if err != nil || result[0].Refused {
+	result, err := s.Pushdown(t.Context(), []shard.ID{0}, q)
+	if err != nil || result[0].Rejected {
 		t.Fatalf("Sweep: %+v, %v", result, err)
 	}
 	found := map[string][]uint64{}
@@ -92,7 +92,7 @@ func TestRollupsGiveExactlyWhatSamplesDo(t *testing.T) {
 				First: (r.Int64N(40)-20)*hour/1000 + []int64{0, -1, 1234567}[r.IntN(3)],
 			}
 			step, steps := (6+r.Int64N(10))*hour/1000, 1+r.IntN(5)
-			got, want := sweepOf(t, p.duck, part, step, steps), sweepOf(t, p.memory, part, step, steps)
+			got, want := pushdownOf(t, p.duck, part, step, steps), pushdownOf(t, p.memory, part, step, steps)
 			if !reflect.DeepEqual(got, want) {
 				t.Fatalf("round %d, %+v, %d steps of %d ms: %x, want %x", round, part, steps, step, got, want)
 			}
@@ -105,11 +105,11 @@ func TestRollupsStandInForSamples(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 48, func() float64 { return 1 }))
 	p.flush()
-	if err := p.duck.Ask(t.Context(), 0, "DELETE FROM file.packs", func(engine.Chunk) error { return nil }); err != nil {
+	if err := p.duck.Ask(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	part := rangefunc.Part{Function: rangefunc.CountOverTime, Range: 24 * time.Hour, First: day/1000 - 1}
-	got, want := sweepOf(t, p.duck, part, day/1000, 2), sweepOf(t, p.memory, part, day/1000, 2)
+	got, want := pushdownOf(t, p.duck, part, day/1000, 2), pushdownOf(t, p.memory, part, day/1000, 2)
 	if len(got) != 3 || !reflect.DeepEqual(got, want) {
 		t.Errorf("counts %x, want %x", got, want)
 	}
@@ -131,7 +131,7 @@ func TestScanOfSeveralBatches(t *testing.T) {
 	p.append(c)
 	p.flush()
 	part := rangefunc.Part{Function: rangefunc.Increase, Range: time.Hour, First: hour / 1000}
-	if got, want := sweepOf(t, p.duck, part, hour/1000, 20), sweepOf(t, p.memory, part, hour/1000, 20); !reflect.DeepEqual(got, want) {
+	if got, want := pushdownOf(t, p.duck, part, hour/1000, 20), pushdownOf(t, p.memory, part, hour/1000, 20); !reflect.DeepEqual(got, want) {
 		t.Errorf("increases %x, want %x", got, want)
 	}
 
@@ -149,9 +149,9 @@ func TestScanOfSeveralBatches(t *testing.T) {
 	}
 }
 
-// TestShortPiecesOfPacksAreNotDeferred reads a few samples of a long pack. If it were deferred, the gateway would divide
+// TestShortPiecesOfChunksAreNotDeferred reads a few samples of a long pack. If it were deferred, the gateway would divide
 // its page again and again.
-func TestShortPiecesOfPacksAreNotDeferred(t *testing.T) {
+func TestShortPiecesOfChunksAreNotDeferred(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 10, func() float64 { return 1 }))
 	p.flush()

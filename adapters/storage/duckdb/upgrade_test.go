@@ -22,7 +22,7 @@ func TestUpgradeWhileAsked(t *testing.T) {
 func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	var upgraded atomic.Bool
-	o.Packs = upgraded.Load
+	o.Chunks = upgraded.Load
 	n := newNode(t, o)
 	s := start(t, n)
 	open(t, s, 0)
@@ -74,7 +74,7 @@ func formatOf(t *testing.T, s *duckdb.Store) int64 {
 
 func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 	t.Helper()
-	if err := s.Ask(t.Context(), 0, text, func(c engine.Chunk) error {
+	if err := s.Ask(t.Context(), 0, text, func(c engine.DataChunk) error {
 		number = c.Int64s(0)[0]
 		return nil
 	}); err != nil {
@@ -87,7 +87,7 @@ func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 // merges. Copies of it in either format have the same digest.
 func TestOldRunsArePackedByMerges(t *testing.T) {
 	var upgraded atomic.Bool
-	p := newPairOf(t, duckdb.Options{Packs: upgraded.Load})
+	p := newPairOf(t, duckdb.Options{Chunks: upgraded.Load})
 	flush := func(from int64) {
 		c := columns(3, 400, 1)
 		for i := range c.Values {
@@ -102,7 +102,7 @@ func TestOldRunsArePackedByMerges(t *testing.T) {
 	flush(0)
 	flush(hour)
 	var others []*duckdb.Store
-	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Packs: no}, goldenFormat: {Packs: yes}} {
+	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Chunks: no}, goldenFormat: {Chunks: yes}} {
 		s := start(t, newNode(t, o))
 		open(t, s, 0)
 		manifest, _, err := move(t.Context(), p.duck, s, 0)

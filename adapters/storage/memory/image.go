@@ -174,7 +174,7 @@ func decodeImage(b []byte, seriesMax int) (image, error) {
 		i.state.Pages = append(i.state.Pages, outbound.Page{Number: d.uint64(), Data: d.blob()})
 	}
 	table := memtable.New(0, seriesMax)
-	if err := d.catalogue(version, table); err != nil {
+	if err := d.catalog(version, table); err != nil {
 		return image{}, err
 	}
 	table.RestoreRetention(i.retention)
@@ -197,8 +197,8 @@ type decoder struct {
 	short bool
 }
 
-// catalogue restores metrics and series in table.
-func (d *decoder) catalogue(version byte, table *memtable.Table) error {
+// catalog restores metrics and series in table.
+func (d *decoder) catalog(version byte, table *memtable.Table) error {
 	var nextSeries, nextMetric uint32
 	if version > imageVersionDense {
 		nextSeries, nextMetric = d.uint32(), d.uint32()

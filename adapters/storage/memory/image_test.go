@@ -90,9 +90,9 @@ func TestImageReaderIsAbandoned(t *testing.T) {
 	}
 }
 
-// TestImageRefused decodes every prefix of an image, and inconsistent images. A prefix that ends between two series is
+// TestImageRejected decodes every prefix of an image, and inconsistent images. A prefix that ends between two series is
 // valid for the decoder; only the manifest has the length.
-func TestImageRefused(t *testing.T) {
+func TestImageRejected(t *testing.T) {
 	whole, err := hex.DecodeString(goldenImage)
 	if err != nil {
 		t.Fatal(err)

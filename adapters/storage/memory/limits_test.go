@@ -47,7 +47,7 @@ func cutAndFlush(t *testing.T, s *memory.Store, index uint64) {
 	}
 }
 
-func TestFullMemoryRefusesWrites(t *testing.T) {
+func TestFullMemoryRejectsWrites(t *testing.T) {
 	s := open(t, memory.Options{BytesMax: 100_000, CutBytes: 10_000})
 	if err := s.Admit(t.Context(), 99_000); err != nil || s.WantsCut(0) {
 		t.Fatalf("empty store: Admit=%v WantsCut=%v", err, s.WantsCut(0))

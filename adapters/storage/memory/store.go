@@ -324,8 +324,8 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 	return b.Table(), nil
 }
 
-// Sweep implements outbound.ShardReader.
-func (s *Store) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
+// Pushdown implements outbound.ShardReader.
+func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 	memory := outbound.NewMemoryScope(q.Allowance())
 	defer memory.Release()
 	samples, err := s.ReadSamples(ctx, shards, q.Samples().Within(memory))
@@ -404,7 +404,7 @@ func (s *Store) MemtableBytes() (total int64) {
 	defer s.mu.RUnlock()
 	for _, r := range s.mu.shards {
 		usage := r.table.Usage()
-		total += usage.Active + usage.Sealed + usage.Catalogue
+		total += usage.Active + usage.Sealed + usage.Catalog
 	}
 	return total
 }

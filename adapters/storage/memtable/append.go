@@ -22,7 +22,7 @@ func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (ou
 		expired := false
 		if at < t.cutoffNewest {
 			if key := columns.Series[i]; key != last {
-				last, cutoff = key, t.mu.catalogue.PlannedCutoff(plan, key)
+				last, cutoff = key, t.mu.catalog.PlannedCutoff(plan, key)
 			}
 			expired = at < cutoff
 		}
@@ -85,7 +85,7 @@ func (t *Table) columnLocked(ids []catalog.SeriesID, key uint32) *column {
 
 func (t *Table) appendRunLocked(c *column, times []int64, values []float64, trickle bool) {
 	g := t.mu.active
-	if trickle && c.packs(len(times)) {
+	if trickle && c.chks(len(times)) {
 		g.bytes += c.pack()
 	}
 	g.bytes += c.appendRun(times, values)
@@ -97,7 +97,7 @@ func (t *Table) appendRunLocked(c *column, times []int64, values []float64, tric
 func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64) bool {
 	if t.scratch.slots[key] == 0 { // This is the key's first run, so the catalogue is still right.
 		newest := Point{At: math.MinInt64}
-		if at, value, ok := t.mu.catalogue.Newest(ids[key]); ok {
+		if at, value, ok := t.mu.catalog.Newest(ids[key]); ok {
 			newest = Point{At: at, Value: value}
 		}
 		t.scratch.newest[key] = newest

@@ -92,15 +92,15 @@ type lost struct {
 func (t *Table) PlanRemoval(d outbound.Deletion) *Removal {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	id, series, known := t.mu.catalogue.Metric(d.Metric)
+	id, series, known := t.mu.catalog.Metric(d.Metric)
 	r := &Removal{name: d.Metric, metric: id, from: int64(d.Range.From()), to: int64(d.Range.To())}
-	if !known || t.mu.catalogue.Live(id) == 0 {
+	if !known || t.mu.catalog.Live(id) == 0 {
 		return r
 	}
-	r.existed, r.durable, r.since = true, t.mu.durable, t.mu.catalogue.Cutoff(id)
+	r.existed, r.durable, r.since = true, t.mu.durable, t.mu.catalog.Cutoff(id)
 	r.tombstones = deadOf(t.mu.deletions, id)
 	for _, s := range series {
-		at, _, ok := t.mu.catalogue.Newest(s)
+		at, _, ok := t.mu.catalog.Newest(s)
 		if !ok || at < r.from || at > r.to {
 			continue
 		}
@@ -184,9 +184,9 @@ func (t *Table) Remove(r *Removal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, l := range r.lost {
-		t.mu.catalogue.Forget(l.series)
+		t.mu.catalog.Forget(l.series)
 		if l.some {
-			t.mu.catalogue.Observe(l.series, l.left.At, l.left.Value)
+			t.mu.catalog.Observe(l.series, l.left.At, l.left.Value)
 		}
 	}
 	t.deleteLocked(deletion{Tombstone: Tombstone{Metric: r.metric, From: r.from, To: r.to}})
@@ -275,7 +275,7 @@ func (t *Table) RestoreRetention(r Retention) {
 // setRetentionLocked returns the result of catalogue.SetCutoffs.
 func (t *Table) setRetentionLocked(r Retention) (fallen []int64) {
 	t.mu.retention, t.cutoffNewest = r, int64(r.Newest())
-	return t.mu.catalogue.SetCutoffs(func(name metric.Metric) int64 { return int64(r.Of(name)) })
+	return t.mu.catalog.SetCutoffs(func(name metric.Metric) int64 { return int64(r.Of(name)) })
 }
 
 // Retention returns the cut-offs as of now.

@@ -81,5 +81,5 @@ func (s *daySet) add(at int64) {
 func (t *Table) Cutoffs() []int64 {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.catalogue.Cutoffs()
+	return t.mu.catalog.Cutoffs()
 }

@@ -10,7 +10,7 @@ func (t *Table) WantsIndex() bool { return t.indexWanted.Load() }
 func (t *Table) BuildIndexes(ctx context.Context) {
 	t.indexWanted.Store(false)
 	t.mu.RLock()
-	names := t.mu.catalogue.WantedIndexes()
+	names := t.mu.catalog.WantedIndexes()
 	t.mu.RUnlock()
 	for _, name := range names {
 		t.mu.RLock()
@@ -19,7 +19,7 @@ func (t *Table) BuildIndexes(ctx context.Context) {
 			t.mu.RUnlock()
 			continue
 		}
-		index := t.mu.catalogue.Index(s.metric)
+		index := t.mu.catalog.Index(s.metric)
 		t.mu.RUnlock()
 		if ctx.Err() != nil {
 			t.indexWanted.Store(true)

@@ -54,7 +54,7 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 func (t *Table) newestLocked(ids []catalog.SeriesID) (at int64, ties []tied, ended metric.Timestamp) {
 	ended = beforeAll
 	for _, id := range ids {
-		a, value, ok := t.mu.catalogue.Newest(id)
+		a, value, ok := t.mu.catalog.Newest(id)
 		if ok && !metric.IsFinite(value) {
 			ended = max(ended, metric.Timestamp(a))
 			continue

@@ -91,7 +91,7 @@ func (t *Table) withoutKnown(v *View) (missing []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range v.ids {
-		at, value, ok := t.mu.catalogue.Newest(id)
+		at, value, ok := t.mu.catalog.Newest(id)
 		switch {
 		case !ok || at < v.from:
 		case at <= v.to && v.counts(value):
@@ -135,7 +135,7 @@ func (t *Table) notBefore(ids []catalog.SeriesID, at int64) (newer []catalog.Ser
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range ids {
-		if newest, _, ok := t.mu.catalogue.Newest(id); ok && newest >= at {
+		if newest, _, ok := t.mu.catalog.Newest(id); ok && newest >= at {
 			newer = append(newer, id)
 		}
 	}

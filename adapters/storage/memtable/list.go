@@ -52,9 +52,9 @@ func (t *Table) rank(kind metric.ListingKind) []metric.Ranked {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if kind == metric.RankTags {
-		return t.mu.catalogue.RankTags()
+		return t.mu.catalog.RankTags()
 	}
-	return t.mu.catalogue.RankMetrics()
+	return t.mu.catalog.RankMetrics()
 }
 
 const (
@@ -169,8 +169,8 @@ func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
 func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	t, l := r.table, r.listing
 	t.mu.RLock()
-	tags, known, all := t.mu.catalogue.TagNumbers(l.Matchers())
-	list, era := t.mu.catalogue.Series(), t.era.Load()
+	tags, known, all := t.mu.catalog.TagNumbers(l.Matchers())
+	list, epoch := t.mu.catalog.Series(), t.epoch.Load()
 	t.mu.RUnlock()
 	if !known || len(tags) == 0 {
 		return !known, nil
@@ -178,7 +178,7 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	if list.Len() > goneShare*list.Stored() {
 		return false, nil
 	}
-	index := t.tagIndex(era)
+	index := t.tagIndex(epoch)
 	if index == nil {
 		return false, nil
 	}
@@ -211,13 +211,13 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 }
 
 // tagIndex returns the index of all series by tags in an era, or nil if that is over.
-func (t *Table) tagIndex(era uint32) *catalog.TagIndex {
+func (t *Table) tagIndex(epoch uint32) *catalog.TagIndex {
 	t.tagged.Lock()
 	defer t.tagged.Unlock()
-	if t.tagged.index == nil || t.tagged.era < era {
-		t.tagged.index, t.tagged.era = &catalog.TagIndex{}, era
+	if t.tagged.index == nil || t.tagged.epoch < epoch {
+		t.tagged.index, t.tagged.epoch = &catalog.TagIndex{}, epoch
 	}
-	if t.tagged.era > era {
+	if t.tagged.epoch > epoch {
 		return nil
 	}
 	return t.tagged.index
@@ -271,7 +271,7 @@ func (t *Table) indexOfLocked(s selection) *catalog.Index {
 	if !s.known {
 		return nil
 	}
-	return t.mu.catalogue.Index(s.metric)
+	return t.mu.catalog.Index(s.metric)
 }
 
 // listValues adds the values of a tag that the index has, which are sorted, and returns the series that it does not know.
@@ -301,16 +301,16 @@ type liveMetric struct {
 func (t *Table) liveMetrics(only metric.Metric) (list catalog.List, all []liveMetric) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	list = t.mu.catalogue.Series()
+	list = t.mu.catalog.Series()
 	if !only.IsZero() {
-		if s := t.selectionOf(only); s.known && t.mu.catalogue.Live(s.metric) > 0 {
+		if s := t.selectionOf(only); s.known && t.mu.catalog.Live(s.metric) > 0 {
 			all = append(all, liveMetric{s.metric, s.ids})
 		}
 		return list, all
 	}
 	_, next := list.Next()
 	all = make([]liveMetric, 0, next)
-	t.mu.catalogue.EachLive(func(id catalog.MetricID, series []catalog.SeriesID) { all = append(all, liveMetric{id, series}) })
+	t.mu.catalog.EachLive(func(id catalog.MetricID, series []catalog.SeriesID) { all = append(all, liveMetric{id, series}) })
 	return list, all
 }
 

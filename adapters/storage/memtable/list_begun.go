@@ -21,7 +21,7 @@ type History interface {
 // began early enough, it returns false and notes the series for addUndecided.
 func (r *lister) listsLocked(id catalog.SeriesID) bool {
 	t, before := r.table, int64(r.listing.Before())
-	newest, _, ok := t.mu.catalogue.Newest(id)
+	newest, _, ok := t.mu.catalog.Newest(id)
 	if !ok || !r.listing.Holds(metric.Timestamp(newest)) {
 		return false
 	}

@@ -20,11 +20,11 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 	}
 	from, to := int64(q.Range().From()), int64(q.Range().To())
 	if s.known {
-		from = max(from, t.mu.catalogue.Cutoff(s.metric))
+		from = max(from, t.mu.catalog.Cutoff(s.metric))
 	}
 	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64, 0, len(s.ids))
 	for _, id := range s.ids {
-		at, value, ok := t.mu.catalogue.Newest(id)
+		at, value, ok := t.mu.catalog.Newest(id)
 		part, _ := metric.IsPayload(value)
 		switch {
 		case !ok || at < from:
@@ -46,7 +46,7 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 
 // NewestSince implements outbound.ShardWriter for one shard.
 func (t *Table) NewestSince(columns outbound.Columns, from metric.Timestamp) (found []outbound.SeriesSample) {
-	c := t.mu.catalogue // without the lock, as in Append
+	c := t.mu.catalog // without the lock, as in Append
 	for i := range columns.Keys {
 		var number [1]uint32
 		if columns.Numbers != nil {

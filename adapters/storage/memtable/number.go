@@ -7,34 +7,34 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// eras counts the eras of all tables of the process.
-var eras atomic.Uint32
+// epochs counts the eras of all tables of the process.
+var epochs atomic.Uint32
 
-// Era returns the era of the series' numbers, unique in this process, for outbound.ShardWriter.
-func (t *Table) Era() uint32 { return t.era.Load() }
+// Epoch returns the era of the series' numbers, unique in this process, for outbound.ShardWriter.
+func (t *Table) Epoch() uint32 { return t.epoch.Load() }
 
 // Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none. It returns
 // the era in which they are valid.
-func (t *Table) Number(keys []string, numbers []uint32) (era uint32) {
+func (t *Table) Number(keys []string, numbers []uint32) (epoch uint32) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	t.mu.catalogue.Number(keys, numbers)
-	return t.era.Load()
+	t.mu.catalog.Number(keys, numbers)
+	return t.epoch.Load()
 }
 
 // RemoveEmpty removes all series without samples, and returns how many. Numbers of later eras are those of series that
 // are left.
 func (t *Table) RemoveEmpty() int {
-	removal := t.mu.catalogue.WithoutEmpty() // Without the lock, as in Append.
+	removal := t.mu.catalog.WithoutEmpty() // Without the lock, as in Append.
 	if removal == nil {
 		return 0
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalogue.Replace(removal)
-	t.era.Store(eras.Add(1))
+	t.mu.catalog.Replace(removal)
+	t.epoch.Store(epochs.Add(1))
 	t.mu.changed = true
-	t.catalogueBytes.Store(t.mu.catalogue.Bytes())
+	t.catalogBytes.Store(t.mu.catalog.Bytes())
 	t.tagged.Lock()
 	t.tagged.index = nil // it is of the era before
 	t.tagged.Unlock()
@@ -45,20 +45,20 @@ func (t *Table) RemoveEmpty() int {
 func (t *Table) CountSeries() outbound.SeriesCount {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	stored := t.mu.catalogue.Stored()
-	return outbound.SeriesCount{Stored: stored, Empty: stored - t.mu.catalogue.LiveSeries()}
+	stored := t.mu.catalog.Stored()
+	return outbound.SeriesCount{Stored: stored, Empty: stored - t.mu.catalog.LiveSeries()}
 }
 
 // LargestMetric implements outbound.ShardWriter for one shard.
 func (t *Table) LargestMetric() (name metric.Metric, series int) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.catalogue.LargestMetric()
+	return t.mu.catalog.LargestMetric()
 }
 
 // MetricsAfter implements outbound.ShardWriter for one shard.
 func (t *Table) MetricsAfter(at metric.Timestamp) []metric.Metric {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.catalogue.MetricsAfter(int64(at))
+	return t.mu.catalog.MetricsAfter(int64(at))
 }

@@ -12,13 +12,13 @@ import (
 // an open shard.
 type Numbering func(id shard.ID) (*Table, error)
 
-// SeriesEra implements outbound.ShardWriter.
-func (open Numbering) SeriesEra(id shard.ID) uint32 {
+// SeriesEpoch implements outbound.ShardWriter.
+func (open Numbering) SeriesEpoch(id shard.ID) uint32 {
 	t, err := open(id)
 	if err != nil {
 		return 0
 	}
-	return t.Era()
+	return t.Epoch()
 }
 
 // NumberSeries implements outbound.ShardWriter.

@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	// packPoints is the number of samples that a series collects before they are packed.
-	packPoints = 16
+	// chkPoints is the number of samples that a series collects before they are packed.
+	chkPoints = 16
 	// trickleMax is the most samples for each series that an append has if it packs. More come from loads, which are
 	// flushed soon.
 	trickleMax = 4
 )
 
-// packer has the memory for packing and unpacking.
-type packer struct {
+// chunker has the memory for packing and unpacking.
+type chunker struct {
 	encoder chunk.Encoder
 	samples chunk.Samples
 	points  []Point
 }
 
-var packers = sync.Pool{New: func() any { return new(packer) }}
+var packers = sync.Pool{New: func() any { return new(chunker) }}
 
 // SetSamples replaces the samples of s by points.
 func SetSamples(s *chunk.Samples, points []Point) {
@@ -41,33 +41,33 @@ func AppendSamples(s *chunk.Samples, points []Point) {
 	}
 }
 
-// packs reports whether the tail is packed to make room for so many samples. Marks are not packed, so that nobody
+// chks reports whether the tail is packed to make room for so many samples. Marks are not packed, so that nobody
 // has to look for them there.
-func (c *column) packs(expected int) bool {
-	return len(c.tail)+expected > packPoints && len(c.tail) > packPoints/2 && c.full == nil && !c.marked
+func (c *column) chks(expected int) bool {
+	return len(c.tail)+expected > chkPoints && len(c.tail) > chkPoints/2 && c.full == nil && !c.marked
 }
 
 // pack moves the tail behind the packed samples, and returns the number of bytes that this allocates.
 func (c *column) pack() (grown int64) {
-	p, _ := packers.Get().(*packer)
+	p, _ := packers.Get().(*chunker)
 	defer packers.Put(p)
 	var packed []byte
 	if c.packed != nil {
 		packed = *c.packed
 	}
-	grown = int64(packPoints-cap(c.tail))*pointBytes - int64(cap(packed))
+	grown = int64(chkPoints-cap(c.tail))*pointBytes - int64(cap(packed))
 	SetSamples(&p.samples, c.tail)
-	for _, data := range p.encoder.Packs(p.samples.Times, p.samples.Values) {
+	for _, data := range p.encoder.Chunks(p.samples.Times, p.samples.Values) {
 		packed = chunk.AppendTo(packed, data)
 	}
-	c.packed, c.tail = &packed, make([]Point, 0, packPoints)
+	c.packed, c.tail = &packed, make([]Point, 0, chkPoints)
 	return grown + int64(cap(packed))
 }
 
 // unpack yields the packed samples, pack by pack, until yield returns false; then so does unpack. Of an ordered column it
 // leaves out packs that have no sample in [from, to].
 func (c *column) unpack(from, to int64, yield func([]Point) bool) bool {
-	p, _ := packers.Get().(*packer)
+	p, _ := packers.Get().(*chunker)
 	defer packers.Put(p)
 	for rest := *c.packed; len(rest) > 0; {
 		var data []byte

@@ -11,7 +11,7 @@ func (t *Table) RestoreMetrics(ids []catalog.MetricID, names []metric.Metric) er
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, id := range ids {
-		if err := t.mu.catalogue.RestoreMetric(id, names[i]); err != nil {
+		if err := t.mu.catalog.RestoreMetric(id, names[i]); err != nil {
 			return err
 		}
 	}
@@ -23,7 +23,7 @@ func (t *Table) RestoreSeries(ids []catalog.SeriesID, keys []string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, id := range ids {
-		if err := t.mu.catalogue.RestoreSeries(id, keys[i]); err != nil {
+		if err := t.mu.catalog.RestoreSeries(id, keys[i]); err != nil {
 			return err
 		}
 	}
@@ -35,8 +35,8 @@ func (t *Table) RestoreSeries(ids []catalog.SeriesID, keys []string) error {
 func (t *Table) Restored(series catalog.SeriesID, metrics catalog.MetricID) catalog.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalogue.Restored(series, metrics)
-	t.catalogueBytes.Store(t.mu.catalogue.Bytes())
-	t.mu.seriesFrozen = t.mu.catalogue.Len()
-	return t.mu.catalogue.Series()
+	t.mu.catalog.Restored(series, metrics)
+	t.catalogBytes.Store(t.mu.catalog.Bytes())
+	t.mu.seriesFrozen = t.mu.catalog.Len()
+	return t.mu.catalog.Series()
 }

@@ -32,26 +32,26 @@ type Table struct {
 		samples   int
 		deletions int
 	}
-	cutoffNewest   int64 // only used by the appending goroutine: no metric has a later cut-off
-	activeBytes    atomic.Int64
-	activeSamples  atomic.Int64
-	sealedBytes    atomic.Int64
-	catalogueBytes atomic.Int64
-	era            atomic.Uint32 // see Era
-	indexWanted    atomic.Bool   // see WantsIndex
-	tagged         struct {      // see tagIndex
+	cutoffNewest  int64 // only used by the appending goroutine: no metric has a later cut-off
+	activeBytes   atomic.Int64
+	activeSamples atomic.Int64
+	sealedBytes   atomic.Int64
+	catalogBytes  atomic.Int64
+	epoch         atomic.Uint32 // see Epoch
+	indexWanted   atomic.Bool   // see WantsIndex
+	tagged        struct {      // see tagIndex
 		sync.Mutex
-		era   uint32
+		epoch uint32
 		index *catalog.TagIndex
 	}
 
 	mu struct {
 		sync.RWMutex
-		catalogue *catalog.Catalogue
-		active    *Generation
-		sealed    []*Generation // frozen or kept, ascending
-		durable   uint64        // number of the newest durable generation
-		cut       uint64        // number of the last generation that Freeze has frozen
+		catalog *catalog.Catalog
+		active  *Generation
+		sealed  []*Generation // frozen or kept, ascending
+		durable uint64        // number of the newest durable generation
+		cut     uint64        // number of the last generation that Freeze has frozen
 
 		deletions []deletion // not durable yet, ascending; never changed in place
 		retention Retention
@@ -65,8 +65,8 @@ type Table struct {
 // number after durable.
 func New(durable uint64, seriesMax int) *Table {
 	t := &Table{cutoffNewest: int64(metric.TimestampMin)}
-	t.era.Store(eras.Add(1))
-	t.mu.catalogue = catalog.New(seriesMax)
+	t.epoch.Store(epochs.Add(1))
+	t.mu.catalog = catalog.New(seriesMax)
 	t.mu.active = newGeneration(durable + 1)
 	t.mu.durable, t.mu.cut = durable, durable
 	return t
@@ -76,7 +76,7 @@ func New(durable uint64, seriesMax int) *Table {
 // nothing has changed.
 func (t *Table) Append(columns outbound.Columns) error {
 	// Only this goroutine changes the catalogue, so it may read it without the lock.
-	plan, err := t.mu.catalogue.Prepare(columns.Keys, columns.Numbers, columns.Limits, t.scratch.plan)
+	plan, err := t.mu.catalog.Prepare(columns.Keys, columns.Numbers, columns.Limits, t.scratch.plan)
 	if err != nil {
 		return err
 	}
@@ -86,11 +86,11 @@ func (t *Table) Append(columns outbound.Columns) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalogue.Define(plan)
+	t.mu.catalog.Define(plan)
 	t.appendLocked(plan.IDs(), columns)
 	t.observeLocked(plan.IDs())
 	t.storeActiveBytesLocked()
-	t.catalogueBytes.Store(t.mu.catalogue.Bytes())
+	t.catalogBytes.Store(t.mu.catalog.Bytes())
 	return nil
 }
 
@@ -99,7 +99,7 @@ func (t *Table) observeLocked(ids []catalog.SeriesID) {
 	for i, id := range ids {
 		if slot := t.scratch.slots[i]; slot > 0 {
 			newest := t.mu.active.columns.At(slot - 1).newest
-			t.mu.catalogue.Observe(id, newest.At, newest.Value)
+			t.mu.catalog.Observe(id, newest.At, newest.Value)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (t *Table) observeLocked(ids []catalog.SeriesID) {
 func (t *Table) Observe(id catalog.SeriesID, p Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalogue.Observe(id, p.At, p.Value)
+	t.mu.catalog.Observe(id, p.At, p.Value)
 }
 
 // Freeze makes the active generation immutable and starts a new one. It does not block. It returns false if there was
@@ -118,7 +118,7 @@ func (t *Table) Freeze() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.mu.active
-	if g.samples == 0 && t.mu.catalogue.Len() == t.mu.seriesFrozen && !t.mu.changed && t.mu.cut == g.first-1 {
+	if g.samples == 0 && t.mu.catalog.Len() == t.mu.seriesFrozen && !t.mu.changed && t.mu.cut == g.first-1 {
 		return false
 	}
 	t.sealLocked()
@@ -139,7 +139,7 @@ func (t *Table) storeActiveBytesLocked() {
 // sealLocked ends the active generation and starts the next.
 func (t *Table) sealLocked() {
 	g := t.mu.active
-	g.series, g.retention = t.mu.catalogue.Series(), t.mu.retention
+	g.series, g.retention = t.mu.catalog.Series(), t.mu.retention
 	t.mu.sealed = append(slices.Clip(t.mu.sealed), g)
 	t.mu.active = newGeneration(g.last + 1)
 	t.pending.bytes += g.bytes
@@ -215,15 +215,15 @@ func (t *Table) Keep(merged *Generation) {
 
 // Usage is a table's memory in bytes.
 type Usage struct {
-	Active    int64 // samples that Freeze would freeze, plus tombstoneBytes for each deletion
-	Unpacked  int64 // what these samples take at least if none is packed
-	Sealed    int64 // samples of frozen and kept generations
-	Catalogue int64 // series, estimated
+	Active   int64 // samples that Freeze would freeze, plus tombstoneBytes for each deletion
+	Unpacked int64 // what these samples take at least if none is packed
+	Sealed   int64 // samples of frozen and kept generations
+	Catalog  int64 // series, estimated
 }
 
 // Usage returns the memory in use. It does not block.
 func (t *Table) Usage() Usage {
-	return Usage{Active: t.activeBytes.Load(), Unpacked: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(), Catalogue: t.catalogueBytes.Load()}
+	return Usage{Active: t.activeBytes.Load(), Unpacked: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(), Catalog: t.catalogBytes.Load()}
 }
 
 // Durable returns the number of the newest durable generation, see View.Durable.
@@ -237,5 +237,5 @@ func (t *Table) Durable() uint64 {
 func (t *Table) Series() catalog.List {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.catalogue.Series()
+	return t.mu.catalog.Series()
 }

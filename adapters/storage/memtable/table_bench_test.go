@@ -136,7 +136,7 @@ func BenchmarkManySeries(b *testing.B) {
 				}
 			}
 			usage := all[i].Usage()
-			estimated += usage.Active + usage.Catalogue
+			estimated += usage.Active + usage.Catalog
 		}
 		b.ReportMetric(float64(heapBytes()-before)/(tables*perTable), "B/series")
 		b.ReportMetric(float64(estimated)/(tables*perTable), "estimated-B/series")

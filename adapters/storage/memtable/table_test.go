@@ -207,7 +207,7 @@ func TestUsageFollowsGenerations(t *testing.T) {
 		t.Errorf("usage after keep is %+v of %d samples, want 160,000 to 160,100 bytes sealed", got, merged.Samples())
 	}
 	table.Drop(1)
-	if got := table.Usage(); got != (memtable.Usage{Catalogue: active.Catalogue}) || got.Catalogue == 0 {
+	if got := table.Usage(); got != (memtable.Usage{Catalog: active.Catalog}) || got.Catalog == 0 {
 		t.Errorf("usage after drop is %+v, want the catalogue's only", got)
 	}
 }

@@ -41,7 +41,7 @@ type selection struct {
 	ids    []catalog.SeriesID
 	all    []catalog.SeriesID // of the metric
 	list   catalog.List
-	era    uint32 // see Table.Era
+	epoch  uint32 // see Table.Epoch
 }
 
 // View returns the view for q. It returns the cause of ctx when that ends.
@@ -65,8 +65,8 @@ func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*
 	if !v.known {
 		return v, nil
 	}
-	v.live = t.mu.catalogue.Live(v.metric) > 0
-	v.from = max(v.from, t.mu.catalogue.Cutoff(v.metric))
+	v.live = t.mu.catalog.Live(v.metric) > 0
+	v.from = max(v.from, t.mu.catalog.Cutoff(v.metric))
 	v.dead = deadOf(t.mu.deletions, v.metric)
 	active, sealed := t.mu.active, withSamples(t.mu.sealed)
 	// Appends wait for the lock, so the following allocates only twice, not for every series.
@@ -89,7 +89,7 @@ func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*
 // withKeys returns those of ids that have one of keys. Both lists of series are ascending. The caller holds the lock.
 func (t *Table) withKeys(ids []catalog.SeriesID, keys []string) (found []catalog.SeriesID) {
 	numbers := make([]uint32, len(keys))
-	t.mu.catalogue.Number(keys, numbers)
+	t.mu.catalog.Number(keys, numbers)
 	slices.Sort(numbers)
 	for _, number := range slices.Compact(numbers) {
 		if i, selected := slices.BinarySearch(ids, catalog.SeriesID(number-1)); selected && number > 0 {
@@ -128,11 +128,11 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 	if matchers.IsZero() || !s.known {
 		return s, nil
 	}
-	if few, ok := t.mu.catalogue.SelectFew(s.ids, matchers); ok {
+	if few, ok := t.mu.catalog.SelectFew(s.ids, matchers); ok {
 		s.ids = few
 		return s, nil
 	}
-	index := t.mu.catalogue.Index(s.metric)
+	index := t.mu.catalog.Index(s.metric)
 	t.mu.RUnlock()
 	matched, err := index.Select(ctx, s.list, s.ids, matchers)
 	if index.Wanted() {
@@ -144,22 +144,22 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 		s = t.selectionOf(name)
 		added := s.since(before)
 		if len(added) == 0 {
-			if s.era != before.era {
+			if s.epoch != before.epoch {
 				matched = slices.DeleteFunc(matched, func(id catalog.SeriesID) bool { return !s.list.Has(id) })
 			}
 			s.ids = matched
 			return s, nil
 		}
 		t.mu.RUnlock()
-		s.era = before.era // Some of matched may be removed.
+		s.epoch = before.epoch // Some of matched may be removed.
 		matched, err = s.list.AppendMatching(ctx, matched, added, matchers)
 	}
 	return selection{}, fmt.Errorf("select series: %w", err)
 }
 
 func (t *Table) selectionOf(name metric.Metric) selection {
-	id, series, known := t.mu.catalogue.Metric(name)
-	return selection{metric: id, known: known, ids: series, all: series, list: t.mu.catalogue.Series(), era: t.era.Load()}
+	id, series, known := t.mu.catalog.Metric(name)
+	return selection{metric: id, known: known, ids: series, all: series, list: t.mu.catalog.Series(), epoch: t.epoch.Load()}
 }
 
 // since returns the series that are newer than those of before.

@@ -121,7 +121,7 @@ func (t *Table) Pin() *Pinned {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	p := &Pinned{
-		list: t.mu.catalogue.Series(), durable: t.mu.durable, deletions: t.mu.deletions, cutoffs: t.mu.catalogue.Cutoffs(),
+		list: t.mu.catalog.Series(), durable: t.mu.durable, deletions: t.mu.deletions, cutoffs: t.mu.catalog.Cutoffs(),
 	}
 	for _, g := range append(slices.Clip(t.mu.sealed), t.mu.active) {
 		g.columns.All(func(c *column) {

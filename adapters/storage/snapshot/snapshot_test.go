@@ -39,7 +39,7 @@ func TestManifestGolden(t *testing.T) {
 	}
 }
 
-func TestManifestRefused(t *testing.T) {
+func TestManifestRejected(t *testing.T) {
 	whole := manifestAt(7).Encode()
 	for bit := range 8 * len(whole) {
 		damaged := bytes.Clone(whole)

@@ -98,11 +98,11 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 		if err != nil {
 			return nil, fmt.Errorf("host %s: %w", a.address, err)
 		}
-		if err := f.refuseRepeated(ctx, nodes, node); err != nil {
+		if err := f.rejectRepeated(ctx, nodes, node); err != nil {
 			return nil, err
 		}
 		if err := checkSettings(f.plan, f.storage, a.who, a.address); err != nil {
-			return nil, f.refuse(ctx, a.address, err)
+			return nil, f.reject(ctx, a.address, err)
 		}
 		nodes, settings = append(nodes, node), append(settings, a.who.Settings)
 		if node.Role() == cluster.Control && node.ID().String() < first.String() {
@@ -135,19 +135,19 @@ func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Se
 	return state, state.SetFormatLevel(level)
 }
 
-// refuseRepeated refuses node if another one in nodes has the same NODE_ID. It returns nil if none has.
-func (f *Founder) refuseRepeated(ctx context.Context, nodes []cluster.Node, node cluster.Node) error {
+// rejectRepeated refuses node if another one in nodes has the same NODE_ID. It returns nil if none has.
+func (f *Founder) rejectRepeated(ctx context.Context, nodes []cluster.Node, node cluster.Node) error {
 	i := slices.IndexFunc(nodes, func(n cluster.Node) bool { return n.ID() == node.ID() })
 	if i < 0 || nodes[i].Incarnation() == node.Incarnation() { // the same node under two addresses
 		return nil
 	}
-	return f.refuse(ctx, node.Address(), ErrLivingNode(nodes[i], node.Address()))
+	return f.reject(ctx, node.Address(), ErrLivingNode(nodes[i], node.Address()))
 }
 
-// refuse sends the node at address the reason why it is refused. It returns an error for Waiting.
-func (f *Founder) refuse(ctx context.Context, address string, err error) error {
+// reject sends the node at address the reason why it is refused. It returns an error for Waiting.
+func (f *Founder) reject(ctx context.Context, address string, err error) error {
 	reason := fault.From(err).Message()
-	if err := f.refuser.refuse(ctx, address, reason); err != nil {
+	if err := f.refuser.reject(ctx, address, reason); err != nil {
 		return fmt.Errorf("refuses a node, but could not send it the reason (%s): %s", reasonOf(err), reason)
 	}
 	return errors.New("refuses a node: " + reason)

@@ -113,7 +113,7 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 	state := r.View.State()
 	if who.ClusterID != "" {
 		if ours := state.Blueprint().ClusterID; who.ClusterID != ours {
-			return who, r.refuse(ctx, address, fault.Newf(fault.Conflict, "other_cluster",
+			return who, r.reject(ctx, address, fault.Newf(fault.Conflict, "other_cluster",
 				"node %s at %s belongs to cluster %s, not to %s; empty its data directory to let it join",
 				who.Node, address, who.ClusterID, ours))
 		}
@@ -123,23 +123,23 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 		return who, nil
 	}
 	if err := errors.Join(checkSettings(state.Blueprint(), r.Storage, who, address), checkVersion(state, who, address)); err != nil {
-		return who, r.refuse(ctx, address, err)
+		return who, r.reject(ctx, address, err)
 	}
 	known, member := state.Node(who.Node)
 	if !member || known.Incarnation() != who.Incarnation {
 		if err := join(ctx, known, who, address, member); err != nil {
-			return who, r.refuse(ctx, address, err)
+			return who, r.reject(ctx, address, err)
 		}
 	}
 	return who, r.adopt(ctx, address, who)
 }
 
-// refuse returns reason. If the node can never join as it is, refuse sends it the reason first; anything else is retried.
-func (r *Recruiter) refuse(ctx context.Context, address string, reason error) error {
+// reject returns reason. If the node can never join as it is, refuse sends it the reason first; anything else is retried.
+func (r *Recruiter) reject(ctx context.Context, address string, reason error) error {
 	if kind := fault.KindOf(reason); kind != fault.Conflict && kind != fault.Invalid {
 		return reason
 	}
-	if err := r.refuser.refuse(ctx, address, fault.From(reason).Message()); err != nil && ctx.Err() == nil {
+	if err := r.refuser.reject(ctx, address, fault.From(reason).Message()); err != nil && ctx.Err() == nil {
 		r.LogError("send "+address+" the reason why it is refused", err)
 	}
 	return reason

@@ -74,8 +74,8 @@ func TestRecruiterSendsAReasonAgainThatWasNotReceived(t *testing.T) {
 		r, contact, failures := recruiter(t, false)
 		contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{Node: states.ID(t, "b"), ClusterID: "other"}, nil).Times(3)
 		gomock.InOrder(
-			contact.EXPECT().Refuse(gomock.Any(), "b:1", gomock.Any()).Return(errUnreachable),
-			contact.EXPECT().Refuse(gomock.Any(), "b:1", gomock.Any()), // and not a third time
+			contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any()).Return(errUnreachable),
+			contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any()), // and not a third time
 		)
 		for range 3 {
 			r.Round(t.Context())
@@ -138,14 +138,14 @@ func TestFounderPlacesAsAllNodesDo(t *testing.T) {
 	}
 }
 
-// TestRecruiterRefusesAnOldVersion is about a version that cannot read what the cluster writes, as its shard map.
-func TestRecruiterRefusesAnOldVersion(t *testing.T) {
+// TestRecruiterRejectsAnOldVersion is about a version that cannot read what the cluster writes, as its shard map.
+func TestRecruiterRejectsAnOldVersion(t *testing.T) {
 	r, contact, failures := recruiter(t, false)
 	if err := r.View.State().SetFormatLevel(3); err != nil {
 		t.Fatal(err)
 	}
 	contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{Node: states.ID(t, "b"), Settings: cluster.Settings{FormatLevel: 2}}, nil)
-	contact.EXPECT().Refuse(gomock.Any(), "b:1", gomock.Any())
+	contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any())
 	r.Round(t.Context())
 	if got := *failures; len(got) != 1 || !strings.Contains(got[0], "reads formats up to level 2, and this cluster writes those of level 3") {
 		t.Errorf("failures %q, want that the version is too old", got)

@@ -8,40 +8,40 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// refuseInterval is the time after which a node gets the same reason again: it may have restarted since.
-const refuseInterval = 30 * time.Second
+// rejectInterval is the time after which a node gets the same reason again: it may have restarted since.
+const rejectInterval = 30 * time.Second
 
-// refuser sends nodes the reason why they are refused. It sends the same reason to an address once every refuseInterval.
+// refuser sends nodes the reason why they are refused. It sends the same reason to an address once every rejectInterval.
 // It is safe for concurrent use.
 type refuser struct {
 	contact outbound.Recruiter
 	clock   outbound.Clock
 	mu      struct {
 		sync.Mutex
-		sent map[string]refusal // by address
+		sent map[string]rejection // by address
 	}
 }
 
-type refusal struct {
+type rejection struct {
 	reason string
 	at     time.Duration // monotonic
 }
 
 func newRefuser(contact outbound.Recruiter, clock outbound.Clock) *refuser {
 	r := &refuser{contact: contact, clock: clock}
-	r.mu.sent = map[string]refusal{}
+	r.mu.sent = map[string]rejection{}
 	return r
 }
 
-// refuse sends the reason to the node at address unless the node has it already. After an error the next call sends it
+// reject sends the reason to the node at address unless the node has it already. After an error the next call sends it
 // again.
-func (r *refuser) refuse(ctx context.Context, address, reason string) error {
+func (r *refuser) reject(ctx context.Context, address, reason string) error {
 	if !r.isDue(address, reason) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ContactMax)
 	defer cancel()
-	err := r.contact.Refuse(ctx, address, reason)
+	err := r.contact.Reject(ctx, address, reason)
 	if err != nil {
 		r.mu.Lock()
 		delete(r.mu.sent, address)
@@ -56,13 +56,13 @@ func (r *refuser) isDue(address, reason string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for a, sent := range r.mu.sent {
-		if now-sent.at >= refuseInterval {
+		if now-sent.at >= rejectInterval {
 			delete(r.mu.sent, a)
 		}
 	}
 	if r.mu.sent[address].reason == reason {
 		return false
 	}
-	r.mu.sent[address] = refusal{reason: reason, at: now}
+	r.mu.sent[address] = rejection{reason: reason, at: now}
 	return true
 }

@@ -77,11 +77,11 @@ func TestReportProposesOnlyWhatIsNew(t *testing.T) {
 	if err := report(1); err != nil { // late: the mock expects no proposal
 		t.Fatal(err)
 	}
-	refused := []byte(`{"format":1,"kind":` + kindText(fault.Conflict) + `,"code":"placement_changed"}`)
+	rejected := []byte(`{"format":1,"kind":` + kindText(fault.Conflict) + `,"code":"placement_changed"}`)
 	for _, c := range []struct {
 		outcome []byte
 		err     error
-	}{{nil, outbound.ErrAmbiguous}, {refused, nil}, {[]byte(`{"format":1}`), nil}} {
+	}{{nil, outbound.ErrAmbiguous}, {rejected, nil}, {[]byte(`{"format":1}`), nil}} {
 		proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(c.outcome, c.err)
 		if err := report(2); !errors.Is(err, c.err) {
 			t.Errorf("Report=%v, want %v", err, c.err)

@@ -50,11 +50,11 @@ func (h *Heartbeat) Cluster() string {
 	return ""
 }
 
-// Refusal implements health.Surroundings: it returns the leader's message.
-func (h *Heartbeat) Refusal() string {
+// Rejection implements health.Surroundings: it returns the leader's message.
+func (h *Heartbeat) Rejection() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.mu.refusal
+	return h.mu.rejection
 }
 
 // Bypassed implements health.Surroundings.

@@ -106,7 +106,7 @@ type Heartbeat struct {
 		sync.Mutex
 		silent      []cluster.NodeID       // by the leader's last reply
 		unanswered  int                    // consecutive rounds in which no other node answered
-		refusal     string                 // why the leader or all others reject this node's reports, "" if the leader accepts them
+		rejection   string                 // why the leader or all others reject this node's reports, "" if the leader accepts them
 		clusterTime metric.Timestamp       // at timedAt, 0 if no reply had one
 		clockLate   metric.Timestamp       // at timedAt
 		timedAt     time.Duration          // monotonic
@@ -226,7 +226,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	defer h.watchRepairs()
 	report := h.report(state)
 	var errs []error
-	refusal := ""                    // by a node that may not be the leader
+	rejection := ""                  // by a node that may not be the leader
 	called, answered := false, false // other nodes
 	defer func() { h.countResults(!called || answered) }()
 	for _, node := range h.candidates(state) {
@@ -241,7 +241,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 		errs = append(errs, err)
 		kind := fault.KindOf(err)
 		if kind == fault.Conflict || kind == fault.NotFound || kind == fault.Forbidden {
-			refusal = fault.From(err).Message()
+			rejection = fault.From(err).Message()
 		}
 		if kind == fault.NotFound {
 			h.Removed()
@@ -250,8 +250,8 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 			break // these are certain
 		}
 	}
-	if refusal != "" {
-		h.setRefusal(refusal)
+	if rejection != "" {
+		h.setRejection(rejection)
 	}
 	h.suspectAll(state)
 	return errors.Join(errs...)
@@ -321,7 +321,7 @@ func (h *Heartbeat) accept(reply outbound.ReportReply) (err error) {
 		state, err = meta.DecodeState(reply.State)
 	}
 	h.mu.Lock()
-	h.mu.silent, h.mu.refusal = reply.Silent, ""
+	h.mu.silent, h.mu.rejection = reply.Silent, ""
 	h.mu.replied, h.mu.repliedAt = true, h.Clock.Monotonic()
 	if reply.Clock != 0 || h.mu.repliedAt-h.mu.timedAt > timeKept {
 		h.mu.clusterTime, h.mu.clockLate, h.mu.timedAt = reply.Clock, reply.ClockLate, h.mu.repliedAt
@@ -357,10 +357,10 @@ func (h *Heartbeat) checkAddress(reply outbound.ReportReply) {
 	}
 }
 
-func (h *Heartbeat) setRefusal(reason string) {
+func (h *Heartbeat) setRejection(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.mu.refusal = reason
+	h.mu.rejection = reason
 }
 
 func (h *Heartbeat) countResults(answered bool) {

@@ -153,18 +153,18 @@ func TestTheClusterTimeGoesOnWithANewLeader(t *testing.T) {
 	})
 }
 
-func TestHeartbeatKeepsTheRefusalUntilItIsAccepted(t *testing.T) {
+func TestHeartbeatKeepsTheRejectionUntilItIsAccepted(t *testing.T) {
 	h, _, peers := heartbeat(t)
-	refusal := fault.New(fault.Conflict, "other_incarnation", "used twice")
+	rejection := fault.New(fault.Conflict, "other_incarnation", "used twice")
 	gomock.InOrder( // no other member is called after a refusal
-		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, refusal),
+		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, rejection),
 		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, nil),
 	)
-	if err := h.Round(t.Context()); !errors.Is(err, refusal) || h.Refusal() != "used twice" {
-		t.Fatalf("Round=%v with refusal %q", err, h.Refusal())
+	if err := h.Round(t.Context()); !errors.Is(err, rejection) || h.Rejection() != "used twice" {
+		t.Fatalf("Round=%v with refusal %q", err, h.Rejection())
 	}
-	if err := h.Round(t.Context()); err != nil || h.Refusal() != "" {
-		t.Fatalf("Round=%v with refusal %q after it was accepted", err, h.Refusal())
+	if err := h.Round(t.Context()); err != nil || h.Rejection() != "" {
+		t.Fatalf("Round=%v with refusal %q after it was accepted", err, h.Rejection())
 	}
 }
 

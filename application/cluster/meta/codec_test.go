@@ -130,7 +130,7 @@ func TestDecodeStateReadsOlderFormats(t *testing.T) {
 	}
 }
 
-func TestDecodeStateRefusesCorruption(t *testing.T) {
+func TestDecodeStateRejectsCorruption(t *testing.T) {
 	s := state(t)
 	if err := s.SetRetention(policy()); err != nil {
 		t.Fatal(err)

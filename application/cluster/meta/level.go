@@ -30,8 +30,8 @@ const LevelListedNames cluster.FormatLevel = 3
 // LevelLead is the level from which on nodes ask each other for the steps that lead into a range.
 const LevelLead cluster.FormatLevel = 3
 
-// LevelPacks is the level from which on files of shards have samples in packs, and may lack rollups.
-const LevelPacks cluster.FormatLevel = 3
+// LevelChunks is the level from which on files of shards have samples in packs, and may lack rollups.
+const LevelChunks cluster.FormatLevel = 3
 
 // LevelEvenShards is the level from which on a cluster may be founded with version 2 of the shard map.
 const LevelEvenShards cluster.FormatLevel = 3

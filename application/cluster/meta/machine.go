@@ -114,8 +114,8 @@ func (m *Machine) ApplyMeta(ctx context.Context, entries []inbound.Entry) ([][]b
 var errNoState = errors.New("the meta group's state is missing")
 
 func apply(s *cluster.State, data []byte) (outcome []byte, err error) {
-	refused := applyCommand(s, data)
-	return encodeOutcome(refused, s.Epoch())
+	rejected := applyCommand(s, data)
+	return encodeOutcome(rejected, s.Epoch())
 }
 
 // applyCommand applies one command. A refused command changes nothing. All members refuse the same commands, because all

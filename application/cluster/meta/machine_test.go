@@ -133,7 +133,7 @@ func TestMachineNeedsASnapshotBeforeEntries(t *testing.T) {
 	}
 }
 
-func TestMachineRefusesACorruptState(t *testing.T) {
+func TestMachineRejectsACorruptState(t *testing.T) {
 	if _, err := meta.NewMachine(outbound.AppliedState{Machine: []byte("junk")}, meta.NewView(nil), nil, nil); fault.KindOf(err) != fault.Corrupt {
 		t.Fatalf("started on junk: %v", err)
 	}

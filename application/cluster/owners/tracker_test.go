@@ -47,7 +47,7 @@ type node struct {
 	stop    func()
 	legacy  bool
 	webhook ownership.Delivery
-	refuses bool // the webhook, when this node calls it
+	rejects bool // the webhook, when this node calls it
 }
 
 // inWorld runs do in a world whose nodes have polled each other. Those named in holders have the group.
@@ -175,7 +175,7 @@ func (l link) TestAlert(context.Context) ([]notification.Response, error) {
 	switch to := w.nodes[l.to]; {
 	case to.webhook == ownership.Unconfigured:
 		return nil, errors.New("no receiver")
-	case to.refuses:
+	case to.rejects:
 		return []notification.Response{{Err: errors.New("refused " + l.to)}}, nil
 	}
 	return []notification.Response{{}}, nil
@@ -279,8 +279,8 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 			}
 		}
 		f(func() {}, "a", "")
-		f(func() { w.nodes["a"].refuses = true }, "a c", "")
-		f(func() { w.nodes["c"].refuses = true }, "a c", "refused a")
+		f(func() { w.nodes["a"].rejects = true }, "a c", "")
+		f(func() { w.nodes["c"].rejects = true }, "a c", "refused a")
 		f(func() { w.nodes["a"].webhook = ownership.Unconfigured }, "c a", "refused c")
 		w.nodes["b"].Offer(group.Kind, []uint64{2})
 		f(func() { w.nodes["c"].webhook = ownership.Unconfigured }, "b", "not configured on a, c")

@@ -76,10 +76,10 @@ func TestAFailedCorrectionIsRepeated(t *testing.T) {
 	for range lastingRounds - 1 { // the mock expects no proposal yet
 		r.Round(t.Context())
 	}
-	refused := []byte(`{"format":1,"kind":5,"code":"node_exists"}`)
+	rejected := []byte(`{"format":1,"kind":5,"code":"node_exists"}`)
 	gomock.InOrder(
 		r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(nil, outbound.ErrAmbiguous),
-		r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(refused, nil),
+		r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(rejected, nil),
 		r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return([]byte(`{"format":1}`), nil),
 	)
 	for round := range 2 {

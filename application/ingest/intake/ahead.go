@@ -25,8 +25,8 @@ func Ahead(most time.Duration, unset func() bool) Check {
 		last := now + metric.Timestamp(most.Microseconds())
 		return Rule{
 			PassFrom: metric.TimestampMin, PassUntil: last + 1,
-			Refuses: func(at metric.Timestamp, _ metric.Series) bool { return at > last },
-			Why: func(r Refused) error {
+			Rejects: func(at metric.Timestamp, _ metric.Series) bool { return at > last },
+			Why: func(r Rejected) error {
 				samples := r.show()
 				first := samples[0]
 				err := fault.Newf(fault.Unprocessable, "timestamp_in_future",

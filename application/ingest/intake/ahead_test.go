@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
-func TestSamplesFarAheadAreRefused(t *testing.T) {
+func TestSamplesFarAheadAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n, unset := &node{}, false
@@ -42,7 +42,7 @@ func TestSamplesFarAheadAreRefused(t *testing.T) {
 			t.Errorf("%s %q, want %q", f.Code(), f.Message(), want)
 		}
 		unset = true
-		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Refusals: &inbound.Refusals{}})
+		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: &inbound.Rejections{}})
 		if f := fault.From(err); f.Kind() != fault.Unavailable || f.Code() != "clock_unset" {
 			t.Errorf("with clocks that may not be set: %v", err)
 		}
@@ -67,22 +67,22 @@ func TestOthersAreStored(t *testing.T) {
 			if !slices.Equal(req.Observations, []metric.Observation{batch[1], batch[3], batch[5]}) {
 				t.Errorf("%d samples reach the shards: %v", len(req.Observations), req.Observations)
 			}
-			req.Refusals.Note(errors.New("no room"), 1)
+			req.Rejections.Note(errors.New("no room"), 1)
 			return inbound.RecordReply{Stored: 2}, nil
 		})
-		refusals := &inbound.Refusals{}
-		reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Refusals: refusals})
-		slices.Sort(refusals.Observations)
-		if err != nil || reply.Stored != 2 || !slices.Equal(refusals.Observations, []int{0, 2, 3, 4}) || n.expired != 1 || n.looked != len(batch) {
-			t.Errorf("Record = %+v, %v, refused %v, %d expired", reply, err, refusals.Observations, n.expired)
+		rejections := &inbound.Rejections{}
+		reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: rejections})
+		slices.Sort(rejections.Observations)
+		if err != nil || reply.Stored != 2 || !slices.Equal(rejections.Observations, []int{0, 2, 3, 4}) || n.expired != 1 || n.looked != len(batch) {
+			t.Errorf("Record = %+v, %v, refused %v, %d expired", reply, err, rejections.Observations, n.expired)
 		}
-		if code := fault.From(refusals.First).Code(); code != "timestamp_in_future" {
+		if code := fault.From(rejections.First).Code(); code != "timestamp_in_future" {
 			t.Errorf("the first reason is %s", code)
 		}
-		refusals = &inbound.Refusals{}
-		reply, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:1], Refusals: refusals})
-		if err != nil || reply.Stored != 0 || len(refusals.Observations) != 1 {
-			t.Errorf("without a good sample: %+v, %v, %v", reply, err, refusals)
+		rejections = &inbound.Rejections{}
+		reply, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:1], Rejections: rejections})
+		if err != nil || reply.Stored != 0 || len(rejections.Observations) != 1 {
+			t.Errorf("without a good sample: %+v, %v, %v", reply, err, rejections)
 		}
 	})
 }

@@ -11,7 +11,7 @@ const codeExpired = "timestamp_expired"
 
 func isExpired(err error) bool { return err != nil && fault.From(err).Code() == codeExpired }
 
-func (r refusal) isExpired() bool { return isExpired(r.why) }
+func (r rejection) isExpired() bool { return isExpired(r.why) }
 
 // Expired refuses samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again by their own
 // cut-offs, and a node that knows no time yet leaves it to them. policy returns what this node knows, at once.
@@ -25,8 +25,8 @@ func Expired(policy func() metric.RetentionPolicy) Check {
 		cutoffs := policy.Cutoffs(now)
 		return Rule{
 			PassFrom: cutoffs.Newest(), PassUntil: metric.TimestampMax + 1,
-			Refuses: func(at metric.Timestamp, series metric.Series) bool { return at < cutoffs.Of(series.Name()) },
-			Why: func(r Refused) error {
+			Rejects: func(at metric.Timestamp, series metric.Series) bool { return at < cutoffs.Of(series.Name()) },
+			Why: func(r Rejected) error {
 				samples := r.show()
 				for i := range samples {
 					samples[i].Retention = metric.FormatKeep(policy.Of(r.Observations[samples[i].Index].Series().Name()))

@@ -22,18 +22,18 @@ type Check func(now outbound.Times) Rule
 
 // Rule refuses samples for one reason.
 type Rule struct {
-	// Refuses reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means that all may.
-	Refuses func(at metric.Timestamp, series metric.Series) bool
+	// Rejects reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means that all may.
+	Rejects func(at metric.Timestamp, series metric.Series) bool
 	// Refuses returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for most, which saves
 	// time; a rule that does not go by time leaves both 0.
 	PassFrom, PassUntil metric.Timestamp
 	// Why returns the error for refused observations, of which there is at least one. If it is Unavailable, the whole write fails with
 	// it, because its client shall try again.
-	Why func(Refused) error
+	Why func(Rejected) error
 }
 
-// Refused are the samples that a rule refuses.
-type Refused struct {
+// Rejected are the samples that a rule refuses.
+type Rejected struct {
 	Observations []metric.Observation // all of the write
 	Indexes      []int                // of the refused ones, ascending
 }
@@ -50,7 +50,7 @@ type shown struct {
 }
 
 // show returns the first refused samples.
-func (r Refused) show() (list []shown) {
+func (r Rejected) show() (list []shown) {
 	for _, i := range r.Indexes[:min(len(r.Indexes), shownMax)] {
 		o := r.Observations[i]
 		s := shown{Index: i, Metric: o.Series().Name().String()}
@@ -90,8 +90,8 @@ func New(c Config) *Filter {
 	return f
 }
 
-// refusal is what one check refuses of a write.
-type refusal struct {
+// rejection is what one check refuses of a write.
+type rejection struct {
 	indexes []int
 	why     error
 }
@@ -101,30 +101,30 @@ type refusal struct {
 func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	now := f.config.Times()
 	f.config.Look(req.Observations, now)
-	refusals := f.check(req.Observations, now)
-	if slices.ContainsFunc(refusals, refusal.isExpired) {
+	rejections := f.check(req.Observations, now)
+	if slices.ContainsFunc(rejections, rejection.isExpired) {
 		// The policy known here may be a second old, and samples be kept longer since. Where that cannot be found out
 		// what is known decides.
 		_ = f.config.Refresh(ctx)
-		refusals = f.check(req.Observations, f.config.Times())
+		rejections = f.check(req.Observations, f.config.Times())
 	}
-	for _, r := range refusals {
-		if req.Refusals == nil || fault.KindOf(r.why) == fault.Unavailable {
-			return f.refuse(ctx, req, r)
+	for _, r := range rejections {
+		if req.Rejections == nil || fault.KindOf(r.why) == fault.Unavailable {
+			return f.reject(ctx, req, r)
 		}
 	}
-	var refused []int
+	var rejected []int
 	counted := false
-	for _, r := range refusals {
-		req.Refusals.Note(r.why, r.indexes...)
-		refused = append(refused, r.indexes...)
+	for _, r := range rejections {
+		req.Rejections.Note(r.why, r.indexes...)
+		rejected = append(rejected, r.indexes...)
 		if r.isExpired() {
 			f.config.Expired(len(r.indexes))
 			counted = true
 		}
 	}
-	slices.Sort(refused)
-	reply, err := RecordOthers(ctx, f.config.Next, req, refused)
+	slices.Sort(rejected)
+	reply, err := RecordOthers(ctx, f.config.Next, req, rejected)
 	if !counted && isExpired(err) {
 		f.config.Expired(1)
 	}
@@ -132,11 +132,11 @@ func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 }
 
 // check returns what the checks refuse, in their order. Each observation is refused once, by the first of them.
-func (f *Filter) check(observations []metric.Observation, now outbound.Times) (refusals []refusal) {
+func (f *Filter) check(observations []metric.Observation, now outbound.Times) (rejections []rejection) {
 	rules := make([]Rule, 0, len(f.config.Checks))
 	from, until := metric.TimestampMin, metric.TimestampMax+1 // of all rules
 	for _, check := range f.config.Checks {
-		if rule := check(now); rule.Refuses != nil {
+		if rule := check(now); rule.Rejects != nil {
 			rules = append(rules, rule)
 			from, until = max(from, rule.PassFrom), min(until, rule.PassUntil)
 		}
@@ -144,33 +144,33 @@ func (f *Filter) check(observations []metric.Observation, now outbound.Times) (r
 	if len(rules) == 0 {
 		return nil
 	}
-	var refused [][]int // by rule
+	var rejected [][]int // by rule
 	for i := range observations {
 		at := observations[i].At(now.Cluster).Timestamp()
 		if at >= from && at < until {
 			continue
 		}
 		for k := range rules {
-			if rules[k].Refuses(at, observations[i].Series()) {
-				if refused == nil {
-					refused = make([][]int, len(rules))
+			if rules[k].Rejects(at, observations[i].Series()) {
+				if rejected == nil {
+					rejected = make([][]int, len(rules))
 				}
-				refused[k] = append(refused[k], i)
+				rejected[k] = append(rejected[k], i)
 				break
 			}
 		}
 	}
-	for k, indexes := range refused {
+	for k, indexes := range rejected {
 		if len(indexes) > 0 {
-			refusals = append(refusals, refusal{indexes, rules[k].Why(Refused{observations, indexes})})
+			rejections = append(rejections, rejection{indexes, rules[k].Why(Rejected{observations, indexes})})
 		}
 	}
-	return refusals
+	return rejections
 }
 
-// refuse returns the error for a write that is refused whole, or the first answer if it is a retry of one whose samples have become too
+// reject returns the error for a write that is refused whole, or the first answer if it is a retry of one whose samples have become too
 // old since.
-func (f *Filter) refuse(ctx context.Context, req inbound.RecordRequest, r refusal) (inbound.RecordReply, error) {
+func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r rejection) (inbound.RecordReply, error) {
 	if r.isExpired() {
 		if reply, known, err := f.answerAgain(ctx, req); known {
 			return reply, err
@@ -195,14 +195,14 @@ func (f *Filter) answerAgain(ctx context.Context, req inbound.RecordRequest) (re
 
 // RecordOthers has next record the observations of a request that are not refused. The caller has noted those that are, whose
 // indexes are ascending.
-func RecordOthers(ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, refused []int) (inbound.RecordReply, error) {
-	if len(refused) == 0 {
+func RecordOthers(ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, rejected []int) (inbound.RecordReply, error) {
+	if len(rejected) == 0 {
 		return next.Record(ctx, req)
 	}
 	others, indexes := make([]metric.Observation, 0, len(req.Observations)), make([]int, 0, len(req.Observations))
 	for i, o := range req.Observations {
-		if len(refused) > 0 && refused[0] == i {
-			refused = refused[1:]
+		if len(rejected) > 0 && rejected[0] == i {
+			rejected = rejected[1:]
 			continue
 		}
 		others, indexes = append(others, o), append(indexes, i)
@@ -210,11 +210,11 @@ func RecordOthers(ctx context.Context, next inbound.Recorder, req inbound.Record
 	if len(others) == 0 {
 		return inbound.RecordReply{}, nil
 	}
-	noted := req.Refusals
-	req.Observations, req.Refusals = others, &inbound.Refusals{}
+	noted := req.Rejections
+	req.Observations, req.Rejections = others, &inbound.Rejections{}
 	reply, err := next.Record(ctx, req)
-	for _, i := range req.Refusals.Observations {
-		noted.Note(req.Refusals.First, indexes[i])
+	for _, i := range req.Rejections.Observations {
+		noted.Note(req.Rejections.First, indexes[i])
 	}
 	return reply, err
 }

@@ -81,7 +81,7 @@ func observation(t *testing.T, name string, at *metric.Timestamp) metric.Observa
 	return o
 }
 
-func TestSamplesThatAreTooOldAreRefused(t *testing.T) {
+func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n := &node{policy: parse(t, "2d,debug_*=1h,keep_*=0")}
@@ -165,8 +165,8 @@ func TestAnyRuleIsACheck(t *testing.T) {
 	n := &node{}
 	untagged := func(outbound.Times) intake.Rule {
 		return intake.Rule{
-			Refuses: func(_ metric.Timestamp, series metric.Series) bool { return series.Key() != series.Name().String() },
-			Why: func(r intake.Refused) error {
+			Rejects: func(_ metric.Timestamp, series metric.Series) bool { return series.Key() != series.Name().String() },
+			Why: func(r intake.Rejected) error {
 				return fault.Newf(fault.Unprocessable, "tagged", "%v of %d", r.Indexes, len(r.Observations))
 			},
 		}
@@ -182,12 +182,12 @@ func TestAnyRuleIsACheck(t *testing.T) {
 		t.Errorf("a tagged series: %v", err)
 	}
 	next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{Stored: 1}, nil)
-	refusals := inbound.Refusals{}
-	reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Refusals: &refusals})
-	if err != nil || reply.Stored != 1 || fault.From(refusals.First).Code() != "timestamp_in_future" {
-		t.Errorf("Record = %+v, %v, first %v", reply, err, refusals.First)
+	rejections := inbound.Rejections{}
+	reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: &rejections})
+	if err != nil || reply.Stored != 1 || fault.From(rejections.First).Code() != "timestamp_in_future" {
+		t.Errorf("Record = %+v, %v, first %v", reply, err, rejections.First)
 	}
-	if slices.Sort(refusals.Observations); !slices.Equal(refusals.Observations, []int{1, 2, 3}) {
-		t.Errorf("refused %v, want each once", refusals.Observations)
+	if slices.Sort(rejections.Observations); !slices.Equal(rejections.Observations, []int{1, 2, 3}) {
+		t.Errorf("refused %v, want each once", rejections.Observations)
 	}
 }

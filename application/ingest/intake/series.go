@@ -23,13 +23,13 @@ func (f *Filter) extended(outbound.Times) Rule {
 	var last metric.Series
 	isExtended := false
 	return Rule{
-		Refuses: func(_ metric.Timestamp, series metric.Series) bool {
+		Rejects: func(_ metric.Timestamp, series metric.Series) bool {
 			if series != last {
 				last, isExtended = series, series.IsExtended()
 			}
 			return isExtended
 		},
-		Why: func(r Refused) error { return errExtended("tags", "of a series of "+r.show()[0].Metric+" need") },
+		Why: func(r Rejected) error { return errExtended("tags", "of a series of "+r.show()[0].Metric+" need") },
 	}
 }
 
@@ -49,7 +49,7 @@ func (f *Filter) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound
 // ClusterState rejects samples of the metrics that hold the cluster's monitoring state.
 func ClusterState(outbound.Times) Rule {
 	return Rule{
-		Refuses: func(_ metric.Timestamp, series metric.Series) bool { return series.Name().IsClusterState() },
-		Why:     func(r Refused) error { return r.Observations[r.Indexes[0]].Series().Name().CheckWritable() },
+		Rejects: func(_ metric.Timestamp, series metric.Series) bool { return series.Name().IsClusterState() },
+		Why:     func(r Rejected) error { return r.Observations[r.Indexes[0]].Series().Name().CheckWritable() },
 	}
 }

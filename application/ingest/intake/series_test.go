@@ -45,13 +45,13 @@ func TestSeriesChecks(t *testing.T) {
 			Next: next, View: meta.NewView(state), Checks: checks, Times: (&node{}).Times,
 			Look: func([]metric.Observation, outbound.Times) {},
 		})
-		req := inbound.RecordRequest{Refusals: &inbound.Refusals{}}
+		req := inbound.RecordRequest{Rejections: &inbound.Rejections{}}
 		for _, key := range keys {
 			req.Observations = append(req.Observations, observation(t, key, nil))
 		}
 		_, err := filter.Record(t.Context(), req)
-		if err != nil || !slices.Equal(next.keys, want) || len(req.Refusals.Observations) != len(keys)-len(want) {
-			t.Errorf("level %d: stored %.20q, rejected %v, %v, want %.20q", level, next.keys, req.Refusals, err, want)
+		if err != nil || !slices.Equal(next.keys, want) || len(req.Rejections.Observations) != len(keys)-len(want) {
+			t.Errorf("level %d: stored %.20q, rejected %v, %v, want %.20q", level, next.keys, req.Rejections, err, want)
 		}
 		_, err = filter.Delete(t.Context(), inbound.DeleteRequest{Metric: req.Observations[1].Series().Name()})
 		if (fault.KindOf(err) == fault.Invalid) == slices.Contains(want, long) {

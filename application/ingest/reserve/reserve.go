@@ -24,19 +24,19 @@ type Series struct {
 // Record implements inbound.Recorder. It repeats only writes that have Refusals.
 func (s Series) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	reply, err := s.Recorder.Record(ctx, req)
-	if err != nil || req.UseReserve || req.Refusals == nil || !isSeriesLimit(req.Refusals.First) {
+	if err != nil || req.UseReserve || req.Rejections == nil || !isSeriesLimit(req.Rejections.First) {
 		return reply, err
 	}
 	var essential []int
-	var rejected inbound.Refusals
-	for _, i := range req.Refusals.Observations {
+	var rejected inbound.Rejections
+	for _, i := range req.Rejections.Observations {
 		if s.isEssential(req.Observations[i].Series()) {
 			essential = append(essential, i)
 		} else {
-			rejected.Note(req.Refusals.First, i)
+			rejected.Note(req.Rejections.First, i)
 		}
 	}
-	*req.Refusals = rejected
+	*req.Rejections = rejected
 	more, err := recordPart(ctx, s.Recorder, req, essential)
 	reply.Stored += more.Stored
 	return reply, err
@@ -57,13 +57,13 @@ func recordPart(
 		return inbound.RecordReply{}, nil
 	}
 	part := req
-	part.Observations, part.Refusals, part.UseReserve = make([]metric.Observation, len(indexes)), &inbound.Refusals{}, true
+	part.Observations, part.Rejections, part.UseReserve = make([]metric.Observation, len(indexes)), &inbound.Rejections{}, true
 	for k, i := range indexes {
 		part.Observations[k] = req.Observations[i]
 	}
 	reply, err := next.Record(ctx, part)
-	for _, k := range part.Refusals.Observations {
-		req.Refusals.Note(part.Refusals.First, indexes[k])
+	for _, k := range part.Rejections.Observations {
+		req.Rejections.Note(part.Rejections.First, indexes[k])
 	}
 	return reply, err
 }

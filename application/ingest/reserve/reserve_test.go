@@ -32,7 +32,7 @@ func (s *store) Record(_ context.Context, req inbound.RecordRequest) (inbound.Re
 		case s.reason.Kind() == fault.DiskFull:
 			return inbound.RecordReply{}, s.reason
 		default:
-			req.Refusals.Note(s.reason, i)
+			req.Rejections.Note(s.reason, i)
 		}
 	}
 	return inbound.RecordReply{}, nil
@@ -47,7 +47,7 @@ var (
 // record writes a value to series, and returns what is stored and the indexes of what is rejected.
 func record(t *testing.T, reason *fault.Error, value float64, keys ...string) (map[string]float64, []int) {
 	t.Helper()
-	req := inbound.RecordRequest{Slot: slot, Refusals: &inbound.Refusals{}}
+	req := inbound.RecordRequest{Slot: slot, Rejections: &inbound.Rejections{}}
 	for _, key := range keys {
 		series, err := metric.ParseSeriesKey(key)
 		if err != nil {
@@ -64,7 +64,7 @@ func record(t *testing.T, reason *fault.Error, value float64, keys ...string) (m
 	if _, err := recorder.Record(t.Context(), req); err != nil {
 		t.Fatal(err)
 	}
-	return s.values, req.Refusals.Observations
+	return s.values, req.Rejections.Observations
 }
 
 const (

@@ -30,7 +30,7 @@ func (s Scrapes) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 	entries := logEntries(req)
 	if len(req.Observations)+len(entries) > metric.BatchSamplesMax {
 		if _, err := s.record(ctx, inbound.RecordRequest{
-			Replace: true, Slot: req.Slot, Special: req.Special, Refusals: &inbound.Refusals{},
+			Replace: true, Slot: req.Slot, Special: req.Special, Rejections: &inbound.Rejections{},
 		}, entries); err != nil {
 			return inbound.RecordReply{}, err
 		}
@@ -50,14 +50,14 @@ func (s Scrapes) record(
 		buffers.Put(buffer)
 	}()
 	all := req
-	all.Observations, all.Refusals = *buffer, &inbound.Refusals{}
+	all.Observations, all.Rejections = *buffer, &inbound.Rejections{}
 	reply, err := s.Recorder.Record(ctx, all)
 	if fault.KindOf(err) == fault.DiskFull {
 		reply, err = s.recordOnFullDisk(ctx, all, len(req.Observations), err)
 	}
 	isEntry := func(i int) bool { return i >= len(req.Observations) }
-	if rejected := slices.DeleteFunc(all.Refusals.Observations, isEntry); len(rejected) > 0 {
-		req.Refusals.Note(all.Refusals.First, rejected...)
+	if rejected := slices.DeleteFunc(all.Rejections.Observations, isEntry); len(rejected) > 0 {
+		req.Rejections.Note(all.Rejections.First, rejected...)
 	}
 	return reply, err
 }
@@ -67,12 +67,12 @@ func (s Scrapes) record(
 func (s Scrapes) recordOnFullDisk(
 	ctx context.Context, req inbound.RecordRequest, entriesFrom int, full error,
 ) (inbound.RecordReply, error) {
-	*req.Refusals = inbound.Refusals{}
+	*req.Rejections = inbound.Rejections{}
 	var essential []int
 	for i, o := range req.Observations {
 		isOwn := target.IdentityOf(o.Series().Tags()).Job == s.OwnJob
 		if !isOwn && i < entriesFrom {
-			req.Refusals.Note(full, i)
+			req.Rejections.Note(full, i)
 			continue
 		}
 		essential = append(essential, i)

@@ -70,7 +70,7 @@ func (h *Historian) Evaluate(ctx context.Context, req inbound.PastRequest) (inbo
 	}
 	to := min(req.To, metric.Timestamp(h.config.Clock.Now().UnixMicro()))
 	r := &run{Historian: h, rules: rules, from: req.From, to: to}
-	if err := r.refuseOthers(ctx, req.Overwrite); err != nil {
+	if err := r.rejectOthers(ctx, req.Overwrite); err != nil {
 		return inbound.PastReply{}, err
 	}
 	return r.all(ctx, req.Watch)

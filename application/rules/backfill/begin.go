@@ -81,8 +81,8 @@ func (r *run) refreshBegin(p *past) error {
 	return nil
 }
 
-// refuseOthers returns an error if the metrics to be recorded have more than confirmed samples that no rule has written.
-func (r *run) refuseOthers(ctx context.Context, confirmed int64) error {
+// rejectOthers returns an error if the metrics to be recorded have more than confirmed samples that no rule has written.
+func (r *run) rejectOthers(ctx context.Context, confirmed int64) error {
 	others, first := int64(0), ""
 	counted := map[string]bool{}
 	for _, p := range r.rules {

@@ -109,9 +109,9 @@ func (w *writer) flush() error {
 	if len(w.batch) == 0 {
 		return nil
 	}
-	var refusals inbound.Refusals
-	_, err := w.recorder.Record(w.ctx, inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Refusals: &refusals})
-	w.samples += len(w.batch) - len(refusals.Observations)
+	var rejections inbound.Rejections
+	_, err := w.recorder.Record(w.ctx, inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Rejections: &rejections})
+	w.samples += len(w.batch) - len(rejections.Observations)
 	w.batch = w.batch[:0]
 	return err
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Notice says that an alert fires, or that it has ended.
-type Notice struct {
+// Notification says that an alert fires, or that it has ended.
+type Notification struct {
 	Group       string            // the key of the group whose rule found the alert
 	Identity    map[string]string // the labels that no other alert of the group has
 	Labels      map[string]string // what receivers see of them: also those of the whole cluster
@@ -23,11 +23,11 @@ type Notice struct {
 }
 
 // Fires reports whether the alert fires.
-func (n Notice) Fires() bool { return n.Ended.IsZero() }
+func (n Notification) Fires() bool { return n.Ended.IsZero() }
 
 // Key identifies the change: it is the same for every repetition of the notice, on any node, and another one for each change of
 // each alert.
-func (n Notice) Key() string {
+func (n Notification) Key() string {
 	h := sha256.New()
 	add := func(text string) {
 		h.Write(append(strconv.AppendInt(nil, int64(len(text)), 10), ':'))

@@ -128,8 +128,8 @@ func TestWalksStayWithinBounds(t *testing.T) {
 	}
 }
 
-// TestChecksRefuseWrongAnswers makes sure that a benchmark of wrong answers fails.
-func TestChecksRefuseWrongAnswers(t *testing.T) {
+// TestChecksRejectWrongAnswers makes sure that a benchmark of wrong answers fails.
+func TestChecksRejectWrongAnswers(t *testing.T) {
 	s := Shape{Hosts: 8, Times: 400, Seed: 2, Step: StepUsual}
 	queries := s.Queries()
 	ours, _ := s.whole(0, 0)

@@ -38,7 +38,7 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 		return nil
 	}))
 	for name, reason := range map[string]link.Reason{"w3": link.Removed, "ghost": link.Removed, "w1": link.NotAMember} {
-		wantRefusal(t, enter(t, stolen, name, control), reason)
+		wantRejection(t, enter(t, stolen, name, control), reason)
 		expectLog(t, control, "refused a node's connection", `"peer":"`+name+`"`, `"reason":"`+string(reason)+`"`)
 	}
 	expectLog(t, control, "closed the connections of a node that is not a member of the cluster any more", `"peer":"w3"`)
@@ -67,7 +67,7 @@ func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
 	}
 	must(t, load.Stop(t.Context()))
 	t.Logf("%d writes were acknowledged, none failed", load.Acked())
-	wantRefusal(t, enter(t, stolen, "w1", control), link.WrongKey)
+	wantRejection(t, enter(t, stolen, "w1", control), link.WrongKey)
 	expectLog(t, control, "refused a node's connection", `"peer":"w1"`, `"reason":"wrong_key"`)
 
 	// The members reach each other with the new key, also when they start again.
@@ -126,11 +126,11 @@ func enter(t *testing.T, folder, name string, target *fleet.Node) error {
 	return conn.Close()
 }
 
-// wantRefusal expects that the other node refused the link: what this end thinks of it is no protection.
-func wantRefusal(t *testing.T, err error, reason link.Reason) {
+// wantRejection expects that the other node refused the link: what this end thinks of it is no protection.
+func wantRejection(t *testing.T, err error, reason link.Reason) {
 	t.Helper()
-	refusal, ok := errors.AsType[*link.RefusalError](err)
-	if !ok || !refusal.Remote || refusal.Reason != reason {
+	rejection, ok := errors.AsType[*link.RejectionError](err)
+	if !ok || !rejection.Remote || rejection.Reason != reason {
 		t.Errorf("err=%v, want a refusal by the other node (%s)", err, reason)
 	}
 }

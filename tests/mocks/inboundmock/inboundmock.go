@@ -800,8 +800,8 @@ func (c *MockQuestionsSamplesPageCall) DoAndReturn(f func(context.Context, inbou
 	return c
 }
 
-// Sweep mocks base method.
-func (m *MockQueries) Sweep(ctx context.Context, req inbound.SweepRequest) (rangefunc.Result, error) {
+// Pushdown mocks base method.
+func (m *MockQueries) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, req)
 	ret0, _ := ret[0].(rangefunc.Result)
@@ -809,10 +809,10 @@ func (m *MockQueries) Sweep(ctx context.Context, req inbound.SweepRequest) (rang
 	return ret0, ret1
 }
 
-// Sweep indicates an expected call of Sweep.
-func (mr *MockQueriesMockRecorder) Sweep(ctx, req any) *MockQuestionsSweepCall {
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockQueriesMockRecorder) Pushdown(ctx, req any) *MockQuestionsSweepCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockQueries)(nil).Sweep), ctx, req)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockQueries)(nil).Pushdown), ctx, req)
 	return &MockQuestionsSweepCall{Call: call}
 }
 
@@ -828,13 +828,13 @@ func (c *MockQuestionsSweepCall) Return(arg0 rangefunc.Result, arg1 error) *Mock
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.SweepRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) Do(f func(context.Context, inbound.PushdownRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.SweepRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
+func (c *MockQuestionsSweepCall) DoAndReturn(f func(context.Context, inbound.PushdownRequest) (rangefunc.Result, error)) *MockQuestionsSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -1354,8 +1354,8 @@ func (c *MockNodeShardsCall) DoAndReturn(f func(context.Context) ([]outbound.Sha
 	return c
 }
 
-// Sweep mocks base method.
-func (m *MockNode) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+// Pushdown mocks base method.
+func (m *MockNode) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
 	ret0, _ := ret[0].(rangefunc.Result)
@@ -1363,10 +1363,10 @@ func (m *MockNode) Sweep(ctx context.Context, read consistency.Read, q rangefunc
 	return ret0, ret1
 }
 
-// Sweep indicates an expected call of Sweep.
-func (mr *MockNodeMockRecorder) Sweep(ctx, read, q any) *MockNodeSweepCall {
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockNodeMockRecorder) Pushdown(ctx, read, q any) *MockNodeSweepCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockNode)(nil).Sweep), ctx, read, q)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockNode)(nil).Pushdown), ctx, read, q)
 	return &MockNodeSweepCall{Call: call}
 }
 
@@ -1712,18 +1712,18 @@ func (c *MockRecruiterIntroduceCall) DoAndReturn(f func(context.Context, string)
 	return c
 }
 
-// Refuse mocks base method.
-func (m *MockRecruiter) Refuse(ctx context.Context, address, reason string) error {
+// Reject mocks base method.
+func (m *MockRecruiter) Reject(ctx context.Context, address, reason string) error {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Refuse", ctx, address, reason)
 	ret0, _ := ret[0].(error)
 	return ret0
 }
 
-// Refuse indicates an expected call of Refuse.
-func (mr *MockRecruiterMockRecorder) Refuse(ctx, address, reason any) *MockRecruiterRefuseCall {
+// Reject indicates an expected call of Reject.
+func (mr *MockRecruiterMockRecorder) Reject(ctx, address, reason any) *MockRecruiterRefuseCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Refuse", reflect.TypeOf((*MockRecruiter)(nil).Refuse), ctx, address, reason)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Refuse", reflect.TypeOf((*MockRecruiter)(nil).Reject), ctx, address, reason)
 	return &MockRecruiterRefuseCall{Call: call}
 }
 
@@ -2764,8 +2764,8 @@ func (c *MockShardQuerierSamplesCall) DoAndReturn(f func(context.Context, consis
 	return c
 }
 
-// Sweep mocks base method.
-func (m *MockShardQuerier) Sweep(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+// Pushdown mocks base method.
+func (m *MockShardQuerier) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
 	ret0, _ := ret[0].(rangefunc.Result)
@@ -2773,10 +2773,10 @@ func (m *MockShardQuerier) Sweep(ctx context.Context, read consistency.Read, q r
 	return ret0, ret1
 }
 
-// Sweep indicates an expected call of Sweep.
-func (mr *MockShardQuerierMockRecorder) Sweep(ctx, read, q any) *MockShardQuerierSweepCall {
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockShardQuerierMockRecorder) Pushdown(ctx, read, q any) *MockShardQuerierSweepCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardQuerier)(nil).Sweep), ctx, read, q)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardQuerier)(nil).Pushdown), ctx, read, q)
 	return &MockShardQuerierSweepCall{Call: call}
 }
 
@@ -3023,8 +3023,8 @@ func (c *MockShardReaderReadSamplesCall) DoAndReturn(f func(context.Context, []s
 	return c
 }
 
-// Sweep mocks base method.
-func (m *MockShardReader) Sweep(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
+// Pushdown mocks base method.
+func (m *MockShardReader) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Sweep", ctx, shards, q)
 	ret0, _ := ret[0].(rangefunc.Result)
@@ -3032,10 +3032,10 @@ func (m *MockShardReader) Sweep(ctx context.Context, shards []shard.ID, q rangef
 	return ret0, ret1
 }
 
-// Sweep indicates an expected call of Sweep.
-func (mr *MockShardReaderMockRecorder) Sweep(ctx, shards, q any) *MockShardReaderSweepCall {
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockShardReaderMockRecorder) Pushdown(ctx, shards, q any) *MockShardReaderSweepCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardReader)(nil).Sweep), ctx, shards, q)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardReader)(nil).Pushdown), ctx, shards, q)
 	return &MockShardReaderSweepCall{Call: call}
 }
 
@@ -3507,18 +3507,18 @@ func (c *MockShardWriterRetainCall) DoAndReturn(f func(context.Context, shard.ID
 	return c
 }
 
-// SeriesEra mocks base method.
-func (m *MockShardWriter) SeriesEra(id shard.ID) uint32 {
+// SeriesEpoch mocks base method.
+func (m *MockShardWriter) SeriesEpoch(id shard.ID) uint32 {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "SeriesEra", id)
 	ret0, _ := ret[0].(uint32)
 	return ret0
 }
 
-// SeriesEra indicates an expected call of SeriesEra.
-func (mr *MockShardWriterMockRecorder) SeriesEra(id any) *MockShardWriterSeriesEraCall {
+// SeriesEpoch indicates an expected call of SeriesEpoch.
+func (mr *MockShardWriterMockRecorder) SeriesEpoch(id any) *MockShardWriterSeriesEraCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SeriesEra", reflect.TypeOf((*MockShardWriter)(nil).SeriesEra), id)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SeriesEra", reflect.TypeOf((*MockShardWriter)(nil).SeriesEpoch), id)
 	return &MockShardWriterSeriesEraCall{Call: call}
 }
 

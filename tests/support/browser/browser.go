@@ -170,8 +170,8 @@ func again(step chromedp.Action[chromedp.Void]) chromedp.Action[chromedp.Void] {
 	return func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
 		for {
 			done, err := step(ctx, t)
-			var refused *cdproto.Error
-			if ctx.Err() != nil || !errors.As(err, &refused) || refused.Code != serverError {
+			var rejected *cdproto.Error
+			if ctx.Err() != nil || !errors.As(err, &rejected) || rejected.Code != serverError {
 				return done, err
 			}
 		}

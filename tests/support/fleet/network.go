@@ -101,12 +101,12 @@ func (n *Network) serve(conn net.Conn, name, target string) {
 	}
 	p.towards = towards
 	n.mu.Lock()
-	refused := n.mu.closed || n.mu.cut[link{p.from, p.to}] || n.mu.cut[link{p.to, p.from}]
-	if !refused {
+	rejected := n.mu.closed || n.mu.cut[link{p.from, p.to}] || n.mu.cut[link{p.to, p.from}]
+	if !rejected {
 		n.mu.pipes[p] = true
 	}
 	n.mu.Unlock()
-	if refused {
+	if rejected {
 		reset(conn)
 		p.close()
 		return

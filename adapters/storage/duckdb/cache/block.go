@@ -8,9 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Content is the data of one series in a block: Hours, Packs or a rawdata.Column.
+// Content is the data of one series in a block: Hours, Chunks or a rawdata.Column.
 type Content interface {
-	Hours | Packs | rawdata.Column
+	Hours | Chunks | rawdata.Column
 }
 
 // Version identifies the samples that a block has: those of generations up to Generation, when the file's count of changes
@@ -62,7 +62,7 @@ func contentSize[T Content](item *T) (samples int, bytes int64) {
 	switch v := any(item).(type) {
 	case *Hours:
 		return len(*v), v.Bytes()
-	case *Packs:
+	case *Chunks:
 		return len(v.entries), v.Bytes()
 	case *rawdata.Column:
 		return v.Len(), v.Bytes()

@@ -22,7 +22,7 @@ type kind uint8
 const (
 	hours kind = iota + 1
 	columns
-	packs
+	chunks
 )
 
 func kindOf[T Content]() kind {
@@ -30,8 +30,8 @@ func kindOf[T Content]() kind {
 	switch any(zero).(type) {
 	case Hours:
 		return hours
-	case Packs:
-		return packs
+	case Chunks:
+		return chunks
 	}
 	return columns
 }

@@ -2,7 +2,7 @@
 //
 // Recent has the newest samples of a file, packed.
 //
-// Cache maps a Key (file, metric, window of time) to a Block, which has the samples (rawdata.Column, Packs) or hourly partials
+// Cache maps a Key (file, metric, window of time) to a Block, which has the samples (rawdata.Column, Chunks) or hourly partials
 // (Hours) of some series there. A caller looks a block up with Get. If it is missing the caller calls Reserve, reads the
 // data and calls Put. Blocks carry a Version; callers decide with it whether a block is still valid. DESIGN.md describes
 // how queries use it.

@@ -26,7 +26,7 @@ type segment struct {
 	times  shardfile.Span
 	series []shardfile.Place // ascending
 	begins []uint32          // in packs, for each of series and behind the last
-	packs  []byte            // those of a series in log order, each behind its first and last time (see roughly) and its generation as a uvarint
+	chunks []byte            // those of a series in log order, each behind its first and last time (see roughly) and its generation as a uvarint
 }
 
 const (
@@ -34,8 +34,8 @@ const (
 	segmentsMax = 64
 	// recentBytesMax bounds a Recent.
 	recentBytesMax = math.MaxInt32
-	// packBytes is about the most that a pack takes besides its data.
-	packBytes = 24
+	// chunkBytes is about the most that a pack takes besides its data.
+	chunkBytes = 24
 )
 
 // errFull means that a Recent has no room for more.
@@ -48,11 +48,11 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 	}
 	next := *r
 	read := gathering{times: shardfile.Span{From: math.MaxInt64, To: math.MinInt64}}
-	err := source.Each(ctx, func(p *shardfile.Pack) error {
+	err := source.Each(ctx, func(p *shardfile.Chunk) error {
 		if p.To < r.From {
 			return nil
 		}
-		if next.Bytes += int64(len(p.Data)) + packBytes; next.Bytes > min(bytesMax, recentBytesMax) {
+		if next.Bytes += int64(len(p.Data)) + chunkBytes; next.Bytes > min(bytesMax, recentBytesMax) {
 			return errFull
 		}
 		read.add(p)
@@ -70,22 +70,22 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 // gathering has packs as a segment has them, but in the order in which they were read.
 type gathering struct {
 	times  shardfile.Span
-	packs  []byte
+	chunks []byte
 	places []gathered
 }
 
-// gathered says where a pack belongs, and where it is in gathering.packs.
+// gathered says where a pack belongs, and where it is in gathering.chunks.
 type gathered struct {
 	of         shardfile.Place
 	gen, row   int64
 	begin, end uint32
 }
 
-func (g *gathering) add(p *shardfile.Pack) {
-	begin := len(g.packs)
-	g.packs = binary.LittleEndian.AppendUint64(withRoom(g.packs, packBytes+len(p.Data)), uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
-	g.times, g.packs = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.packs, uint64(p.Gen)), p.Data)
-	g.places = append(withRoom(g.places, 1), gathered{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.packs))})
+func (g *gathering) add(p *shardfile.Chunk) {
+	begin := len(g.chunks)
+	g.chunks = binary.LittleEndian.AppendUint64(withRoom(g.chunks, chunkBytes+len(p.Data)), uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
+	g.times, g.chunks = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
+	g.places = append(withRoom(g.places, 1), gathered{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
 }
 
 // withRoom returns s with room for n more. It doubles, where append would leave four times the result as garbage.
@@ -107,14 +107,14 @@ func (g *gathering) segment() *segment {
 			series++
 		}
 	}
-	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), begins: make([]uint32, 0, series+1), packs: make([]byte, 0, len(g.packs))}
+	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), begins: make([]uint32, 0, series+1), chunks: make([]byte, 0, len(g.chunks))}
 	for i, p := range g.places {
 		if isFirst(i) {
-			s.series, s.begins = append(s.series, p.of), append(s.begins, uint32(len(s.packs)))
+			s.series, s.begins = append(s.series, p.of), append(s.begins, uint32(len(s.chunks)))
 		}
-		s.packs = append(s.packs, g.packs[p.begin:p.end]...)
+		s.chunks = append(s.chunks, g.chunks[p.begin:p.end]...)
 	}
-	s.begins = append(s.begins, uint32(len(s.packs)))
+	s.begins = append(s.begins, uint32(len(s.chunks)))
 	return s
 }
 
@@ -128,7 +128,7 @@ func (r *Recent) Has(v Version, from int64) bool {
 
 // Each sets p to the packs of a series that may have samples in a span, up to a generation, and calls use for each. Their data
 // stays valid.
-func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Pack, use func() error) error {
+func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Chunk, use func() error) error {
 	from, to := roughly(in.From), roughly(in.To)
 	for _, s := range r.segments {
 		if _, both := s.times.Intersect(in); !both {
@@ -138,14 +138,14 @@ func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint
 		if !found {
 			continue
 		}
-		for rest := s.packs[s.begins[i]:s.begins[i+1]]; len(rest) > 0; {
+		for rest := s.chunks[s.begins[i]:s.begins[i+1]]; len(rest) > 0; {
 			var data []byte
 			times := binary.LittleEndian.Uint64(rest)
 			gen, n := binary.Uvarint(rest[8:])
 			if data, rest = chunk.Cut(rest[8+n:]); gen > generation || int32(times>>32) > to || int32(times) < from {
 				continue
 			}
-			*p = shardfile.Pack{Of: series, Gen: int64(gen), Row: -int64(len(rest))}
+			*p = shardfile.Chunk{Of: series, Gen: int64(gen), Row: -int64(len(rest))}
 			if err := p.SetData(data); err != nil {
 				return err
 			}

@@ -6,26 +6,26 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// Chunk is a part of a result, column by column. It has at most RowsMax rows. Columns must not have NULLs.
-type Chunk struct {
+// DataChunk is a part of a result, column by column. It has at most RowsMax rows. Columns must not have NULLs.
+type DataChunk struct {
 	chunk mapping.DataChunk
 	rows  int
 }
 
 // Rows returns the number of rows.
-func (c Chunk) Rows() int { return c.rows }
+func (c DataChunk) Rows() int { return c.rows }
 
 // Int64s returns a BIGINT column. It is valid as long as the chunk.
-func (c Chunk) Int64s(column int) []int64 { return data[int64](c.chunk, column, c.rows) }
+func (c DataChunk) Int64s(column int) []int64 { return data[int64](c.chunk, column, c.rows) }
 
 // Float64s returns a DOUBLE column. It is valid as long as the chunk.
-func (c Chunk) Float64s(column int) []float64 { return data[float64](c.chunk, column, c.rows) }
+func (c DataChunk) Float64s(column int) []float64 { return data[float64](c.chunk, column, c.rows) }
 
 // Text returns a copy of one value of a VARCHAR or BLOB column.
-func (c Chunk) Text(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
+func (c DataChunk) Text(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
 
 // Blobs returns a VARCHAR or BLOB column. It is valid as long as the chunk.
-func (c Chunk) Blobs(column int) []Blob { return data[Blob](c.chunk, column, c.rows) }
+func (c DataChunk) Blobs(column int) []Blob { return data[Blob](c.chunk, column, c.rows) }
 
 // Blob is duckdb_string_t of duckdb.h. Up to 12 bytes follow the length; of more, 4 do, and then the address of all.
 type Blob struct {

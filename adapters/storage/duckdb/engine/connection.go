@@ -20,19 +20,19 @@ type Conn struct {
 	statements statements
 }
 
-// ErrRefused is returned, together with the instance's fatal error, by calls that were not started because of it.
-var ErrRefused = errors.New("the instance failed before")
+// ErrRejected is returned, together with the instance's fatal error, by calls that were not started because of it.
+var ErrRejected = errors.New("the instance failed before")
 
-func (i *Instance) refusal() error {
+func (i *Instance) rejection() error {
 	if err := i.Fatal(); err != nil {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return fmt.Errorf("%w: %w", ErrRejected, err)
 	}
 	return nil
 }
 
 // Connect opens a connection.
 func (i *Instance) Connect() (*Conn, error) {
-	if err := i.refusal(); err != nil {
+	if err := i.rejection(); err != nil {
 		return nil, err
 	}
 	c := &Conn{instance: i}
@@ -55,7 +55,7 @@ func (c *Conn) guard(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := c.instance.refusal(); err != nil {
+	if err := c.instance.rejection(); err != nil {
 		return err
 	}
 	returned, stopped := make(chan struct{}), make(chan struct{})

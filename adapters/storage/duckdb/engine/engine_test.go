@@ -50,7 +50,7 @@ func TestClosed(t *testing.T) {
 	if err := os.WriteFile(outside, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, refused := range []string{
+	for _, rejected := range []string{
 		"SELECT * FROM read_text(" + engine.QuoteText(outside) + ")",
 		"SELECT * FROM read_csv(" + engine.QuoteText(outside) + ")",
 		"SELECT * FROM glob(" + engine.QuoteText(filepath.Dir(outside)+"/*") + ")",
@@ -65,8 +65,8 @@ func TestClosed(t *testing.T) {
 		"SET lock_configuration = false",
 		"RESET allowed_directories",
 	} {
-		if err := c.Exec(t.Context(), refused); err == nil {
-			t.Errorf("%s: done, want refused", refused)
+		if err := c.Exec(t.Context(), rejected); err == nil {
+			t.Errorf("%s: done, want refused", rejected)
 		}
 	}
 	inside := filepath.Join(directory, "a.duckdb")
@@ -91,7 +91,7 @@ func TestInterrupt(t *testing.T) {
 		t.Fatalf("err=%v, want %v", err, context.DeadlineExceeded)
 	}
 	var sum int64
-	err = c.Query(t.Context(), "SELECT $1 + $2", []any{int64(40), int64(2)}, func(chunk engine.Chunk) error {
+	err = c.Query(t.Context(), "SELECT $1 + $2", []any{int64(40), int64(2)}, func(chunk engine.DataChunk) error {
 		sum = chunk.Int64s(0)[0]
 		return nil
 	})
@@ -148,7 +148,7 @@ func TestAppend(t *testing.T) {
 		}
 	}
 	seen := 0
-	err := c.Query(ctx, "SELECT n, f, s, b FROM a.t ORDER BY n", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT n, f, s, b FROM a.t ORDER BY n", nil, func(chunk engine.DataChunk) error {
 		for row := range chunk.Rows() {
 			n, f, s, b := chunk.Int64s(0)[row], chunk.Float64s(1)[row], chunk.Text(2, row), chunk.Text(3, row)
 			if n != int64(seen) || f != float64(seen)/4 || s != text(seen) || b != "\x00\xff" {
@@ -168,7 +168,7 @@ func TestStatementsAreKept(t *testing.T) {
 	c, _ := open(t)
 	for i := range 200 {
 		got := int64(-1)
-		err := c.Query(t.Context(), "SELECT len($1) + "+strings.Repeat("1 + ", i%100)+"0", []any{[]int64{7, 8, 9}}, func(chunk engine.Chunk) error {
+		err := c.Query(t.Context(), "SELECT len($1) + "+strings.Repeat("1 + ", i%100)+"0", []any{[]int64{7, 8, 9}}, func(chunk engine.DataChunk) error {
 			got = chunk.Int64s(0)[0]
 			return nil
 		})
@@ -201,7 +201,7 @@ func TestTransactRollsBack(t *testing.T) {
 		}
 	}
 	count := int64(-1)
-	if err := c.Query(ctx, "SELECT count(*) FROM t", nil, func(chunk engine.Chunk) error {
+	if err := c.Query(ctx, "SELECT count(*) FROM t", nil, func(chunk engine.DataChunk) error {
 		count = chunk.Int64s(0)[0]
 		return nil
 	}); err != nil || count != 0 {
@@ -267,7 +267,7 @@ func checkGenerations(ctx context.Context, t *testing.T, c *engine.Conn, rows, g
 	t.Helper()
 	check := func(want int64, text string, args ...any) {
 		t.Helper()
-		err := c.Query(ctx, text, args, func(chunk engine.Chunk) error {
+		err := c.Query(ctx, text, args, func(chunk engine.DataChunk) error {
 			if got := chunk.Int64s(0)[0]; got != want {
 				t.Errorf("%s %v: %d, want %d", text, args, got, want)
 			}

@@ -66,7 +66,7 @@ func (c *Conn) prepare(text string) (statement mapping.PreparedStatement, done f
 
 // Query runs a statement with parameters, each an int64, float64, string, []byte or []int64. It calls use, which may be
 // nil, for each chunk of the result; a chunk is valid until use returns. An error of use stops the query.
-func (c *Conn) Query(ctx context.Context, text string, args []any, use func(Chunk) error) error {
+func (c *Conn) Query(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
 	err := c.execute(ctx, text, args, mapping.ExecutePrepared, &result)
@@ -107,13 +107,13 @@ func (c *Conn) execute(
 	})
 }
 
-func nextChunk(result mapping.Result, use func(Chunk) error) (more bool, err error) {
+func nextChunk(result mapping.Result, use func(DataChunk) error) (more bool, err error) {
 	chunk := mapping.FetchChunk(result)
 	if chunk.Ptr == nil {
 		return false, nil
 	}
 	defer mapping.DestroyDataChunk(&chunk)
-	return true, use(Chunk{chunk: chunk, rows: int(mapping.DataChunkGetSize(chunk))})
+	return true, use(DataChunk{chunk: chunk, rows: int(mapping.DataChunkGetSize(chunk))})
 }
 
 func bind(statement mapping.PreparedStatement, args []any) error {

@@ -11,7 +11,7 @@ import (
 
 // Stream is Query for results of any size: DuckDB goes on reading while use takes the rows, so these are never in memory
 // together. An error may come after some rows. use must not use the connection.
-func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(Chunk) error) error {
+func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	err := c.stream(ctx, text, args, use)
 	if err == nil {
 		return nil
@@ -20,13 +20,13 @@ func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(Chu
 	end := c.Exec(context.WithoutCancel(ctx), "SELECT 1")
 	var failed *Error
 	aborted := errors.As(end, &failed) && failed.class == mapping.ErrorTypeTransaction // the caller's transaction, which rolls back
-	if end == nil || aborted || errors.Is(end, ErrRefused) {                           // An instance that refuses is closed, and its files with it.
+	if end == nil || aborted || errors.Is(end, ErrRejected) {                          // An instance that refuses is closed, and its files with it.
 		return err
 	}
 	return errors.Join(err, fmt.Errorf("end the query: %w", end))
 }
 
-func (c *Conn) stream(ctx context.Context, text string, args []any, use func(Chunk) error) error {
+func (c *Conn) stream(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
 	// DuckDB calls this function deprecated, and has no other for it.
@@ -38,7 +38,7 @@ func (c *Conn) stream(ctx context.Context, text string, args []any, use func(Chu
 }
 
 // next has DuckDB read on to the next chunk.
-func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(Chunk) error) (more bool, err error) {
+func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(DataChunk) error) (more bool, err error) {
 	var chunk mapping.DataChunk
 	err = c.guard(ctx, func() error {
 		if chunk = mapping.FetchChunk(*result); chunk.Ptr != nil {
@@ -56,5 +56,5 @@ func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(Chunk)
 	if err != nil {
 		return false, err
 	}
-	return true, use(Chunk{chunk: chunk, rows: int(mapping.DataChunkGetSize(chunk))})
+	return true, use(DataChunk{chunk: chunk, rows: int(mapping.DataChunkGetSize(chunk))})
 }

@@ -13,7 +13,7 @@ import (
 func TestStream(t *testing.T) {
 	c, _ := open(t)
 	rows, sum := int64(0), int64(0)
-	count := func(chunk engine.Chunk) error {
+	count := func(chunk engine.DataChunk) error {
 		for _, n := range chunk.Int64s(0) {
 			rows, sum = rows+1, sum+n
 		}
@@ -30,7 +30,7 @@ func TestStream(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err = c.Stream(ctx, "SELECT range FROM range($1)", []any{int64(all)}, func(engine.Chunk) error {
+	err = c.Stream(ctx, "SELECT range FROM range($1)", []any{int64(all)}, func(engine.DataChunk) error {
 		cancel()
 		return nil
 	})

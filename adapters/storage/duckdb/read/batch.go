@@ -19,8 +19,8 @@ const (
 	// batchBytesMin and batchBytesMax bound the size of a batch. DuckDB reads the neighbours of every pack, so each
 	// further batch costs about as much as the first. A single series may need more, which it takes from the query.
 	batchBytesMin, batchBytesMax = 6 << 20, 32 << 20
-	// batchPackBytes is the memory of a pack in a batch, without its data.
-	batchPackBytes = int(unsafe.Sizeof(linkedPack{}))
+	// batchChunkBytes is the memory of a pack in a batch, without its data.
+	batchChunkBytes = int(unsafe.Sizeof(linkedChunk{}))
 	// sampleBytesAbout is the memory of a usual sample in a batch.
 	sampleBytesAbout = 2
 )
@@ -36,7 +36,7 @@ var errBatchFull = errors.New("the batch is full")
 // batch has the packs of some series of one file.
 type batch struct {
 	series []batchSeries
-	packs  []linkedPack
+	chunks []linkedChunk
 	data   []byte
 	taken  int // bytes beyond the size of a batch
 }
@@ -47,8 +47,8 @@ type batchSeries struct {
 	first, last int32 // indexes of packs, if there are samples
 }
 
-// linkedPack is a pack without pointers, which the garbage collector would have to follow.
-type linkedPack struct {
+// linkedChunk is a pack without pointers, which the garbage collector would have to follow.
+type linkedChunk struct {
 	shardfile.Span
 	gen, row   int64
 	start, end int // of the data
@@ -58,33 +58,33 @@ type linkedPack struct {
 
 // reset empties the batch for so many series.
 func (b *batch) reset(series int) {
-	b.series, b.packs, b.data = append(b.series[:0], make([]batchSeries, series)...), b.packs[:0], b.data[:0]
+	b.series, b.chunks, b.data = append(b.series[:0], make([]batchSeries, series)...), b.chunks[:0], b.data[:0]
 }
 
-func (b *batch) bytes() int { return len(b.data) + len(b.packs)*batchPackBytes }
+func (b *batch) bytes() int { return len(b.data) + len(b.chunks)*batchChunkBytes }
 
 // keep appends a pack to the list of its series, whose summary does not have it yet.
 func (b *batch) keep(s *batchSeries, f *found) {
-	index := int32(len(b.packs))
+	index := int32(len(b.chunks))
 	if s.Samples == 0 {
 		s.first = index
 	} else {
-		b.packs[s.last].next = index
+		b.chunks[s.last].next = index
 	}
 	s.last = index
-	b.packs = append(b.packs, linkedPack{
+	b.chunks = append(b.chunks, linkedChunk{
 		Span: f.Span, gen: f.Gen, row: f.Row, count: int32(f.Count), start: len(b.data), end: len(b.data) + len(f.Data),
 	})
 	b.data = append(b.data, f.Data...)
 }
 
-// appendPacks appends the packs of a series, all of which were kept.
-func (b *batch) appendPacks(packs []shardfile.Pack, s *batchSeries) []shardfile.Pack {
-	for i, more := s.first, s.Samples > 0; more; i, more = b.packs[i].next, i != s.last {
-		p := &b.packs[i]
-		packs = append(packs, shardfile.Pack{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
+// appendChunks appends the packs of a series, all of which were kept.
+func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfile.Chunk {
+	for i, more := s.first, s.Samples > 0; more; i, more = b.chunks[i].next, i != s.last {
+		p := &b.chunks[i]
+		chunks = append(chunks, shardfile.Chunk{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
 	}
-	return packs
+	return chunks
 }
 
 // skipFunc reports whether the samples of a series in a span are not needed.
@@ -97,10 +97,10 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 	}
 	all.isBatch = true
 	caching := false
-	if c.cachesPacks {
-		w := newLookup[cache.Packs](c.reader, []selection{all})
+	if c.cachesChunks {
+		w := newLookup[cache.Chunks](c.reader, []selection{all})
 		if w.missing == 0 {
-			return c.inWorkspace(ctx, func() error { return c.addCachedPacks(ctx, &all, w.blocks[0], skip) })
+			return c.inWorkspace(ctx, func() error { return c.addCachedChunks(ctx, &all, w.blocks[0], skip) })
 		}
 		missing, _ := w.missingSelections([]selection{all})
 		caching = w.missing < len(w.windows[0]) || c.reader.askedBefore(missing)
@@ -160,19 +160,19 @@ func (c *sampleCollector) fitting(count, bytes int) int {
 // scanBatch adds the series of a selection, or none of them if it returns errBatchFull.
 func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipFunc, caching bool) error {
 	if caching {
-		blocks, err := c.cachePacks(ctx, p)
+		blocks, err := c.cacheChunks(ctx, p)
 		if err != nil {
 			return err
 		}
-		return c.addCachedPacks(ctx, &p, blocks, skip)
+		return c.addCachedChunks(ctx, &p, blocks, skip)
 	}
 	if err := c.load(ctx, p, skip); err != nil {
 		return err
 	}
 	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
 		s := &c.batch.series[k]
-		c.packs = c.batch.appendPacks(c.packs[:0], s)
-		if err := c.addPacks(ctx, &p, p.ids[k], s.Summary); err != nil {
+		c.chunks = c.batch.appendChunks(c.chunks[:0], s)
+		if err := c.addChunks(ctx, &p, p.ids[k], s.Summary); err != nil {
 			return err
 		}
 	}
@@ -189,7 +189,7 @@ func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) 
 	const growth = 1 << 20
 	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
-	return c.reader.eachPack(ctx, []selection{p}, func(f *found) error {
+	return c.reader.eachChunk(ctx, []selection{p}, func(f *found) error {
 		if !c.needs(p.ids[f.index], f.Span, skip) {
 			return nil
 		}

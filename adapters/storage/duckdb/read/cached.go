@@ -325,7 +325,7 @@ func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, 
 		}
 	}
 	counts := perSeries[int64](selections)
-	return counts, s.eachPack(ctx, selections, func(f *found) error {
+	return counts, s.eachChunk(ctx, selections, func(f *found) error {
 		counts[f.selection][f.index] += int64(f.Count)
 		return nil
 	})

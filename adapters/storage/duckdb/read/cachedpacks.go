@@ -8,20 +8,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// packBlock has the cached packs of a metric in one window of a file.
-type packBlock = cache.Block[cache.Packs]
+// chunkBlock has the cached packs of a metric in one window of a file.
+type chunkBlock = cache.Block[cache.Chunks]
 
-// cachePacks returns the packs of a selection by window. It reads the windows that the cache lacks and adds them to it,
+// cacheChunks returns the packs of a selection by window. It reads the windows that the cache lacks and adds them to it,
 // unless they are more than a batch.
-func (c *sampleCollector) cachePacks(ctx context.Context, p selection) ([]*packBlock, error) {
-	w := newLookup[cache.Packs](c.reader, []selection{p})
+func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chunkBlock, error) {
+	w := newLookup[cache.Chunks](c.reader, []selection{p})
 	missing, _ := w.missingSelections([]selection{p})
 	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
 	if len(missing) == 0 {
 		return w.blocks[0], nil
 	}
-	err := c.reader.eachPack(ctx, missing, func(f *found) error {
+	err := c.reader.eachChunk(ctx, missing, func(f *found) error {
 		b.keep(&b.series[f.index], f)
 		b.series[f.index].Add(f.summary())
 		if b.bytes() > most {
@@ -34,46 +34,46 @@ func (c *sampleCollector) cachePacks(ctx context.Context, p selection) ([]*packB
 	}
 	gap := &missing[0]
 	windows := gap.windows()
-	items := byWindow[cache.Packs](gap, windows)
+	items := byWindow[cache.Chunks](gap, windows)
 	for k := range p.ids {
-		c.packs = b.appendPacks(c.packs[:0], &b.series[k])
-		shardfile.SortPacks(c.packs)
-		rest := c.packs
+		c.chunks = b.appendChunks(c.chunks[:0], &b.series[k])
+		shardfile.SortChunks(c.chunks)
+		rest := c.chunks
 		for i, window := range windows {
 			n := 0
 			for n < len(rest) && rest[n].From <= window.Span().To {
 				n++
 			}
-			items[i][k], rest = cache.NewPacks(rest[:n]), rest[n:]
+			items[i][k], rest = cache.NewChunks(rest[:n]), rest[n:]
 		}
 	}
 	return w.blocks[0], w.fill(c.reader, gap, 0, windows, blocksOf(gap, windows, items))
 }
 
-// addCachedPacks adds the series of a selection. blocks has their packs by window.
-func (c *sampleCollector) addCachedPacks(ctx context.Context, p *selection, blocks []*packBlock, skip skipFunc) error {
+// addCachedChunks adds the series of a selection. blocks has their packs by window.
+func (c *sampleCollector) addCachedChunks(ctx context.Context, p *selection, blocks []*chunkBlock, skip skipFunc) error {
 	windows := cursors(blocks)
 	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
 		var stored rawdata.Summary
-		c.packs = c.packs[:0]
+		c.chunks = c.chunks[:0]
 		for w := range windows {
-			packs, _ := windows[w].Find(p.ids[k])
-			if packs == nil {
+			chunks, _ := windows[w].Find(p.ids[k])
+			if chunks == nil {
 				continue
 			}
-			for one := range packs.All() {
+			for one := range chunks.All() {
 				whole := one.Span
 				for _, span := range p.spans {
 					piece, some := whole.Intersect(span)
 					if some && c.needs(p.ids[k], piece, skip) {
 						one.Span = piece
-						c.packs = append(c.packs, one)
+						c.chunks = append(c.chunks, one)
 						stored.Add(summaryOf(one.Count, whole, piece))
 					}
 				}
 			}
 		}
-		if err := c.addPacks(ctx, p, p.ids[k], stored); err != nil {
+		if err := c.addChunks(ctx, p, p.ids[k], stored); err != nil {
 			return err
 		}
 	}

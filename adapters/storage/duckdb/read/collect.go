@@ -24,14 +24,14 @@ type sampleCollector struct {
 	selector int
 	windows  rawdata.Windows
 	to       receiver
-	// cachesPacks is set if a scan uses the cache of packs.
-	cachesPacks bool
-	memory      *outbound.MemoryScope
-	longest     int // the most samples of a series that memory accounts for
+	// cachesChunks is set if a scan uses the cache of packs.
+	cachesChunks bool
+	memory       *outbound.MemoryScope
+	longest      int // the most samples of a series that memory accounts for
 
 	unpacker
 	batch        *batch // while the collector has a workspace
-	packs        []shardfile.Pack
+	chunks       []shardfile.Chunk
 	columns      []rawdata.Column
 	points       memtable.Points
 	stored, both []memtable.Point
@@ -46,7 +46,7 @@ var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }
 func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
-	c.cachesPacks = p.samples >= s.cacheableSamplesMax() && p.samples*sampleBytesAbout <= s.cacheBytesMax/2 && !p.isPiece
+	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*sampleBytesAbout <= s.cacheBytesMax/2 && !p.isPiece
 	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }
@@ -58,7 +58,7 @@ func (c *sampleCollector) close() {
 		return
 	}
 	c.reader, c.to, c.memory = nil, nil, nil
-	clear(c.packs[:cap(c.packs)])
+	clear(c.chunks[:cap(c.chunks)])
 	clear(c.columns[:cap(c.columns)])
 	sampleCollectors.Put(c)
 }
@@ -95,19 +95,19 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	var stored rawdata.Summary
 	keep := func(f *found) error {
 		if c.windows.Overlap(f.From, f.To) {
-			c.packs = append(c.packs, f.Pack)
+			c.chunks = append(c.chunks, f.Chunk)
 			stored.Add(f.summary())
 		}
 		return nil
 	}
 	for _, id := range p.ids {
-		c.packs, stored = c.packs[:0], rawdata.Summary{}
+		c.chunks, stored = c.chunks[:0], rawdata.Summary{}
 		for _, span := range p.spans {
 			if err := p.eachRecentOf(id, span, &f, keep); err != nil {
 				return err
 			}
 		}
-		if err := c.addPacks(ctx, p, id, stored); err != nil {
+		if err := c.addChunks(ctx, p, id, stored); err != nil {
 			return err
 		}
 	}
@@ -115,8 +115,8 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	return nil
 }
 
-// addPacks adds a series whose stored samples are in c.packs. If the receiver defers it, their summary is enough.
-func (c *sampleCollector) addPacks(ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary) error {
+// addChunks adds a series whose stored samples are in c.packs. If the receiver defers it, their summary is enough.
+func (c *sampleCollector) addChunks(ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -129,7 +129,7 @@ func (c *sampleCollector) addPacks(ctx context.Context, p *selection, id catalog
 	if err := c.hold(stored.Samples); err != nil {
 		return err
 	}
-	if err := c.unpack(c.packs, c.windows); err != nil {
+	if err := c.unpack(c.chunks, c.windows); err != nil {
 		return err
 	}
 	return c.finish(ctx, p, id, c.columns[:0])

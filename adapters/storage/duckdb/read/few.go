@@ -84,16 +84,16 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fe
 	for i := range files {
 		together[i] = files[i].selection
 	}
-	packs, err := s.loadPacks(ctx, together, most)
+	chunks, err := s.loadChunks(ctx, together, most)
 	if err != nil {
 		return err
 	}
-	for i := range packs {
+	for i := range chunks {
 		for _, n := range files[i].of {
 			gap := &what.gaps[n]
-			blocks, err := gap.unpack(gap.windows(), func(k int) []shardfile.Pack {
+			blocks, err := gap.unpack(gap.windows(), func(k int) []shardfile.Chunk {
 				at, _ := slices.BinarySearch(files[i].ids, gap.ids[k])
-				return packs[i][at]
+				return chunks[i][at]
 			})
 			if err == nil {
 				err = w.fill(s, gap, what.of[n], gap.windows(), blocks)

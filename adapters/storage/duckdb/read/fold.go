@@ -31,7 +31,7 @@ func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (
 		return false, nil
 	}
 	samples := 0 // These series may have far more than others.
-	err = r.reader.eachPack(ctx, selections, func(f *found) error {
+	err = r.reader.eachChunk(ctx, selections, func(f *found) error {
 		if samples += f.Count; samples > fewSamples {
 			return errTooMany
 		}
@@ -47,7 +47,7 @@ func (r *collector) foldSamples(ctx context.Context, selections []selection, b *
 	u, _ := unpackers.Get().(*unpacker)
 	defer unpackers.Put(u)
 	f := &folding{finder: newFinder(selections), query: r.query, builder: b, scratch: &u.samples}
-	return r.reader.eachPack(ctx, selections, f.addPack)
+	return r.reader.eachChunk(ctx, selections, f.addChunk)
 }
 
 // folding folds samples, or rollups, which it reads as a statement.
@@ -67,7 +67,7 @@ func (f *folding) sql() (text string, args []any) {
 	return members(&a, f.table, f.selections, rollupColumns), a
 }
 
-func (f *folding) add(chunk engine.Chunk) error {
+func (f *folding) add(chunk engine.DataChunk) error {
 	return f.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
 		err := f.enter()
 		if err == nil {
@@ -77,7 +77,7 @@ func (f *folding) add(chunk engine.Chunk) error {
 	})
 }
 
-func (f *folding) addPack(p *found) error {
+func (f *folding) addChunk(p *found) error {
 	some, err := p.Samples(f.scratch)
 	if err != nil || some.Len() == 0 {
 		return err

@@ -38,7 +38,7 @@ const rollupColumns = "bucket, count, sum, comp, min, max"
 
 // eachBucket calls use for the rows of rollups that have finite samples, of selected series. The finder is at the row's series
 // during the call.
-func (f *finder) eachBucket(chunk engine.Chunk, use func(start int64, part aggregate.Partial) error) error {
+func (f *finder) eachBucket(chunk engine.DataChunk, use func(start int64, part aggregate.Partial) error) error {
 	numbers, starts, counts := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 	sums, compensations, least, greatest := chunk.Float64s(3), chunk.Float64s(4), chunk.Float64s(5), chunk.Float64s(6)
 	for row, number := range numbers {
@@ -112,7 +112,7 @@ func (c *countStatement) sql() (text string, args []any) {
 	return text, a
 }
 
-func (c *countStatement) add(chunk engine.Chunk) error {
+func (c *countStatement) add(chunk engine.DataChunk) error {
 	numbers, counts := chunk.Int64s(0), chunk.Int64s(1)
 	for row, number := range numbers {
 		if c.find(number) {
@@ -137,7 +137,7 @@ func (l *hoursLoad) sql() (text string, args []any) {
 	return members(&a, hoursTable, l.selections, rollupColumns), a
 }
 
-func (l *hoursLoad) add(chunk engine.Chunk) error {
+func (l *hoursLoad) add(chunk engine.DataChunk) error {
 	return l.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
 		into := &l.hours[l.selection][l.index]
 		*into = append(*into, cache.Hour{Start: start, Partial: part})

@@ -27,15 +27,15 @@ func areRecent(selections []selection) bool {
 
 // found is a pack of a selected series, narrowed to one of the selection's spans.
 type found struct {
-	shardfile.Pack
+	shardfile.Chunk
 	whole            shardfile.Span // before it was narrowed
 	selection, index int            // index is that of the series in the selection's ids
 	lasts            bool           // the data stays valid
 }
 
-// eachPack calls use with the packs of selections, in any order: from memory, and the others with one statement for each form.
-func (s *Reader) eachPack(ctx context.Context, selections []selection, use func(*found) error) error {
-	var statements [len(shardfile.Forms)]packsStatement
+// eachChunk calls use with the packs of selections, in any order: from memory, and the others with one statement for each form.
+func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*found) error) error {
+	var statements [len(shardfile.Forms)]chunksStatement
 	f := &found{lasts: true}
 	for i := range selections {
 		p := &selections[i]
@@ -84,7 +84,7 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 
 // eachRecentOf is eachRecent for one series.
 func (p *selection) eachRecentOf(id catalog.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
-	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Pack, func() error { return f.pass(span, use) })
+	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error { return f.pass(span, use) })
 }
 
 // summary describes the samples of the pack in its narrowed span.
@@ -109,26 +109,26 @@ func (f *found) pass(span shardfile.Span, use func(*found) error) error {
 	return use(f)
 }
 
-// packsStatement reads the runs of one form.
-type packsStatement struct {
+// chunksStatement reads the runs of one form.
+type chunksStatement struct {
 	parts  []selection // with one span each
 	of     []int       // the selections that these are of
 	oldest []int64     // the first generation that each needs
 }
 
-func (st packsStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*found) error) error {
+func (st chunksStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*found) error) error {
 	series := newFinder(st.parts)
 	var f found
-	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) { return st.sql(form) }, form.Scanner(func(p *shardfile.Pack) error {
+	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) { return st.sql(form) }, form.Scanner(func(p *shardfile.Chunk) error {
 		if !series.find(p.Of) {
 			return nil
 		}
-		f = found{Pack: *p, selection: st.of[series.selection], index: series.index}
+		f = found{Chunk: *p, selection: st.of[series.selection], index: series.index}
 		return f.pass(st.parts[series.selection].spans[0], use)
 	}))
 }
 
-func (st packsStatement) sql(form shardfile.Form) (text string, args []any) {
+func (st chunksStatement) sql(form shardfile.Form) (text string, args []any) {
 	var a parameters
 	filter := chooseSeriesFilter(st.parts)
 	members := make([]string, len(st.parts))

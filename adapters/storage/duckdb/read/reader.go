@@ -49,9 +49,9 @@ type Rows struct {
 // Files runs statements on the files of shards.
 type Files interface {
 	// Query runs the statement that text returns on the files of shards, ascending, and passes its rows to add.
-	Query(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.Chunk) error) error
+	Query(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.DataChunk) error) error
 	// Stream is Query for results of any size.
-	Stream(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.Chunk) error) error
+	Stream(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.DataChunk) error) error
 }
 
 // Reader answers questions. It is safe for concurrent use.

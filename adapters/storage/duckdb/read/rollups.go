@@ -110,7 +110,7 @@ func (st *rollupsStatement) sql() (text string, args []any) {
 	return members(&a, hoursTable, st.selections, columns), a
 }
 
-func (st *rollupsStatement) add(chunk engine.Chunk) error {
+func (st *rollupsStatement) add(chunk engine.DataChunk) error {
 	starts, counts, least, greatest := chunk.Int64s(1), chunk.Int64s(2), chunk.Float64s(3), chunk.Float64s(4)
 	for row, number := range chunk.Int64s(0) {
 		if st.find(number) {

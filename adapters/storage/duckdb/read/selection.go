@@ -31,7 +31,7 @@ type statement interface {
 	// sql returns the text and its parameters. Names of metrics and tags are never part of the text.
 	sql() (text string, args []any)
 	// add receives rows of the result.
-	add(chunk engine.Chunk) error
+	add(chunk engine.DataChunk) error
 }
 
 // filtering is how a statement selects series. It is the same for all of its files, which keeps the number of different

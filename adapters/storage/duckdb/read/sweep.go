@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// Sweep answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
+// Pushdown answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
 // returns ErrRewritten if rows were removed meanwhile.
-func (s *Reader) Sweep(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Result, error) {
+func (s *Reader) Pushdown(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Result, error) {
 	to := newSweeping(q)
 	if err := s.pass(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func newSweeping(q rangefunc.Query) *sweeping {
 
 func (w *sweeping) keeps() bool          { return false }
 func (w *sweeping) defers(int) bool      { return false }
-func (w *sweeping) isDone(part int) bool { return w.builder.IsRefused(part) }
+func (w *sweeping) isDone(part int) bool { return w.builder.IsRejected(part) }
 
 func (w *sweeping) newest(part int, found []rawdata.Series) error {
 	for i := range found {
@@ -51,13 +51,13 @@ func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalo
 	return w.add(part, series, func() error { return context.Cause(ctx) })
 }
 
-var sweepScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}
+var pushdownScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}
 
 func (w *sweeping) add(part int, s rangefunc.Series, ended func() error) error {
-	scratch, _ := sweepScratch.Get().(*rangefunc.Scratch)
+	scratch, _ := pushdownScratch.Get().(*rangefunc.Scratch)
 	err := w.builder.Add(part, s, scratch, ended)
 	if rawdata.LenOf(s.Columns) <= freeSamples {
-		sweepScratch.Put(scratch)
+		pushdownScratch.Put(scratch)
 	}
 	return err
 }

@@ -15,35 +15,35 @@ import (
 // errTooMany ends a read that has found more samples than it may.
 var errTooMany = errors.New("too many samples")
 
-// loadPacks returns the packs of selections, by selection and series, or nil if they have more than most samples.
-func (s *Reader) loadPacks(ctx context.Context, selections []selection, most int64) ([][][]shardfile.Pack, error) {
-	packs := perSeries[[]shardfile.Pack](selections)
-	err := s.eachPack(ctx, selections, func(f *found) error {
+// loadChunks returns the packs of selections, by selection and series, or nil if they have more than most samples.
+func (s *Reader) loadChunks(ctx context.Context, selections []selection, most int64) ([][][]shardfile.Chunk, error) {
+	chunks := perSeries[[]shardfile.Chunk](selections)
+	err := s.eachChunk(ctx, selections, func(f *found) error {
 		if most -= int64(f.Count); most < 0 {
 			return errTooMany
 		}
 		if !f.lasts {
 			f.Data = slices.Clone(f.Data)
 		}
-		packs[f.selection][f.index] = append(packs[f.selection][f.index], f.Pack)
+		chunks[f.selection][f.index] = append(chunks[f.selection][f.index], f.Chunk)
 		return nil
 	})
 	if errors.Is(err, errTooMany) {
 		return nil, nil
 	}
-	return packs, err
+	return chunks, err
 }
 
 // loadSamples returns the samples in the spans of selections, by selection and window, or nil if there are more than most.
 // windows returns those of a selection.
 func (s *Reader) loadSamples(ctx context.Context, selections []selection, most int64, windows func(*selection) []shardfile.Window) ([][]*cache.Block[rawdata.Column], error) {
-	packs, err := s.loadPacks(ctx, selections, most)
-	if packs == nil || err != nil {
+	chunks, err := s.loadChunks(ctx, selections, most)
+	if chunks == nil || err != nil {
 		return nil, err
 	}
 	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
 	for i := 0; i < len(selections) && err == nil; i++ {
-		blocks[i], err = selections[i].unpack(windows(&selections[i]), func(k int) []shardfile.Pack { return packs[i][k] })
+		blocks[i], err = selections[i].unpack(windows(&selections[i]), func(k int) []shardfile.Chunk { return chunks[i][k] })
 	}
 	return blocks, err
 }
@@ -67,18 +67,18 @@ type unpacker struct {
 var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
 
 // unpack replaces the samples by those of a series' packs, in order. It may leave out samples between windows.
-func (u *unpacker) unpack(packs []shardfile.Pack, windows rawdata.Windows) error {
+func (u *unpacker) unpack(chunks []shardfile.Chunk, windows rawdata.Windows) error {
 	u.samples.Reset()
-	return u.sorter.Append(&u.samples, packs, windows)
+	return u.sorter.Append(&u.samples, chunks, windows)
 }
 
 // unpack returns a block for each of windows. packs returns those of the k-th series.
-func (p *selection) unpack(windows []shardfile.Window, packs func(k int) []shardfile.Pack) ([]*cache.Block[rawdata.Column], error) {
+func (p *selection) unpack(windows []shardfile.Window, chunks func(k int) []shardfile.Chunk) ([]*cache.Block[rawdata.Column], error) {
 	u, _ := unpackers.Get().(*unpacker)
 	defer unpackers.Put(u)
 	items := byWindow[rawdata.Column](p, windows)
 	for k := range p.ids {
-		if err := u.unpack(packs(k), rawdata.Windows{}); err != nil {
+		if err := u.unpack(chunks(k), rawdata.Windows{}); err != nil {
 			return nil, err
 		}
 		for w, window := range windows {

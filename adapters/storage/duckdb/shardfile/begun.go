@@ -41,7 +41,7 @@ func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (
 			err = part.eachPlace(ctx, found)
 			continue
 		}
-		err = part.Each(ctx, func(p *Pack) error {
+		err = part.Each(ctx, func(p *Chunk) error {
 			if p.From < before {
 				found(p.Of)
 			}
@@ -67,7 +67,7 @@ func (s Source) eachPlace(ctx context.Context, use func(Place)) error {
 		if !some {
 			continue
 		}
-		err := s.Stream(ctx, "SELECT DISTINCT "+placeSQL+from, s.Args, func(chunk engine.Chunk) error {
+		err := s.Stream(ctx, "SELECT DISTINCT "+placeSQL+from, s.Args, func(chunk engine.DataChunk) error {
 			for _, place := range chunk.Int64s(0) {
 				use(place)
 			}

@@ -175,7 +175,7 @@ func (e *eraser) erase(spans []Span, where string, args ...any) error {
 	ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
 		return !overlaps(spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(spans, r.isWithin)
 	})
-	return e.removeFrom(e.source(ends, where, args...), func([]Pack) ([]Span, error) { return spans, nil })
+	return e.removeFrom(e.source(ends, where, args...), func([]Chunk) ([]Span, error) { return spans, nil })
 }
 
 // isWithin reports whether s has the whole window of the run.
@@ -202,7 +202,7 @@ func (e *eraser) eraseWindows(s Span, where string, args []any) error {
 // deleteRows deletes the rows of a form that where selects, and counts their samples.
 func (e *eraser) deleteRows(f Form, where string, args []any) error {
 	from, erased := " FROM "+f.Table(e.database)+" WHERE "+where, e.erased
-	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args, func(chunk engine.Chunk) error {
+	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args, func(chunk engine.DataChunk) error {
 		since, counts := chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range chunk.Int64s(0) {
 			if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
@@ -226,7 +226,7 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	}
 	var lost []int64
 	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.database+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
-		[]any{metrics, x.From, x.To}, func(chunk engine.Chunk) error {
+		[]any{metrics, x.From, x.To}, func(chunk engine.DataChunk) error {
 			lost = append(lost, chunk.Int64s(0)...)
 			return nil
 		})

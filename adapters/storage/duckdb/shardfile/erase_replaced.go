@@ -84,13 +84,13 @@ func (r *replacer) flush() error {
 }
 
 // replaced returns the times at which the batch replaces samples of a series' packs, and notes where it changes nothing.
-func (r *replacer) replaced(packs []Pack) (doomed []Span, err error) {
+func (r *replacer) replaced(chunks []Chunk) (doomed []Span, err error) {
 	from := func(series Place) int {
 		return sort.Search(len(r.batch), func(i int) bool { return r.batch[i].series >= series })
 	}
-	batch := r.batch[from(packs[0].Of):from(packs[0].Of+1)]
+	batch := r.batch[from(chunks[0].Of):from(chunks[0].Of+1)]
 	var found []replacing
-	err = r.sorter.Each(packs, func(s chunk.Samples) error {
+	err = r.sorter.Each(chunks, func(s chunk.Samples) error {
 		for i, at := range s.Times {
 			for len(batch) > 0 && batch[0].point.At < at {
 				batch = batch[1:]

@@ -14,13 +14,13 @@ import (
 // remainder is the samples of one series and run, some of which are removed.
 type remainder struct {
 	run    *Run
-	packs  []Pack
+	chunks []Chunk
 	doomed []Span // ascending and disjoint
 }
 
 // removeFrom removes samples of a source. doom gets the packs of a series, and returns the times to remove, ascending and
 // disjoint.
-func (e *eraser) removeFrom(from Source, doom func([]Pack) ([]Span, error)) error {
+func (e *eraser) removeFrom(from Source, doom func([]Chunk) ([]Span, error)) error {
 	parts, _, err := from.Parts(e.ctx)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		var left []remainder
@@ -35,7 +35,7 @@ func (e *eraser) removeFrom(from Source, doom func([]Pack) ([]Span, error)) erro
 }
 
 // remainders returns those series and runs of a part that may lose samples.
-func (e *eraser) remainders(part Source, doom func([]Pack) ([]Span, error)) (left []remainder, err error) {
+func (e *eraser) remainders(part Source, doom func([]Chunk) ([]Span, error)) (left []remainder, err error) {
 	series, err := part.Series(e.ctx)
 	if err != nil {
 		return nil, err
@@ -45,10 +45,10 @@ func (e *eraser) remainders(part Source, doom func([]Pack) ([]Span, error)) (lef
 		if err != nil {
 			return nil, err
 		}
-		slices.SortFunc(all, func(a, b Pack) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
-		for _, packs := range neighbours(all, (*Pack).run) {
-			if slices.ContainsFunc(packs, func(p Pack) bool { return overlaps(doomed, p.Span) }) {
-				left = append(left, remainder{run: e.runs[packs[0].run()], packs: packs, doomed: doomed})
+		slices.SortFunc(all, func(a, b Chunk) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
+		for _, chunks := range neighbours(all, (*Chunk).run) {
+			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(doomed, p.Span) }) {
+				left = append(left, remainder{run: e.runs[chunks[0].run()], chunks: chunks, doomed: doomed})
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (e *eraser) deleteSeries(left []remainder) error {
 	type keys struct{ metrics, series, gens, since, until []int64 }
 	of := map[target]*keys{}
 	for _, l := range left {
-		window, at := l.run.span(), l.packs[0].Of
+		window, at := l.run.span(), l.chunks[0].Of
 		targets := []target{{l.run.Form.Table(e.database), "since", "since"}}
 		begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)
 		for _, r := range rollups {
@@ -101,14 +101,14 @@ func (e *eraser) rewrite(left []remainder) (err error) {
 		if err := w.begin(*l.run); err != nil {
 			return err
 		}
-		err := sorter.Each(l.packs, func(s chunk.Samples) error {
+		err := sorter.Each(l.chunks, func(s chunk.Samples) error {
 			kept.Reset()
 			for i, at := range s.Times {
 				if !overlaps(l.doomed, Span{From: at, To: at}) {
 					kept.Add(at, s.Values[i])
 				}
 			}
-			return errors.Join(e.countRemoved(l.run.key(), int64(s.Len()-kept.Len())), w.add(l.packs[0].Of, kept))
+			return errors.Join(e.countRemoved(l.run.key(), int64(s.Len()-kept.Len())), w.add(l.chunks[0].Of, kept))
 		})
 		if err != nil {
 			return err

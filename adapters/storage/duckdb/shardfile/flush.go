@@ -62,7 +62,7 @@ func (e *eraser) writeNewest(all []newest) error {
 		ids, times, values, gens := b.Int64s(0), b.Int64s(1), b.Float64s(2), b.Int64s(3)
 		for row, n := range all[first : first+rows] {
 			ids[row], times[row], values[row], gens[row] = int64(n.series), n.At, n.Value, n.gen
-			if e.format >= FormatPacks && n.Value == 0 && math.Signbit(n.Value) {
+			if e.format >= FormatChunks && n.Value == 0 && math.Signbit(n.Value) {
 				values[row] = negativeZero
 			}
 		}

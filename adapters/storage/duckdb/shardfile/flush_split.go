@@ -20,7 +20,7 @@ func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable
 		return nil, nil, nil
 	}
 	by := Rollups{
-		Hours:   e.format < FormatPacks || isHourly(extent),
+		Hours:   e.format < FormatChunks || isHourly(extent),
 		Minutes: int64(extent.Samples) >= minutesDensityMin*extent.SeriesMinutes,
 	}
 	w := newRunWriter(e.ctx, e.conn, e.database)

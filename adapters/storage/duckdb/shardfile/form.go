@@ -13,24 +13,24 @@ import (
 type Form uint8
 
 const (
-	// AsPoints is a row for each sample, as all runs before FormatPacks have it, see pointWriter.
+	// AsPoints is a row for each sample, as all runs before FormatChunks have it, see pointWriter.
 	AsPoints Form = iota
-	// AsPacks is a row for each pack.
-	AsPacks
+	// AsChunks is a row for each pack.
+	AsChunks
 )
 
 // Forms are all forms.
-var Forms = [...]Form{AsPoints, AsPacks}
+var Forms = [...]Form{AsPoints, AsChunks}
 
 // Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since and
 // until. The last two are the first and the last instant of the run's window.
 func (f Form) Table(database string) string {
-	return database + [...]string{AsPoints: ".points", AsPacks: ".packs"}[f]
+	return database + [...]string{AsPoints: ".points", AsChunks: ".packs"}[f]
 }
 
 // Columns returns the columns that a Scanner needs behind the first one, which is Pack.Of.
 func (f Form) Columns() string {
-	return "gen, since, rowid, " + [...]string{AsPoints: TimeSQL + ", value", AsPacks: "data"}[f]
+	return "gen, since, rowid, " + [...]string{AsPoints: TimeSQL + ", value", AsChunks: "data"}[f]
 }
 
 // TimeSQL is the time of a row of AsPoints.
@@ -38,11 +38,11 @@ const TimeSQL = "since + unit * (t + shift)"
 
 // countSQL is the number of samples in a group of rows.
 func (f Form) countSQL() string {
-	return [...]string{AsPoints: "count(*)", AsPacks: "sum(count)::BIGINT"}[f]
+	return [...]string{AsPoints: "count(*)", AsChunks: "sum(count)::BIGINT"}[f]
 }
 
-// Pack is samples of one series and run, ascending by time, ties in log order.
-type Pack struct {
+// Chunk is samples of one series and run, ascending by time, ties in log order.
+type Chunk struct {
 	Of       int64 // identifies the series, as the statement likes
 	Gen, Row int64 // the order of the log
 	Since    int64 // begin of the run's window
@@ -52,7 +52,7 @@ type Pack struct {
 }
 
 // SetData sets the data and what follows from it.
-func (p *Pack) SetData(data []byte) error {
+func (p *Chunk) SetData(data []byte) error {
 	h, err := chunk.HeadOf(data)
 	if err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
@@ -62,7 +62,7 @@ func (p *Pack) SetData(data []byte) error {
 }
 
 // Samples returns the samples in the pack's span, in the memory of scratch.
-func (p *Pack) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
+func (p *Chunk) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
 	if err := scratch.Unpack(p.Data); err != nil {
 		return chunk.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
 	}
@@ -70,9 +70,9 @@ func (p *Pack) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
 }
 
 // appendTo appends the samples in the pack's span, without some that lie between windows.
-func (p *Pack) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
+func (p *Chunk) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
 	n := samples.Len()
-	if err := samples.AppendPack(p.Data, windows); err != nil {
+	if err := samples.AppendChunk(p.Data, windows); err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
 	}
 	added := samples.Slice(n, samples.Len())
@@ -83,27 +83,27 @@ func (p *Pack) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
 	return nil
 }
 
-func (p *Pack) run() runKey { return runKey{p.Gen, p.Since} }
+func (p *Chunk) run() runKey { return runKey{p.Gen, p.Since} }
 
 // compareLog orders packs as the log has their samples of one time.
-func compareLog(a, b *Pack) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }
+func compareLog(a, b *Chunk) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }
 
 // Scanner returns a receiver for rows with Columns, in any order. It calls use with packs that are valid until it returns.
-func (f Form) Scanner(use func(*Pack) error) func(engine.Chunk) error {
+func (f Form) Scanner(use func(*Chunk) error) func(engine.DataChunk) error {
 	s := &scanner{use: use}
 	if f == AsPoints {
 		return s.points
 	}
-	return s.packs
+	return s.chunks
 }
 
 type scanner struct {
-	use     func(*Pack) error
-	current Pack
+	use     func(*Chunk) error
+	current Chunk
 	encoder chunk.Encoder
 }
 
-func (s *scanner) pass(p Pack, data []byte) error {
+func (s *scanner) pass(p Chunk, data []byte) error {
 	s.current = p
 	if err := s.current.SetData(data); err != nil {
 		return err
@@ -111,10 +111,10 @@ func (s *scanner) pass(p Pack, data []byte) error {
 	return s.use(&s.current)
 }
 
-func (s *scanner) packs(chunk engine.Chunk) error {
+func (s *scanner) chunks(chunk engine.DataChunk) error {
 	gens, since, rows, data := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Blobs(4)
 	for i, of := range chunk.Int64s(0) {
-		if err := s.pass(Pack{Of: of, Gen: gens[i], Since: since[i], Row: rows[i]}, data[i].Bytes()); err != nil {
+		if err := s.pass(Chunk{Of: of, Gen: gens[i], Since: since[i], Row: rows[i]}, data[i].Bytes()); err != nil {
 			return err
 		}
 	}
@@ -122,14 +122,14 @@ func (s *scanner) packs(chunk engine.Chunk) error {
 }
 
 // points packs rows that are neighbours in their run.
-func (s *scanner) points(chunk engine.Chunk) error {
+func (s *scanner) points(chunk engine.DataChunk) error {
 	of, gens, since, rows, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4), chunk.Float64s(5)
 	for from, to := 0, 0; from < len(of); from = to {
-		p := Pack{Of: of[from], Gen: gens[from], Since: since[from], Row: rows[from]}
+		p := Chunk{Of: of[from], Gen: gens[from], Since: since[from], Row: rows[from]}
 		for to++; to < len(of) && of[to] == p.Of && gens[to] == p.Gen && since[to] == p.Since && rows[to] == rows[to-1]+1 && times[to] >= times[to-1]; {
 			to++
 		}
-		for h, data := range s.encoder.Packs(times[from:to], values[from:to]) {
+		for h, data := range s.encoder.Chunks(times[from:to], values[from:to]) {
 			if err := s.pass(p, data); err != nil {
 				return err
 			}

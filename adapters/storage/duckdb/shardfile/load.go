@@ -21,7 +21,7 @@ func LoadSeries(ctx context.Context, c *engine.Conn, database string, state Stat
 	var ids []catalog.SeriesID
 	var keys []string
 	var metrics []int64
-	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+database+".series ORDER BY id", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+database+".series ORDER BY id", nil, func(chunk engine.DataChunk) error {
 		ids, keys = ids[:0], keys[:0]
 		for row, id := range chunk.Int64s(0) {
 			ids, keys = append(ids, catalog.SeriesID(id)), append(keys, chunk.Text(2, row))
@@ -50,7 +50,7 @@ func LoadSeries(ctx context.Context, c *engine.Conn, database string, state Stat
 }
 
 func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
-	err := c.Query(ctx, "SELECT id, name FROM "+database+".metrics ORDER BY id", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT id, name FROM "+database+".metrics ORDER BY id", nil, func(chunk engine.DataChunk) error {
 		var ids []catalog.MetricID
 		var names []metric.Metric
 		for row, id := range chunk.Int64s(0) {
@@ -74,7 +74,7 @@ func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *me
 // LoadNewest restores the newest sample of every series. Each flush has written one for each of its series.
 func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
 	series := table.Series()
-	err := c.Query(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil, func(chunk engine.DataChunk) error {
 		ids, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Float64s(2)
 		for row, id := range ids {
 			if id < 0 || id > math.MaxUint32 || !series.Has(catalog.SeriesID(id)) {

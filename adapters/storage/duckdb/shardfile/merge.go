@@ -37,7 +37,7 @@ func (e *eraser) mergeAll(merges [][]Run, expired []Expiry) error {
 	}
 	lastRows := map[Form]int64{}
 	for _, f := range formsOf(slices.Concat(merges...)) {
-		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.database), nil, func(chunk engine.Chunk) error {
+		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.database), nil, func(chunk engine.DataChunk) error {
 			lastRows[f] = chunk.Int64s(0)[0]
 			return nil
 		})

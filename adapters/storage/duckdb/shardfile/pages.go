@@ -30,7 +30,7 @@ type PageRows struct {
 }
 
 // Add adds the next rows.
-func (p *PageRows) Add(chunk engine.Chunk) error {
+func (p *PageRows) Add(chunk engine.DataChunk) error {
 	p.size = int(chunk.Int64s(0)[0])
 	if p.data == nil {
 		p.data = make([]byte, 0, p.size+pageRowBytes)
@@ -55,7 +55,7 @@ func (p *PageRows) Page() ([]byte, error) {
 // ListPages returns the numbers of the pages that a file has, ascending.
 func ListPages(ctx context.Context, c *engine.Conn, database string) ([]int64, error) {
 	var numbers []int64
-	err := c.Query(ctx, "SELECT number FROM "+database+".pages ORDER BY number", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT number FROM "+database+".pages ORDER BY number", nil, func(chunk engine.DataChunk) error {
 		numbers = append(numbers, chunk.Int64s(0)...)
 		return nil
 	})

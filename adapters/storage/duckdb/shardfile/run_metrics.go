@@ -28,7 +28,7 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 		of[r.key()] = r
 	}
 	text := "SELECT gen, since, metric_id FROM " + database + ".packs WHERE gen >= $1 AND gen <= $2"
-	err := c.Stream(ctx, text, []any{missing[len(missing)-1].Gen, missing[0].Gen}, func(chunk engine.Chunk) error {
+	err := c.Stream(ctx, text, []any{missing[len(missing)-1].Gen, missing[0].Gen}, func(chunk engine.DataChunk) error {
 		gens, since, metrics := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range gens {
 			if r := of[runKey{gen, since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {

@@ -32,7 +32,7 @@ type Run struct {
 // Rollups says by what a run's samples are rolled up. Where minutes are, hours are, too.
 type Rollups struct{ Hours, Minutes bool }
 
-// The numbers of Rollups in the table of runs. Only runs AsPacks have rolledUpNot, and they add formStep.
+// The numbers of Rollups in the table of runs. Only runs AsChunks have rolledUpNot, and they add formStep.
 const (
 	rolledUpHours = iota
 	rolledUpMinutes
@@ -123,7 +123,7 @@ func FloorTo(at, width int64) int64 {
 func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, error) {
 	var runs []Run
 	text := "SELECT gen, day, days, rows, min_ts, max_ts, minutes FROM " + database + ".runs"
-	err := c.Query(ctx, text, nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, text, nil, func(chunk engine.DataChunk) error {
 		for row := range chunk.Rows() {
 			form, rolled := Form(chunk.Int64s(6)[row]/formStep), chunk.Int64s(6)[row]%formStep
 			runs = append(runs, Run{

@@ -28,14 +28,14 @@ const (
 	formatWithoutPages Format = 3
 	// FormatPlain is what the members of a cluster of any format level read.
 	FormatPlain Format = 4
-	// FormatPacks has runs AsPacks, which may lack hours. Files get it once all members read it. No release wrote format 5.
-	FormatPacks Format = 6
+	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote format 5.
+	FormatChunks Format = 6
 )
 
 // form returns the form in which new runs are written.
 func (f Format) form() Form {
-	if f >= FormatPacks {
-		return AsPacks
+	if f >= FormatChunks {
+		return AsChunks
 	}
 	return AsPoints
 }
@@ -140,9 +140,9 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 	switch {
 	case err != nil:
 		return 0, err
-	case format != formatWithoutPages && format != FormatPlain && format != FormatPacks:
+	case format != formatWithoutPages && format != FormatPlain && format != FormatChunks:
 		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d, %d and %d; use the version that wrote it",
-			id, format, formatWithoutPages, FormatPlain, FormatPacks)
+			id, format, formatWithoutPages, FormatPlain, FormatChunks)
 	case of != cluster || number != int64(id):
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
 			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster", id, number, of)
@@ -153,7 +153,7 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 // identity returns the format of a file, and whose it is.
 func identity(ctx context.Context, c *engine.Conn, database string) (format Format, cluster string, id int64, err error) {
 	rows := 0
-	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+database+".meta", nil, func(chunk engine.Chunk) error {
+	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+database+".meta", nil, func(chunk engine.DataChunk) error {
 		rows += chunk.Rows()
 		format, cluster, id = Format(chunk.Int64s(0)[0]), chunk.Text(1, 0), chunk.Int64s(2)[0]
 		return nil
@@ -214,7 +214,7 @@ func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Form
 }
 
 // addedIn has the formats that have added tables.
-var addedIn = map[string]Format{"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatPacks}
+var addedIn = map[string]Format{"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks}
 
 // hasTable reports whether files of a format have a table.
 func hasTable(format Format, table string) bool {
@@ -235,7 +235,7 @@ func writeState(ctx context.Context, c *engine.Conn, database string, r State) e
 // ReadState returns the state record of the last flush.
 func ReadState(ctx context.Context, c *engine.Conn, database string) (State, error) {
 	var records []string
-	err := c.Query(ctx, "SELECT record FROM "+database+".state", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT record FROM "+database+".state", nil, func(chunk engine.DataChunk) error {
 		for row := range chunk.Rows() {
 			records = append(records, chunk.Text(0, row))
 		}
@@ -259,7 +259,7 @@ func countRows(ctx context.Context, c *engine.Conn, database string) (rowCounts,
 		name string
 		rows *int
 	}{{"series", &n.series}, {"metrics", &n.metrics}, {"newest", &n.newest}} {
-		err := c.Query(ctx, "SELECT count(*) FROM "+database+"."+t.name, nil, func(chunk engine.Chunk) error {
+		err := c.Query(ctx, "SELECT count(*) FROM "+database+"."+t.name, nil, func(chunk engine.DataChunk) error {
 			*t.rows = int(chunk.Int64s(0)[0])
 			return nil
 		})

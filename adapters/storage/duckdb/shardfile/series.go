@@ -68,7 +68,7 @@ func addMetrics(ctx context.Context, c *engine.Conn, database string, list catal
 // samples are deleted or expired already.
 func removeSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List) error {
 	var gone []int64
-	err := c.Query(ctx, "SELECT id FROM "+database+".series", nil, func(chunk engine.Chunk) error {
+	err := c.Query(ctx, "SELECT id FROM "+database+".series", nil, func(chunk engine.DataChunk) error {
 		for _, id := range chunk.Int64s(0) {
 			if !list.Has(catalog.SeriesID(id)) {
 				gone = append(gone, id)

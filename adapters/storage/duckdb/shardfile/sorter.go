@@ -12,26 +12,26 @@ import (
 type Sorter struct {
 	unpacked chunk.Samples
 	waiting  chunk.Samples // in order; the next pack may have earlier ones
-	origins  []*Pack       // of waiting
+	origins  []*Chunk      // of waiting
 }
 
 // Each calls use with the samples of packs, piece by piece: by time, ties in log order. A piece is not empty, and valid until
 // use returns. It sorts packs.
-func (s *Sorter) Each(packs []Pack, use func(chunk.Samples) error) error {
-	SortPacks(packs)
+func (s *Sorter) Each(chunks []Chunk, use func(chunk.Samples) error) error {
+	SortChunks(chunks)
 	s.waiting.Reset()
 	s.origins = s.origins[:0]
-	for i := range packs {
-		p, last := &packs[i], i == len(packs)-1
+	for i := range chunks {
+		p, last := &chunks[i], i == len(chunks)-1
 		ready, err := p.Samples(&s.unpacked)
 		if err != nil {
 			return err
 		}
-		if len(s.origins) > 0 || !last && packs[i+1].From <= p.To { // Packs overlap only if samples came late.
+		if len(s.origins) > 0 || !last && chunks[i+1].From <= p.To { // Packs overlap only if samples came late.
 			s.insert(ready, p)
 			n := s.waiting.Len()
 			if !last {
-				n, _ = slices.BinarySearch(s.waiting.Times, packs[i+1].From)
+				n, _ = slices.BinarySearch(s.waiting.Times, chunks[i+1].From)
 			}
 			ready, s.waiting, s.origins = s.waiting.Slice(0, n), s.waiting.Slice(n, s.waiting.Len()), s.origins[n:]
 		}
@@ -46,32 +46,32 @@ func (s *Sorter) Each(packs []Pack, use func(chunk.Samples) error) error {
 }
 
 // Append appends to samples those of packs, as Each orders them. It may leave out samples that lie between windows.
-func (s *Sorter) Append(samples *chunk.Samples, packs []Pack, windows rawdata.Windows) error {
-	SortPacks(packs)
-	for len(packs) > 0 {
-		n, end := 1, packs[0].To
-		for ; n < len(packs) && packs[n].From <= end; n++ {
-			end = max(end, packs[n].To)
+func (s *Sorter) Append(samples *chunk.Samples, chunks []Chunk, windows rawdata.Windows) error {
+	SortChunks(chunks)
+	for len(chunks) > 0 {
+		n, end := 1, chunks[0].To
+		for ; n < len(chunks) && chunks[n].From <= end; n++ {
+			end = max(end, chunks[n].To)
 		}
 		var err error
 		if n == 1 {
-			err = packs[0].appendTo(samples, windows)
+			err = chunks[0].appendTo(samples, windows)
 		} else {
-			err = s.Each(packs[:n], func(some chunk.Samples) error { samples.Append(some); return nil })
+			err = s.Each(chunks[:n], func(some chunk.Samples) error { samples.Append(some); return nil })
 		}
 		if err != nil {
 			return err
 		}
-		packs = packs[n:]
+		chunks = chunks[n:]
 	}
 	return nil
 }
 
-// SortPacks sorts by first time, ties in log order.
-func SortPacks(packs []Pack) {
-	for i := 1; i < len(packs); i++ {
-		if packs[i].From <= packs[i-1].From { // mostly they are in order, and comparing copies of them takes long
-			slices.SortFunc(packs, func(a, b Pack) int {
+// SortChunks sorts by first time, ties in log order.
+func SortChunks(chunks []Chunk) {
+	for i := 1; i < len(chunks); i++ {
+		if chunks[i].From <= chunks[i-1].From { // mostly they are in order, and comparing copies of them takes long
+			slices.SortFunc(chunks, func(a, b Chunk) int {
 				if a.From != b.From {
 					return cmp.Compare(a.From, b.From)
 				}
@@ -83,7 +83,7 @@ func SortPacks(packs []Pack) {
 }
 
 // insert merges the samples of a pack into those that wait, from the end.
-func (s *Sorter) insert(more chunk.Samples, of *Pack) {
+func (s *Sorter) insert(more chunk.Samples, of *Chunk) {
 	old := s.waiting.Len() - 1
 	s.waiting.Append(more)
 	times, values := s.waiting.Times, s.waiting.Values

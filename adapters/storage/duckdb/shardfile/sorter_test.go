@@ -16,7 +16,7 @@ func TestSorterIsAStableSort(t *testing.T) {
 	var sorter Sorter
 	rapid.Check(t, func(t *rapid.T) {
 		in := Span{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
-		var packs []Pack
+		var chunks []Chunk
 		var want, got []memtable.Point
 		for n := range rapid.Int64Range(0, 8).Draw(t, "packs") {
 			var s chunk.Samples
@@ -27,14 +27,14 @@ func TestSorterIsAStableSort(t *testing.T) {
 					want = append(want, memtable.Point{At: at, Value: s.Values[i]})
 				}
 			}
-			for h, data := range new(chunk.Encoder).Packs(s.Times, s.Values) {
+			for h, data := range new(chunk.Encoder).Chunks(s.Times, s.Values) {
 				if span, some := in.Intersect(Span{From: h.First, To: h.Last}); some {
-					packs = append(packs, Pack{Gen: n / 3, Row: n % 3, Span: span, Data: data})
+					chunks = append(chunks, Chunk{Gen: n / 3, Row: n % 3, Span: span, Data: data})
 				}
 			}
 		}
 		slices.SortStableFunc(want, func(a, b memtable.Point) int { return cmp.Compare(a.At, b.At) })
-		err := sorter.Each(rapid.Permutation(packs).Draw(t, "order"), func(s chunk.Samples) error {
+		err := sorter.Each(rapid.Permutation(chunks).Draw(t, "order"), func(s chunk.Samples) error {
 			for i, at := range s.Times {
 				got = append(got, memtable.Point{At: at, Value: s.Values[i]})
 			}

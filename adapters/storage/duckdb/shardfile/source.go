@@ -38,7 +38,7 @@ type Source struct {
 	Where string
 	Args  []any
 	// Stream runs a statement, as engine.Conn.Stream does.
-	Stream func(ctx context.Context, text string, args []any, use func(engine.Chunk) error) error
+	Stream func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error
 }
 
 // RunsIn returns those of runs that may have samples in s, up to a generation.
@@ -67,7 +67,7 @@ func (s Source) from(f Form) (text string, some bool) {
 }
 
 // Each calls use with every pack, in any order. A pack is valid until use returns, which must run no statement.
-func (s Source) Each(ctx context.Context, use func(*Pack) error) error {
+func (s Source) Each(ctx context.Context, use func(*Chunk) error) error {
 	wanted := make(map[runKey]bool, len(s.Runs))
 	for _, r := range s.Runs {
 		wanted[r.key()] = true
@@ -77,7 +77,7 @@ func (s Source) Each(ctx context.Context, use func(*Pack) error) error {
 		if !some {
 			continue
 		}
-		err := s.Stream(ctx, "SELECT "+placeSQL+", "+f.Columns()+from, s.Args, f.Scanner(func(p *Pack) error {
+		err := s.Stream(ctx, "SELECT "+placeSQL+", "+f.Columns()+from, s.Args, f.Scanner(func(p *Chunk) error {
 			if !wanted[p.run()] {
 				return nil
 			}
@@ -112,7 +112,7 @@ func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err er
 	var first, last Place
 	samples := int64(0)
 	text := "SELECT * FROM (" + strings.Join(members, " UNION ALL ") + ") ORDER BY place"
-	err = s.Stream(ctx, text, s.Args, func(chunk engine.Chunk) error {
+	err = s.Stream(ctx, text, s.Args, func(chunk engine.DataChunk) error {
 		counts := chunk.Int64s(1)
 		for row, place := range chunk.Int64s(0) {
 			if series == 0 || place != last {
@@ -151,9 +151,9 @@ func (s Source) between(first, last Place, samples int64) (parts []Source) {
 }
 
 // Series reads all packs, and returns those of each series, ascending by place.
-func (s Source) Series(ctx context.Context) (series [][]Pack, err error) {
-	var all []Pack
-	err = s.Each(ctx, func(p *Pack) error {
+func (s Source) Series(ctx context.Context) (series [][]Chunk, err error) {
+	var all []Chunk
+	err = s.Each(ctx, func(p *Chunk) error {
 		p.Data = slices.Clone(p.Data)
 		all = append(all, *p)
 		return nil
@@ -161,8 +161,8 @@ func (s Source) Series(ctx context.Context) (series [][]Pack, err error) {
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b Pack) int { return cmp.Compare(a.Of, b.Of) })
-	return neighbours(all, func(p *Pack) int64 { return p.Of }), nil
+	slices.SortFunc(all, func(a, b Chunk) int { return cmp.Compare(a.Of, b.Of) })
+	return neighbours(all, func(p *Chunk) int64 { return p.Of }), nil
 }
 
 // InOrder reads all packs, and then calls use with their samples by series, as Sorter.Each does.
@@ -176,13 +176,13 @@ func (s Source) InOrder(ctx context.Context, use func(Place, chunk.Samples) erro
 }
 
 // neighbours divides packs where their key changes.
-func neighbours[K comparable](packs []Pack, key func(*Pack) K) (groups [][]Pack) {
-	for len(packs) > 0 {
+func neighbours[K comparable](chunks []Chunk, key func(*Chunk) K) (groups [][]Chunk) {
+	for len(chunks) > 0 {
 		n := 1
-		for n < len(packs) && key(&packs[n]) == key(&packs[0]) {
+		for n < len(chunks) && key(&chunks[n]) == key(&chunks[0]) {
 			n++
 		}
-		groups, packs = append(groups, packs[:n]), packs[n:]
+		groups, chunks = append(groups, chunks[:n]), chunks[n:]
 	}
 	return groups
 }
@@ -197,7 +197,7 @@ type Newest struct {
 func (s Source) Newest(ctx context.Context, spans []Span) (map[catalog.SeriesID]Newest, error) {
 	found := map[catalog.SeriesID]Newest{}
 	var scratch chunk.Samples
-	return found, s.Each(ctx, func(p *Pack) error {
+	return found, s.Each(ctx, func(p *Chunk) error {
 		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !overlaps(spans, p.Span) {
 			return nil
 		}
@@ -208,7 +208,7 @@ func (s Source) Newest(ctx context.Context, spans []Span) (map[catalog.SeriesID]
 				continue
 			}
 			n := Newest{memtable.Point{At: in.Times[in.Len()-1], Value: in.Values[in.Len()-1]}, p.Gen, p.Row}
-			if old, has := found[SeriesAt(p.Of)]; !has || cmp.Or(cmp.Compare(n.At, old.At), compareLog(p, &Pack{Gen: old.gen, Row: old.row})) > 0 {
+			if old, has := found[SeriesAt(p.Of)]; !has || cmp.Or(cmp.Compare(n.At, old.At), compareLog(p, &Chunk{Gen: old.gen, Row: old.row})) > 0 {
 				found[SeriesAt(p.Of)] = n
 			}
 		}

@@ -96,14 +96,14 @@ func (q *Queries) SamplesPage(ctx context.Context, req inbound.PageRequest) (pag
 	return q.Queries.SamplesPage(ctx, req)
 }
 
-// Sweep implements inbound.Queries.
-func (q *Queries) Sweep(ctx context.Context, req inbound.SweepRequest) (result rangefunc.Result, err error) {
+// Pushdown implements inbound.Queries.
+func (q *Queries) Pushdown(ctx context.Context, req inbound.PushdownRequest) (result rangefunc.Result, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Query, err = req.Query.OfPart(part); err != nil {
 			return nil, err
 		}
 	}
-	return q.Queries.Sweep(ctx, req)
+	return q.Queries.Pushdown(ctx, req)
 }
 
 // ListSeries implements inbound.Queries. It refuses rankings, which count all series.
