@@ -16,7 +16,7 @@ import (
 	time "time"
 
 	aggregate "github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	notification "github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	rule "github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
@@ -1120,6 +1120,45 @@ func (c *MockNodeProposeMetaCall) DoAndReturn(f func(context.Context, []byte) ([
 	return c
 }
 
+// Pushdown mocks base method.
+func (m *MockNode) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Pushdown", ctx, read, q)
+	ret0, _ := ret[0].(rangefunc.Result)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockNodeMockRecorder) Pushdown(ctx, read, q any) *MockNodePushdownCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Pushdown", reflect.TypeOf((*MockNode)(nil).Pushdown), ctx, read, q)
+	return &MockNodePushdownCall{Call: call}
+}
+
+// MockNodePushdownCall wrap *gomock.Call
+type MockNodePushdownCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodePushdownCall) Return(arg0 rangefunc.Result, arg1 error) *MockNodePushdownCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodePushdownCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodePushdownCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodePushdownCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodePushdownCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Queries mocks base method.
 func (m *MockNode) Queries(ctx context.Context) (running.Report, error) {
 	m.ctrl.T.Helper()
@@ -1350,45 +1389,6 @@ func (c *MockNodeShardsCall) Do(f func(context.Context) ([]outbound.ShardStatus,
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockNodeShardsCall) DoAndReturn(f func(context.Context) ([]outbound.ShardStatus, error)) *MockNodeShardsCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// Pushdown mocks base method.
-func (m *MockNode) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
-	ret0, _ := ret[0].(rangefunc.Result)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
-}
-
-// Pushdown indicates an expected call of Pushdown.
-func (mr *MockNodeMockRecorder) Pushdown(ctx, read, q any) *MockNodeSweepCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockNode)(nil).Pushdown), ctx, read, q)
-	return &MockNodeSweepCall{Call: call}
-}
-
-// MockNodeSweepCall wrap *gomock.Call
-type MockNodeSweepCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockNodeSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockNodeSweepCall {
-	c.Call = c.Call.Return(arg0, arg1)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockNodeSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodeSweepCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockNodeSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -1715,37 +1715,37 @@ func (c *MockRecruiterIntroduceCall) DoAndReturn(f func(context.Context, string)
 // Reject mocks base method.
 func (m *MockRecruiter) Reject(ctx context.Context, address, reason string) error {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Refuse", ctx, address, reason)
+	ret := m.ctrl.Call(m, "Reject", ctx, address, reason)
 	ret0, _ := ret[0].(error)
 	return ret0
 }
 
 // Reject indicates an expected call of Reject.
-func (mr *MockRecruiterMockRecorder) Reject(ctx, address, reason any) *MockRecruiterRefuseCall {
+func (mr *MockRecruiterMockRecorder) Reject(ctx, address, reason any) *MockRecruiterRejectCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Refuse", reflect.TypeOf((*MockRecruiter)(nil).Reject), ctx, address, reason)
-	return &MockRecruiterRefuseCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Reject", reflect.TypeOf((*MockRecruiter)(nil).Reject), ctx, address, reason)
+	return &MockRecruiterRejectCall{Call: call}
 }
 
-// MockRecruiterRefuseCall wrap *gomock.Call
-type MockRecruiterRefuseCall struct {
+// MockRecruiterRejectCall wrap *gomock.Call
+type MockRecruiterRejectCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockRecruiterRefuseCall) Return(arg0 error) *MockRecruiterRefuseCall {
+func (c *MockRecruiterRejectCall) Return(arg0 error) *MockRecruiterRejectCall {
 	c.Call = c.Call.Return(arg0)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockRecruiterRefuseCall) Do(f func(context.Context, string, string) error) *MockRecruiterRefuseCall {
+func (c *MockRecruiterRejectCall) Do(f func(context.Context, string, string) error) *MockRecruiterRejectCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockRecruiterRefuseCall) DoAndReturn(f func(context.Context, string, string) error) *MockRecruiterRefuseCall {
+func (c *MockRecruiterRejectCall) DoAndReturn(f func(context.Context, string, string) error) *MockRecruiterRejectCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -2725,6 +2725,45 @@ func (c *MockShardQuerierPartialsCall) DoAndReturn(f func(context.Context, consi
 	return c
 }
 
+// Pushdown mocks base method.
+func (m *MockShardQuerier) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Pushdown", ctx, read, q)
+	ret0, _ := ret[0].(rangefunc.Result)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockShardQuerierMockRecorder) Pushdown(ctx, read, q any) *MockShardQuerierPushdownCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Pushdown", reflect.TypeOf((*MockShardQuerier)(nil).Pushdown), ctx, read, q)
+	return &MockShardQuerierPushdownCall{Call: call}
+}
+
+// MockShardQuerierPushdownCall wrap *gomock.Call
+type MockShardQuerierPushdownCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardQuerierPushdownCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardQuerierPushdownCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardQuerierPushdownCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierPushdownCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardQuerierPushdownCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierPushdownCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Samples mocks base method.
 func (m *MockShardQuerier) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
 	m.ctrl.T.Helper()
@@ -2760,45 +2799,6 @@ func (c *MockShardQuerierSamplesCall) Do(f func(context.Context, consistency.Rea
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardQuerierSamplesCall) DoAndReturn(f func(context.Context, consistency.Read, rawdata.Query) (rawdata.Result, error)) *MockShardQuerierSamplesCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// Pushdown mocks base method.
-func (m *MockShardQuerier) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Sweep", ctx, read, q)
-	ret0, _ := ret[0].(rangefunc.Result)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
-}
-
-// Pushdown indicates an expected call of Pushdown.
-func (mr *MockShardQuerierMockRecorder) Pushdown(ctx, read, q any) *MockShardQuerierSweepCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardQuerier)(nil).Pushdown), ctx, read, q)
-	return &MockShardQuerierSweepCall{Call: call}
-}
-
-// MockShardQuerierSweepCall wrap *gomock.Call
-type MockShardQuerierSweepCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockShardQuerierSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardQuerierSweepCall {
-	c.Call = c.Call.Return(arg0, arg1)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockShardQuerierSweepCall) Do(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierSweepCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardQuerierSweepCall) DoAndReturn(f func(context.Context, consistency.Read, rangefunc.Query) (rangefunc.Result, error)) *MockShardQuerierSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -2984,6 +2984,45 @@ func (c *MockShardReaderPinContentCall) DoAndReturn(f func(shard.ID) (func(conte
 	return c
 }
 
+// Pushdown mocks base method.
+func (m *MockShardReader) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Pushdown", ctx, shards, q)
+	ret0, _ := ret[0].(rangefunc.Result)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Pushdown indicates an expected call of Pushdown.
+func (mr *MockShardReaderMockRecorder) Pushdown(ctx, shards, q any) *MockShardReaderPushdownCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Pushdown", reflect.TypeOf((*MockShardReader)(nil).Pushdown), ctx, shards, q)
+	return &MockShardReaderPushdownCall{Call: call}
+}
+
+// MockShardReaderPushdownCall wrap *gomock.Call
+type MockShardReaderPushdownCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardReaderPushdownCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardReaderPushdownCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardReaderPushdownCall) Do(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderPushdownCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardReaderPushdownCall) DoAndReturn(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderPushdownCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // ReadSamples mocks base method.
 func (m *MockShardReader) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 	m.ctrl.T.Helper()
@@ -3019,45 +3058,6 @@ func (c *MockShardReaderReadSamplesCall) Do(f func(context.Context, []shard.ID, 
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardReaderReadSamplesCall) DoAndReturn(f func(context.Context, []shard.ID, rawdata.Query) (rawdata.Result, error)) *MockShardReaderReadSamplesCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// Pushdown mocks base method.
-func (m *MockShardReader) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Sweep", ctx, shards, q)
-	ret0, _ := ret[0].(rangefunc.Result)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
-}
-
-// Pushdown indicates an expected call of Pushdown.
-func (mr *MockShardReaderMockRecorder) Pushdown(ctx, shards, q any) *MockShardReaderSweepCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sweep", reflect.TypeOf((*MockShardReader)(nil).Pushdown), ctx, shards, q)
-	return &MockShardReaderSweepCall{Call: call}
-}
-
-// MockShardReaderSweepCall wrap *gomock.Call
-type MockShardReaderSweepCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockShardReaderSweepCall) Return(arg0 rangefunc.Result, arg1 error) *MockShardReaderSweepCall {
-	c.Call = c.Call.Return(arg0, arg1)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockShardReaderSweepCall) Do(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderSweepCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardReaderSweepCall) DoAndReturn(f func(context.Context, []shard.ID, rangefunc.Query) (rangefunc.Result, error)) *MockShardReaderSweepCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -3413,8 +3413,8 @@ type MockShardWriterNumberSeriesCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardWriterNumberSeriesCall) Return(era uint32) *MockShardWriterNumberSeriesCall {
-	c.Call = c.Call.Return(era)
+func (c *MockShardWriterNumberSeriesCall) Return(epoch uint32) *MockShardWriterNumberSeriesCall {
+	c.Call = c.Call.Return(epoch)
 	return c
 }
 
@@ -3510,37 +3510,37 @@ func (c *MockShardWriterRetainCall) DoAndReturn(f func(context.Context, shard.ID
 // SeriesEpoch mocks base method.
 func (m *MockShardWriter) SeriesEpoch(id shard.ID) uint32 {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "SeriesEra", id)
+	ret := m.ctrl.Call(m, "SeriesEpoch", id)
 	ret0, _ := ret[0].(uint32)
 	return ret0
 }
 
 // SeriesEpoch indicates an expected call of SeriesEpoch.
-func (mr *MockShardWriterMockRecorder) SeriesEpoch(id any) *MockShardWriterSeriesEraCall {
+func (mr *MockShardWriterMockRecorder) SeriesEpoch(id any) *MockShardWriterSeriesEpochCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SeriesEra", reflect.TypeOf((*MockShardWriter)(nil).SeriesEpoch), id)
-	return &MockShardWriterSeriesEraCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SeriesEpoch", reflect.TypeOf((*MockShardWriter)(nil).SeriesEpoch), id)
+	return &MockShardWriterSeriesEpochCall{Call: call}
 }
 
-// MockShardWriterSeriesEraCall wrap *gomock.Call
-type MockShardWriterSeriesEraCall struct {
+// MockShardWriterSeriesEpochCall wrap *gomock.Call
+type MockShardWriterSeriesEpochCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardWriterSeriesEraCall) Return(arg0 uint32) *MockShardWriterSeriesEraCall {
+func (c *MockShardWriterSeriesEpochCall) Return(arg0 uint32) *MockShardWriterSeriesEpochCall {
 	c.Call = c.Call.Return(arg0)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardWriterSeriesEraCall) Do(f func(shard.ID) uint32) *MockShardWriterSeriesEraCall {
+func (c *MockShardWriterSeriesEpochCall) Do(f func(shard.ID) uint32) *MockShardWriterSeriesEpochCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardWriterSeriesEraCall) DoAndReturn(f func(shard.ID) uint32) *MockShardWriterSeriesEraCall {
+func (c *MockShardWriterSeriesEpochCall) DoAndReturn(f func(shard.ID) uint32) *MockShardWriterSeriesEpochCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
