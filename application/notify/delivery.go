@@ -181,7 +181,7 @@ func (n *Notifier) post(ctx context.Context, i *item, one notification.Notificat
 	err := n.c.Webhook.Post(ctx, one)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i.doubted = (notification.Notification{}); err != nil && passes(err) {
+	if i.doubted = (notification.Notification{}); fault.IsTransient(err) {
 		i.doubted = one
 	}
 	if i.failure = err; err == nil {
@@ -190,7 +190,7 @@ func (n *Notifier) post(ctx context.Context, i *item, one notification.Notificat
 	}
 	n.c.Report("send a notice of an alert to the webhook", err)
 	after := fault.From(err).RetryAfter()
-	if !passes(err) {
+	if !fault.IsTransient(err) {
 		after = retryMost // somebody has to mend the webhook or its configuration, and then expects the notice
 	}
 	return !i.fail(n.c.Clock.Monotonic(), after)
@@ -203,7 +203,7 @@ func (n *Notifier) note(ctx context.Context, j job, p notification.Progress) boo
 		if err != nil {
 			n.c.Report("note how far the notices of an alert have come", err)
 		}
-		if err == nil || !passes(err) { // people must learn of alerts also if no new series can be stored
+		if !fault.IsTransient(err) { // people must learn of alerts also if no new series can be stored
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			j.alert.entry, j.alert.stored = written, n.c.Clock.Monotonic()
@@ -214,15 +214,5 @@ func (n *Notifier) note(ctx context.Context, j job, p notification.Progress) boo
 			return false
 		case <-n.c.Timer.After(retryLeast):
 		}
-	}
-}
-
-// passes reports whether what failed may succeed later.
-func passes(err error) bool {
-	switch fault.KindOf(err) {
-	case fault.Unavailable, fault.Timeout, fault.Exhausted, fault.Canceled:
-		return true
-	default:
-		return false
 	}
 }

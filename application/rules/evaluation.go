@@ -160,7 +160,7 @@ func (v *evaluation) ask(ctx context.Context, i int, holder *holder) outcome {
 		o.err = v.alert(own, i, holder, &o)
 	}
 	o.took = v.config.Clock.Monotonic() - began
-	o.known = !passes(o.err) || isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
+	o.known = !isRetryable(o.err) || isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
 	return o
 }
 
@@ -223,17 +223,10 @@ func (v *evaluation) bridge(ctx context.Context, i int, found, held rule.Alerts)
 	return blind, nil
 }
 
-// passes reports whether an evaluation with this error may work the next time.
-func passes(err error) bool {
-	if err == nil {
-		return false
-	}
-	switch outbound.FaultOf(err).Kind() {
-	case fault.Unavailable, fault.Exhausted, fault.Timeout, fault.Canceled, fault.DiskFull:
-		return true
-	default:
-		return false
-	}
+// isRetryable reports whether an evaluation that failed with err must be repeated. That includes a full disk: the
+// results are stored once there is space again, and notifications do not wait for them.
+func isRetryable(err error) bool {
+	return fault.IsTransient(err) || fault.KindOf(err) == fault.DiskFull
 }
 
 // isHeavy reports whether an error may be the rule's fault, or that of much other work.

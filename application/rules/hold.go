@@ -53,7 +53,7 @@ func (h *holder) held(
 	held, next := rule.Alerts{}, time.Time{}
 	for _, in := range h.inputs(r) {
 		sources, err := h.sourcesOf(ctx, in)
-		if passes(err) && !isHeavy(err) {
+		if isRetryable(err) && !isHeavy(err) {
 			return nil, time.Time{}, err
 		}
 		if err != nil { // A false alert is better than none.

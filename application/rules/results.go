@@ -20,7 +20,7 @@ func (v *evaluation) take(i int, o outcome) {
 	key := v.plan.keys[i]
 	v.after.alerts[key], v.after.series[key], v.after.blind[key] = o.alerts, seriesSet{}, o.blind
 	v.after.streak[key] = o.streak
-	if passes(o.err) {
+	if isRetryable(o.err) {
 		v.after.heavy[key] = true
 	}
 	v.rules[i] = rule.Status{Rule: v.plan.group.Rules[i], State: o.alerts.State(), LastEvaluation: v.after.last, Took: o.took, Alerts: o.alerts.Sorted()}

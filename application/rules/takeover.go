@@ -157,7 +157,7 @@ func (e *Evaluator) recorded(ctx context.Context, p *plan, i int, last time.Time
 	for _, r := range found {
 		set[r.Series.Key()] = r.Series.Attach(&inbound.SeriesMemo{})
 	}
-	if passes(err) && !isHeavy(err) {
+	if isRetryable(err) && !isHeavy(err) {
 		return nil, err
 	}
 	return set, nil
@@ -194,7 +194,7 @@ func (e *Evaluator) recall(ctx context.Context, p *plan, i int, alerts rule.Aler
 		for _, at := range times {
 			if _, asked := found[at]; !asked {
 				then, err := e.config.Engine.Alert(ctx, &p.group, &p.group.Rules[i], at)
-				if passes(err) && !isHeavy(err) {
+				if isRetryable(err) && !isHeavy(err) {
 					return err
 				}
 				found[at] = then

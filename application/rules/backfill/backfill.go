@@ -110,11 +110,11 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 			}
 		case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 			return r.reply(at), nil
-		case ctx.Err() != nil || fault.From(err).Code() == "query_ended":
+		case ctx.Err() != nil || outbound.FaultOf(err).Kind() == fault.Canceled || fault.From(err).Code() == "query_ended":
 			return inbound.PastReply{}, err
 		case isTooMuch(err) && length > step:
 			length = max(length/4, step)
-		case !passes(err):
+		case !fault.IsTransient(err) && !errors.Is(err, context.DeadlineExceeded):
 			return inbound.PastReply{}, err
 		default:
 			select {
@@ -141,16 +141,6 @@ func (r *run) reply(next metric.Timestamp) inbound.PastReply {
 func isTooMuch(err error) bool {
 	code := fault.From(err).Code()
 	return code == "too_many_samples" || code == "question_too_large" || fault.KindOf(err) == fault.Timeout || errors.Is(err, context.DeadlineExceeded)
-}
-
-// passes reports whether the same may work a little later.
-func passes(err error) bool {
-	switch fault.KindOf(err) {
-	case fault.Unavailable, fault.Exhausted, fault.Timeout:
-		return true
-	default:
-		return errors.Is(err, context.DeadlineExceeded)
-	}
 }
 
 // slice computes and stores what all rules would have recorded from at until before end.
