@@ -17,6 +17,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
@@ -100,7 +101,7 @@ func run(t *testing.T, input, command string, args ...string) {
 func scrapeMetrics(t *testing.T) string {
 	t.Helper()
 	environment := certified(t, certs.New(t, "localhost", time.Now().Add(365*24*time.Hour), nil))
-	environment["STORAGE"], environment["DATA_DIR"], environment["SHARDS"] = storageDuckDB, t.TempDir(), "1"
+	environment["STORAGE"], environment["DATA_DIR"], environment["SHARDS"] = config.StorageDuckDB, t.TempDir(), "1"
 	environment["BACKUP_DIR"], environment["SERIES_PER_METRIC_MAX"] = t.TempDir(), "1"
 	c, err := load(environment, map[string]string{"PORT": "0"})
 	if err != nil {
@@ -108,7 +109,7 @@ func scrapeMetrics(t *testing.T) string {
 	}
 	d := &disk{}
 	d.free.Store(1 << 40)
-	c.disk = d
+	c.Disk = d
 	book := newLogbook()
 	n, err := NewNode(t.Context(), c, zerolog.New(book))
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
@@ -26,7 +27,7 @@ func TestAuthorityOfACommand(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	ask := func(authority string) (string, error) {
-		to, err := serverOf(cli.Call{Flags: map[string]string{"SERVER": strings.Replace(server.URL, "127.0.0.1", "localhost", 1), "TOKEN": "t", "CA": authority}}, func(string) string { return "" })
+		to, err := config.ServerOf(cli.Call{Flags: map[string]string{"SERVER": strings.Replace(server.URL, "127.0.0.1", "localhost", 1), "TOKEN": "t", "CA": authority}}, func(string) string { return "" })
 		if err != nil {
 			return "", err
 		}

@@ -1,157 +1,45 @@
 package bootstrap
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"net"
-	"net/url"
-	"os"
 	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
-
-// serverVariable is the environment variable that names the server for commands.
-const serverVariable = "RAFTMETRICS_SERVER"
 
 // clientCommands returns all commands but serve and version.
 func clientCommands(getenv func(string) string, alerts []byte) []cli.Command {
-	list := commands.All(func(call cli.Call) (client.Server, error) { return serverOf(call, getenv) }, importDecoders(), alerts)
-	for _, c := range append(stoppedCommands(getenv), healthCommand(getenv)) {
+	list := commands.All(func(call cli.Call) (client.Server, error) { return config.ServerOf(call, getenv) }, importDecoders(), alerts)
+	for _, c := range append(offlineCommands(getenv), healthCommand(getenv)) {
 		c.Group = commands.Cluster
 		list = append(list, c)
 	}
 	return list
 }
 
-// installedConfig is where the package puts the configuration of this machine's node.
-const installedConfig = "/etc/raftmetrics/raftmetrics.conf"
-
-// commandConfig is LoadConfig for commands: without CONFIG_FILE it finds the installed configuration. Who is not root can't read
-// the token that it names, and goes on without it. Commands need no name of a node, such as in the shell that has started a cluster.
-func commandConfig(flags map[string]string, variables func(string) string) (Config, error) {
-	getenv := func(name string) string {
-		if name == "NODE_ID" {
-			return cmp.Or(variables(name), "command")
-		}
-		return variables(name)
-	}
-	_, err := os.Stat(installedConfig)
-	if err != nil || flags[configFile] != "" || getenv(configFile) != "" {
-		return LoadConfig(flags, getenv)
-	}
-	c, err := LoadConfig(flags, func(name string) string {
-		if name == configFile {
-			return installedConfig
-		}
-		return getenv(name)
-	})
-	if err != nil && os.Geteuid() != 0 {
-		return LoadConfig(flags, getenv)
-	}
-	return c, err
-}
-
 // healthCommand returns the command for the health checks of containers. It takes all options of the server, because it
 // finds the server by them.
 func healthCommand(getenv func(string) string) cli.Command {
-	shown := []string{configFile, "PORT", "BIND_ADDR", "AUTH_TOKEN"}
-	all := options()
+	shown := []string{config.FileOption, "PORT", "BIND_ADDR", "AUTH_TOKEN"}
+	all := config.Options()
 	for i := range all {
 		all[i].Hidden = !slices.Contains(shown, all[i].Name)
 	}
 	return cli.Command{
 		Name: "health", Short: "show the health of the server on this machine; exit code 0 unless it refuses requests", Options: all,
 		Run: func(ctx context.Context, call cli.Call) error {
-			c, err := commandConfig(call.Flags, getenv)
+			c, err := config.LoadForCommand(call.Flags, getenv)
 			if err != nil {
 				return err
 			}
-			server, err := c.local()
+			server, err := c.Local()
 			if err != nil {
 				return err
 			}
 			return client.Probe(ctx, server, call.Out)
 		},
 	}
-}
-
-// local returns the server that this configuration is for, as commands on this machine reach it.
-func (c Config) local() (client.Server, error) {
-	secure, err := c.probeTLS()
-	return client.Server{URL: c.localURL(), Token: c.localToken(access.Read.String()), TokenFor: c.localToken, TLS: secure}, err
-}
-
-// isLocal reports whether a URL names this machine.
-func (c Config) isLocal(address string) bool {
-	u, err := url.Parse(address)
-	if err != nil {
-		return false
-	}
-	advertised, _, _ := net.SplitHostPort(c.AdvertiseAddr)
-	return isLoopback(u.Hostname()) || u.Hostname() != "" && (u.Hostname() == c.BindAddr || u.Hostname() == advertised)
-}
-
-// serverOf returns the server that a command is to ask. Tokens in files are for the node on this machine, so no other server
-// gets one.
-func serverOf(call cli.Call, getenv func(string) string) (client.Server, error) {
-	server := client.Server{URL: call.Flags["SERVER"], Token: call.Flags["TOKEN"]}
-	if server.URL == "" {
-		server.URL = getenv(serverVariable)
-	}
-	if server.URL != "" && !strings.Contains(server.URL, "://") {
-		server.URL = "http://" + server.URL
-	}
-	authorities, err := authoritiesIn(call.Flags["CA"])
-	if err != nil {
-		return server, err
-	}
-	server.TLS = authorities
-	if server.URL != "" && server.Token != "" {
-		return server, nil
-	}
-	c, err := commandConfig(nil, getenv)
-	if err != nil {
-		return server, err
-	}
-	local, err := c.local()
-	if server.URL == "" {
-		server.URL = local.URL
-		if authorities == nil {
-			server.TLS = local.TLS
-		}
-	}
-	switch {
-	case server.Token != "":
-	case c.isLocal(server.URL):
-		server.Token, server.TokenFor = local.Token, local.TokenFor
-	case c.development:
-		server.Token = developmentToken // which is no secret
-	default:
-		server.Token = getenv("AUTH_TOKEN")
-	}
-	return server, err
-}
-
-// authoritiesIn returns a configuration that trusts the certificates in a file; nil without a file.
-func authoritiesIn(path string) (*tls.Config, error) {
-	if path == "" {
-		return nil, nil //nolint:nilnil // it is Go's default
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fault.Field("--ca", "can't be read: "+err.Error(), "a file with certificates in PEM")
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fault.Field("--ca", "has no certificate", "a file with certificates in PEM")
-	}
-	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
 }

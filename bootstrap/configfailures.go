@@ -22,8 +22,8 @@ func (m *member) ownFailures() (failures []target.Failure) {
 	if n.setup == nil {
 		return failures
 	}
-	if err := n.setupFiles.rejected.Load(); err != nil {
-		failures = append(failures, target.NewFailure(target.PartFile, "", "%v", *err))
+	if err := n.setupFiles.Err(); err != nil {
+		failures = append(failures, target.NewFailure(target.PartFile, "", "%v", err))
 	}
 	managers := m.monitoring.notifying.managers.Failures()
 	failures = slices.Concat(failures, managers, n.setup.Current().Failures, m.scraper.Failures())

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
 const (
@@ -26,7 +28,7 @@ const (
 func pauseOnFullDisk() { time.Sleep(diskFullPause) }
 
 // wholeMiB rounds down to whole MiB, for messages.
-func wholeMiB(bytes int64) byteSize { return byteSize(bytes >> 20 << 20) }
+func wholeMiB(bytes int64) config.ByteSize { return config.ByteSize(bytes >> 20 << 20) }
 
 // awaitDiskSpace returns when the disk has enough space to open the data, or with the cause when ctx ends.
 func (n *Node) awaitDiskSpace(ctx context.Context) error {
@@ -43,7 +45,7 @@ func (n *Node) awaitDiskSpace(ctx context.Context) error {
 			return nil
 		}
 		waits := fmt.Sprintf("waits for space on the disk of DATA_DIR: %v are free, %v are needed; free some space",
-			wholeMiB(free), byteSize(openFreeBytesMin))
+			wholeMiB(free), config.ByteSize(openFreeBytesMin))
 		n.health.Waits(func() string { return waits })
 		if now := n.clock.Monotonic(); logged < 0 || now-logged >= diskLogInterval {
 			logged = now

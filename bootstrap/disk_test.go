@@ -26,7 +26,7 @@ func runOn(t *testing.T, folder string, d *disk) (n *Node, log *logbook, stop fu
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.disk = d
+	c.Disk = d
 	log = newLogbook()
 	if n, err = NewNode(t.Context(), c, zerolog.New(log)); err != nil {
 		t.Fatal(err)

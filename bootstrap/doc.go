@@ -2,7 +2,7 @@
 //
 // Read it in this order:
 //
-//   - config.go: LoadConfig reads and checks the options of Config.
+//   - config.go: config.Load reads and checks the options of Config.
 //   - node.go: NewNode opens the data directory, binds the address and builds the servers.
 //   - member.go: once the node belongs to a cluster, newMember opens its data. wiring.go connects the use cases of
 //     package application with their adapters.

@@ -122,3 +122,11 @@ func (m *member) showLimits() {
 		}
 	})
 }
+
+// showFiles adds the gauge of files with problems.
+func (n *Node) showFiles() {
+	n.metrics.WatchEach(telemetry.FileProblems, func(show telemetry.Show) {
+		show(float64(len(n.reloader.RejectedFiles())), "refused")
+		show(float64(len(n.config.ExposedFiles())), "exposed")
+	})
+}

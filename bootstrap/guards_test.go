@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
@@ -88,9 +89,9 @@ func TestForwardedDevelopmentTokenIsAProblem(t *testing.T) {
 				t.Errorf("token %s with %s: the problem is %q, want one: %v", token, header, got, want)
 			}
 		}
-		f(developmentToken, "X-Other", false)
+		f(access.DevelopmentToken, "X-Other", false)
 		f("wrong", "X-Forwarded-For", false)
-		f(developmentToken, "X-Real-IP", true)
+		f(access.DevelopmentToken, "X-Real-IP", true)
 	})
 }
 
@@ -104,7 +105,7 @@ func TestAlertsAreStoredBeyondLimits(t *testing.T) {
 		}
 		d := &disk{}
 		d.free.Store(1 << 40)
-		c.disk = d
+		c.Disk = d
 		n, err := NewNode(t.Context(), c, zerolog.Nop())
 		if err != nil {
 			t.Fatal(err)

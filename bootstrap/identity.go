@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -41,7 +42,7 @@ func (n *Node) openIdentity() error {
 	if now, err := metric.TimestampOf(n.clock.Now()); err == nil {
 		n.retained = outbound.RetentionTime{At: now, Young: true}
 	}
-	if n.config.Storage == storageMemory {
+	if n.config.Storage == config.StorageMemory {
 		n.identity = &datadir.Memory{}
 		n.warnOfStored()
 		return nil
@@ -54,7 +55,7 @@ func (n *Node) openIdentity() error {
 	d.Rebuilt = func(record string) {
 		n.logger.Warn().Str("record", record).Msg("a record in DATA_DIR was corrupt or missing; it was rebuilt from its copy")
 	}
-	n.identity, n.directory, n.disk = d, d.Path(), n.config.disk
+	n.identity, n.directory, n.disk = d, d.Path(), n.config.Disk
 	if n.disk == nil {
 		n.disk = duckdb.FileSystem{Path: n.directory}
 	}
@@ -90,11 +91,11 @@ func (n *Node) identify() error {
 		return err
 	}
 	if member {
-		if err := n.config.matches(membership); err != nil {
+		if err := n.config.Matches(membership); err != nil {
 			return err
 		}
 	}
-	self, err := cluster.NewNode(id, n.config.role(), n.advertised(membership), cluster.Incarnation(identity.Incarnation))
+	self, err := cluster.NewNode(id, n.config.Role(), n.advertised(membership), cluster.Incarnation(identity.Incarnation))
 	if err != nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 // replicas have lost their votes. A single node starts with all replicas or not at all.
 func (m *member) startReplicas(ctx context.Context) error {
 	err := m.replicaSync.Reconcile(ctx)
-	if err != nil && m.node.config.role() != cluster.Embedded && !errors.Is(err, replicas.ErrLogUnreadable) {
+	if err != nil && m.node.config.Role() != cluster.Embedded && !errors.Is(err, replicas.ErrLogUnreadable) {
 		m.problem("start replicas", err)
 		return nil
 	}

@@ -17,14 +17,14 @@ import (
 // buildNewcomer builds the use case by which the node becomes a member of a cluster.
 func (n *Node) buildNewcomer() error {
 	c := n.config
-	shards, err := c.placement()
+	shards, err := c.Placement()
 	if err != nil {
 		return err
 	}
 	n.newcomer = join.NewNewcomer(join.NewcomerConfig{
 		Store: n.identity, Keyring: n.keyring, NewKey: link.NewClusterKey,
 		Plan:      cluster.Blueprint{Shards: shards, ReplicationFactor: c.ReplicationFactor},
-		Retention: c.retention, Hosts: c.hosts(), Storage: c.Storage,
+		Retention: c.RetentionPolicy, Hosts: c.Hosts(), Storage: c.Storage,
 		Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
 		Clock:   n.clock, Timer: n.clock, Entropy: system.Entropy{},
 		Waiting: func(reason string) {
@@ -83,8 +83,8 @@ func (n *Node) runMember(ctx context.Context) error {
 			system.ReleaseProgram()
 			n.health.Joined(m.heartbeat)
 			n.health.Opened()
-			n.config.welcome.ordinary(n.logger).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
-			n.config.welcome.show(n.config, n.Addr())
+			n.welcome.ordinary(n.logger).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
+			n.welcome.show(n.config, n.Addr())
 		})
 	}
 	return errors.Join(err, m.storage.close.run())
@@ -113,7 +113,7 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 	switch {
 	case !errors.Is(err, replicas.ErrLogLost) && !errors.Is(err, replicas.ErrLogUnreadable):
 		return m, err
-	case n.config.role() != cluster.Embedded:
+	case n.config.Role() != cluster.Embedded:
 		return nil, n.retire(err)
 	case !n.config.RecoverWithoutLog:
 		return nil, errLogNeeded.WithCause(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -45,13 +46,13 @@ func (m *member) buildMonitoring() error {
 		return err
 	}
 	engine := ruleengine.New(ruleengine.Config{
-		Query: m.queriesOfRules(promql.New(m.queries, m.node.config.promQLOptions())),
-		Range: promql.New(m.queries, m.node.config.promQLOptions()).Matrix,
+		Query: m.queriesOfRules(promql.New(m.queries, m.node.config.PromQLOptions())),
+		Range: promql.New(m.queries, m.node.config.PromQLOptions()).Matrix,
 		Histogram: func(values []float64, h *histogram.FloatHistogram) ([]float64, error) {
 			of := writev2.FromFloatHistogram(0, 0, h)
 			return payload.AppendHistogram(values, &of)
 		},
-		Surroundings: m.surroundings, TextBytesMax: int(memoryBytes() / alertTextsDivisor),
+		Surroundings: m.surroundings, TextBytesMax: int(config.MemoryBytes() / alertTextsDivisor),
 	})
 	mon.evaluator = rules.New(rules.Config{
 		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,

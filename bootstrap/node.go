@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -33,7 +34,7 @@ const drainWaitOfMembers = time.Second
 
 // Node is one server. Call Run once; it also closes the node.
 type Node struct {
-	config     Config
+	config     config.Config
 	logger     zerolog.Logger
 	close      closers
 	identity   identityStore
@@ -52,9 +53,8 @@ type Node struct {
 	server         *httpapi.Server
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
-	files          []*watchedFiles
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
-	setupFiles     *watchedFiles      // likewise
+	setupFiles     *config.Files      // likewise
 	ruleBook       *rules.Book
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
@@ -62,15 +62,17 @@ type Node struct {
 	dismissed      chan struct{}          // gets a value when the cluster has removed the node
 	newcomer       *join.Newcomer
 	member         atomic.Pointer[member] // nil until the node has opened its data
-	reloads        reloads
+	reloader       *config.Reloader
+	welcome        *welcome // nil: nobody watches the start
 	journal        *running.Journal
 }
 
 // NewNode checks that the configuration matches the data directory, and binds the address. Run serves it, and opens
 // the data, which may take long. An error of kind Invalid is an error in the configuration.
-func NewNode(ctx context.Context, c Config, logger zerolog.Logger) (_ *Node, err error) {
+func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *Node, err error) {
 	n := &Node{
 		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()), ruleBook: rules.NewBook(),
+		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
 		logFailed: make(chan error, 1), dismissed: make(chan struct{}, 1),
 	}
 	defer func() {
@@ -78,25 +80,25 @@ func NewNode(ctx context.Context, c Config, logger zerolog.Logger) (_ *Node, err
 			err = errors.Join(err, n.close.run())
 		}
 	}()
-	if n.adoptionKey, err = c.adoptionKey(); err != nil {
+	if n.adoptionKey, err = c.AdoptionKey(); err != nil {
 		return nil, err
 	}
 	if err := n.openIdentity(); err != nil {
 		return nil, err
 	}
-	if n.listener, err = c.listen(ctx); err != nil {
+	if n.listener, err = c.Listen(ctx); err != nil {
 		return nil, err
 	}
 	n.close.add("close the listener", n.closeListener)
 	if err := n.identify(); err != nil {
 		return nil, err
 	}
-	n.warnOfSecret()
+	c.WarnOfSecret(logger)
 	if err := errors.Join(n.buildNewcomer(), n.buildServer()); err != nil {
 		return nil, err
 	}
 	n.showMetrics()
-	if c.role() == cluster.Embedded {
+	if c.Role() == cluster.Embedded {
 		return n, n.newcomer.FoundAlone()
 	}
 	return n, nil
@@ -145,20 +147,20 @@ func (n *Node) buildServer() (err error) {
 	for _, p := range []link.Purpose{link.RPC, link.Proposals, link.Raft, link.Snapshot} {
 		options.Acceptors[p] = n.accept
 	}
-	if n.config.role() != cluster.Embedded {
-		options.Adoption = &link.AdoptionOptions{Key: n.adoptionKey, Adopt: n.adopt, Rejected: n.rejected, Settings: n.config.settings()}
+	if n.config.Role() != cluster.Embedded {
+		options.Adoption = &link.AdoptionOptions{Key: n.adoptionKey, Adopt: n.adopt, Rejected: n.rejected, Settings: n.config.Settings()}
 	}
 	n.links = link.NewServer(options)
 	n.journal = running.NewJournal(n.config.NodeID, n.clock)
-	n.health = health.New(health.Node{ID: n.config.NodeID, Role: n.config.role().String(), Version: release()}, n.shards, n.clock)
+	n.health = health.New(health.Node{ID: n.config.NodeID, Role: n.config.Role().String(), Version: release()}, n.shards, n.clock)
 	drainWait := time.Duration(0)
-	if n.config.role() != cluster.Embedded {
+	if n.config.Role() != cluster.Embedded {
 		drainWait = drainWaitOfMembers
 	}
-	if err := n.loadTokens(); err != nil {
+	if err := n.reloader.WatchTokens(n.tokens); err != nil {
 		return err
 	}
-	if err := n.watchSecret(); err != nil {
+	if err := n.reloader.WatchSecret(); err != nil {
 		return err
 	}
 	n.watchPrometheus()
@@ -166,8 +168,12 @@ func (n *Node) buildServer() (err error) {
 		return err
 	}
 	n.showFiles()
-	if err := n.loadCertificate(); err != nil {
+	n.certificate, err = n.reloader.WatchCertificate()
+	if err != nil {
 		return err
+	}
+	if n.certificate != nil {
+		n.metrics.Watch(telemetry.CertificateExpiry, func() float64 { return float64(n.certificate.Expiry().Unix()) })
 	}
 	connections, err := n.boundConnections()
 	if err != nil {
@@ -176,32 +182,10 @@ func (n *Node) buildServer() (err error) {
 	n.server, err = httpapi.New(httpapi.Config{
 		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health), NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
-		ConnectionsMax: connections, PromQL: n.config.promQLOptions(), QueryTimeout: n.config.QueryTimeout,
+		ConnectionsMax: connections, PromQL: n.config.PromQLOptions(), QueryTimeout: n.config.QueryTimeout,
 	})
-	n.onReload(func(c Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
+	n.reloader.OnReload(func(c config.Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
 	return err
-}
-
-// loadTokens reads the tokens of clients.
-func (n *Node) loadTokens() error {
-	n.tokens = access.NewTokens()
-	if n.config.AuthTokenFile != "" {
-		if err := n.watchToken(); err != nil {
-			return err
-		}
-	} else if n.config.AuthToken != "" {
-		n.tokens.AddAdmin("AUTH_TOKEN", string(n.config.AuthToken))
-		if quoted := n.config.quoted["AUTH_TOKEN"]; quoted != "" && !access.IsPublic(string(n.config.AuthToken)) {
-			n.tokens.AddAdmin("AUTH_TOKEN", string(quoted)) // clients of earlier releases send the quotes of CONFIG_FILE, too
-		}
-	}
-	if n.config.TokensFile == "" {
-		return nil
-	}
-	return n.watch(&watchedFiles{
-		options: []string{"TOKENS_FILE"}, paths: []string{n.config.TokensFile},
-		use: func(contents [][]byte) error { return n.tokens.Replace(contents[0]) },
-	})
 }
 
 // refreshMembers gets the newest list of the cluster's members.

@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -61,7 +62,7 @@ func during(t *testing.T, n *Node, use func()) error {
 // ask sends a request, retries it while the node starts, and returns status and body.
 func ask(t *testing.T, n *Node, method, path, body string) (int, string) {
 	t.Helper()
-	return askWith(t, n, developmentToken, method, path, body)
+	return askWith(t, n, access.DevelopmentToken, method, path, body)
 }
 
 // askWith is ask with another token.

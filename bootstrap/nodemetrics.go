@@ -37,7 +37,7 @@ func (n nodeMetrics) NodeAt(ctx context.Context, host, port string) (name string
 	if listensAt(ctx, self.Addr().String(), host, port) {
 		return self.self().ID().String(), true
 	}
-	if self.config.role() == cluster.Embedded { // Its address in the cluster is not in use.
+	if self.config.Role() == cluster.Embedded { // Its address in the cluster is not in use.
 		return "", false
 	}
 	for _, node := range n.member.view.State().Nodes() {

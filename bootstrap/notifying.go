@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -27,32 +28,19 @@ type notifying struct {
 	pulse    *notify.Pulse // nil without ALERT_HEARTBEAT_URL
 }
 
-// checkNotifying checks the addresses of receivers, without showing them.
-func checkNotifying(c *Config) error {
-	for _, o := range []struct{ field, address string }{
-		{"AlertWebhook", string(c.AlertWebhook)}, {"AlertHeartbeat", string(c.AlertHeartbeat)}, {"ExternalURL", c.ExternalURL},
-	} {
-		if _, err := webhook.New(o.address, "", false); o.address != "" && err != nil {
-			return wrong(o.field, "not usable")
-		}
-	}
-	c.ExternalURL = strings.TrimSuffix(c.ExternalURL, "/")
-	return nil
-}
-
 // externalURL returns the address at which people reach the cluster.
 func (n *Node) externalURL() string {
 	if n.config.ExternalURL != "" {
 		return n.config.ExternalURL
 	}
-	scheme, _, _ := strings.Cut(n.config.localURL(), "://")
-	if n.config.role() != cluster.Embedded {
+	scheme, _, _ := strings.Cut(n.config.LocalURL(), "://")
+	if n.config.Role() != cluster.Embedded {
 		return scheme + "://" + n.self().Address()
 	}
-	local, err := url.Parse(n.config.localURL())
+	local, err := url.Parse(n.config.LocalURL())
 	_, port, errPort := net.SplitHostPort(n.Addr().String())
 	if err != nil || errPort != nil {
-		return n.config.localURL()
+		return n.config.LocalURL()
 	}
 	return scheme + "://" + net.JoinHostPort(local.Hostname(), port)
 }
@@ -66,9 +54,9 @@ func (n *Node) buildWebhook() (err error) {
 	if n.webhook, err = webhook.New(string(n.config.AlertWebhook), n.externalURL(), template != ""); err != nil || template == "" {
 		return err
 	}
-	failed := n.watch(&watchedFiles{
-		options: []string{optionTemplate}, paths: []string{template},
-		use: func(contents [][]byte) error {
+	failed := n.reloader.Watch(&config.Files{
+		Options: []string{optionTemplate}, Paths: []string{template},
+		Use: func(contents [][]byte) error {
 			if err := n.webhook.UseTemplate(string(contents[0])); err != nil {
 				return err
 			}
@@ -98,7 +86,7 @@ func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
 		Source:   func(expression string) string { return m.node.externalURL() + graphPath(expression) },
 		Clock:    m.clock, Timer: m.node.clock, Times: m.heartbeat.Times, Report: m.problem,
 	}
-	if m.node.config.role() != cluster.Embedded {
+	if m.node.config.Role() != cluster.Embedded {
 		c.Handover = owners.Handover
 	}
 	if w := m.node.webhook; w != nil {
@@ -150,7 +138,7 @@ func graphPath(expression string) string {
 // removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
 // node may not know all of its own groups.
 func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
-	if len(m.node.rejectedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
+	if len(m.node.reloader.RejectedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
 		return nil
 	}
 	groups, _ := book.Groups()

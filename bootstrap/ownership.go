@@ -36,9 +36,7 @@ func (l localMonitoring) Status() ownership.Status {
 			optionWebhook:    digestOf(string(n.config.AlertWebhook)),
 			optionHeartbeat:  digestOf(string(n.config.AlertHeartbeat)),
 		},
-		Rejected: slices.ContainsFunc(n.files, func(w *watchedFiles) bool {
-			return w.rejected.Load() != nil && (w.options[0] == optionPrometheus || w.options[0] == optionTemplate)
-		}),
+		Rejected: n.reloader.IsRejected(optionPrometheus) || n.reloader.IsRejected(optionTemplate),
 	}
 	if n.setup != nil {
 		for _, job := range n.setup.Current().Config.ScrapeConfigs {

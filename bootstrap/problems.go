@@ -3,7 +3,9 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -332,4 +334,21 @@ func (m *member) metricsAhead() (names []string, after metric.Timestamp) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names), after
+}
+
+func (n *Node) findRejectedFile() string {
+	reasons := n.reloader.RejectedFiles()
+	if len(reasons) == 0 {
+		return ""
+	}
+	return "a file cannot be used, so what it held before stays in use, also tokens that it has no longer; mend it: " + strings.Join(reasons, "; ")
+}
+
+func (n *Node) findExposedFile() string {
+	options := n.config.ExposedFiles()
+	if len(options) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("every user of this machine can read the secrets in the file of %s; take that right away, by chmod o-r, and change the secrets",
+		strings.Join(options, " and of "))
 }

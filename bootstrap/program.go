@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
 // Run executes the program with its arguments, without its name, and returns the exit code. A running server stops in
@@ -24,17 +25,13 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 		return process.RunChild()
 	}
 	return cli.Run(ctx, args, cli.Program{
-		Options:  options(),
-		Limits:   limits(),
+		Options:  config.Options(),
+		Limits:   config.Limits(),
 		Version:  version(),
 		Groups:   []string{commands.Data, commands.Cluster},
 		Commands: clientCommands(getenv, alerts),
 		Serve: func(ctx context.Context, flags map[string]string) error {
-			err := serve(ctx, func() (Config, error) {
-				c, err := LoadConfig(flags, getenv)
-				c.secretFlags = secretFlags(flags)
-				return c, err
-			}, getenv, stderr)
+			err := serve(ctx, func() (config.Config, error) { return config.Load(flags, getenv) }, getenv, stderr)
 			if errors.Is(err, errNoSpace) && ctx.Err() == nil {
 				err = errors.Join(err, startAnew()) // to wait for space, and say so in /health
 			}
@@ -51,7 +48,7 @@ const (
 
 // serve runs a node with the configuration that read returns until ctx ends. SIGHUP makes it read the configuration
 // again.
-func serve(ctx context.Context, read func() (Config, error), getenv func(string) string, stderr io.Writer) error {
+func serve(ctx context.Context, read func() (config.Config, error), getenv func(string) string, stderr io.Writer) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // until the process ends, so that the signal never ends it
 	c, err := read()
@@ -62,7 +59,7 @@ func serve(ctx context.Context, read func() (Config, error), getenv func(string)
 	repeats := newLogRepeats(formatted(c, stderr))
 	defer repeats.Close()
 	logger := newLogger(c, repeats)
-	if limit := c.goMemory(); limit > 0 && getenv(goMemoryLimit) == "" {
+	if limit := c.GoMemory(); limit > 0 && getenv(goMemoryLimit) == "" {
 		debug.SetMemoryLimit(limit)
 	}
 	if getenv(goHeapGrowth) == "" {
@@ -72,15 +69,17 @@ func serve(ctx context.Context, read func() (Config, error), getenv func(string)
 		defer stop()
 		pacing.Go(func() { system.PaceCollector(running, system.NewClock()) })
 	}
-	c.welcome = newWelcome(c, stderr)
-	c.welcome.ordinary(logger).Object("config", c).Str("version", version()).Msg("starting")
-	c.warnOfTokens(logger)
-	c.warnOfSizes(logger)
+	welcome := newWelcome(c, stderr)
+	c.Welcome = welcome != nil
+	welcome.ordinary(logger).Object("config", c).Str("version", version()).Msg("starting")
+	c.WarnOfTokens(logger)
+	c.WarnOfSizes(logger)
 	node, err := NewNode(ctx, c, logger)
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	node.onReload(func(c Config) error { setLogLevel(c); return nil }, "LOG_LEVEL")
-	node.ReloadOn(hangups, read)
+	node.welcome = welcome
+	node.reloader.OnReload(func(c config.Config) error { setLogLevel(c); return nil }, "LOG_LEVEL")
+	node.reloader.ReloadOn(hangups, read)
 	return node.explain(node.Run(ctx))
 }

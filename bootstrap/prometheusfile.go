@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -53,9 +54,9 @@ func (n *Node) watchPrometheus() {
 		return
 	}
 	n.setup = promconfig.NewSource(n.config.PrometheusConfig, n.slogger())
-	w := &watchedFiles{options: []string{optionPrometheus}, paths: []string{n.config.PrometheusConfig}, more: n.setup.Named}
-	w.use = func(contents [][]byte) error {
-		if err := n.setup.Use(contents[0], w.named, contents[1:]); err != nil {
+	w := &config.Files{Options: []string{optionPrometheus}, Paths: []string{n.config.PrometheusConfig}, More: n.setup.Named}
+	w.Use = func(contents [][]byte) error {
+		if err := n.setup.Use(contents[0], w.Named(), contents[1:]); err != nil {
 			return err
 		}
 		for _, part := range n.setup.Current().LeftOut {
@@ -64,7 +65,7 @@ func (n *Node) watchPrometheus() {
 		return errors.Join(n.setup.Current().Err, n.useRuleFiles(n.setup.Current()))
 	}
 	n.setupFiles = w
-	if err := n.watch(w); err != nil {
+	if err := n.reloader.Watch(w); err != nil {
 		n.logger.Error().Err(err).Str("options", "PROMETHEUS_CONFIG").Msg("a file cannot be used; the node starts without it")
 	}
 }

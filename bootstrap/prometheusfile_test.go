@@ -27,14 +27,14 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if reasons := n.rejectedFiles(); len(reasons) != 1 {
+	if reasons := n.reloader.RejectedFiles(); len(reasons) != 1 {
 		t.Fatalf("refused files %q, want one", reasons)
 	}
 	look := func(want int) {
 		t.Helper()
 		changed := n.setup.Changed()
-		n.lookAtFiles()
-		n.lookAtFiles()
+		n.reloader.PollFiles()
+		n.reloader.PollFiles()
 		select {
 		case <-changed:
 		default:
@@ -51,7 +51,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 		for _, g := range groups {
 			names = append(names, g.Key().String())
 		}
-		if reasons := n.rejectedFiles(); !slices.Equal(names, want) || len(reasons) != rejected {
+		if reasons := n.reloader.RejectedFiles(); !slices.Equal(names, want) || len(reasons) != rejected {
 			t.Errorf("groups %q, refused %q, want %q and %d", names, reasons, want, rejected)
 		}
 	}
@@ -69,13 +69,13 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	put("rules2.yml", "groups: [{name: c}]")
 	look(2)
 	evaluated(1, "rules.yml;a", "rules2.yml;c")
-	if reason := n.rejectedFiles()[0]; !strings.Contains(reason, "rules.yml: 1:") {
+	if reason := n.reloader.RejectedFiles()[0]; !strings.Contains(reason, "rules.yml: 1:") {
 		t.Errorf("the reason %q names no line", reason)
 	}
 	put("rules.yml", "groups: []")
 	look(2)
 	evaluated(0, "rules2.yml;c")
-	n.lookAtFiles()
+	n.reloader.PollFiles()
 	if before := n.setup.Current(); before == nil || before.Digest == "" {
 		t.Errorf("setup %+v", before)
 	}
@@ -105,8 +105,8 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 	defer func() { check(n.close.run()) }()
 	expect := func(reason string) {
 		t.Helper()
-		n.lookAtFiles()
-		n.lookAtFiles()
+		n.reloader.PollFiles()
+		n.reloader.PollFiles()
 		jobs := n.setup.Current().Config.ScrapeConfigs
 		groups, _ := n.ruleBook.Groups()
 		if found := n.findRejectedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {

@@ -15,10 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/prometheus/config"
+	prom "github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/discovery"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -67,7 +68,7 @@ const (
 )
 
 var optionScopes = []optionScope{
-	{"file", reflect.TypeFor[config.Config](), "{%s}", fileFails, optionRows{
+	{"file", reflect.TypeFor[prom.Config](), "{%s}", fileFails, optionRows{
 		"global":              {valid: "{}"},
 		"alerting":            {valid: "{}"},
 		"scrape_configs":      {valid: "[]"},
@@ -80,7 +81,7 @@ var optionScopes = []optionScope{
 		"remote_read":         {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
 		"otlp":                {valid: "{}", effect: leftOut},
 	}},
-	{"global", reflect.TypeFor[config.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, optionRows{
+	{"global", reflect.TypeFor[prom.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, optionRows{
 		"evaluation_interval":    {valid: "5s"},
 		"rule_query_offset":      {valid: "5s"},
 		"external_labels":        {valid: "{a: b}", dangling: map[string]effect{"{a: '${NOT_SET_ANYWHERE}'}": leftOut}},
@@ -90,7 +91,7 @@ var optionScopes = []optionScope{
 		"query_max_duration":     {valid: "1s", effect: leftOut},
 	})},
 	{
-		"job", reflect.TypeFor[config.ScrapeConfig](),
+		"job", reflect.TypeFor[prom.ScrapeConfig](),
 		"global: {scrape_interval: 500ms}\nscrape_configs: [{job_name: j, %s}]", jobFails,
 		union(scrapeOptions, connectionOptions(jobFails, targetDown, noTargets), optionRows{
 			"job_name":                           {valid: "j"},
@@ -106,14 +107,14 @@ var optionScopes = []optionScope{
 			"metric_relabel_configs":             {valid: relabeling},
 		}),
 	},
-	{"alerting", reflect.TypeFor[config.AlertingConfig](), "alerting: {%s}", alertingFails, optionRows{
+	{"alerting", reflect.TypeFor[prom.AlertingConfig](), "alerting: {%s}", alertingFails, optionRows{
 		"alert_relabel_configs": {valid: relabeling},
 		"alertmanagers": {
 			valid: "[{static_configs: [{targets: }]}]", dangling: map[string]effect{"[{}]": alertingFails},
 		},
 	}},
 	{
-		"alertmanager", reflect.TypeFor[config.AlertmanagerConfig](),
+		"alertmanager", reflect.TypeFor[prom.AlertmanagerConfig](),
 		"alerting: {alertmanagers: [{%s}]}", alertingFails,
 		union(connectionOptions(alertingFails, deliveryFails, alertingFails), optionRows{
 			"sigv4":                 {valid: "{region: a}", effect: leftOut},
@@ -286,7 +287,7 @@ func TestEveryMonitoringOption(t *testing.T) {
 		optionTemplate:   {gone, deliveryFails},
 		optionHeartbeat:  {dead.URL, beatFails},
 	}
-	for _, option := range options() {
+	for _, option := range config.Options() {
 		row, known := table[option.Name]
 		if !known && (strings.HasPrefix(option.Name, "ALERT_") || strings.HasPrefix(option.Name, "PROMETHEUS_")) {
 			t.Errorf("the table lacks the option %s", option.Name)

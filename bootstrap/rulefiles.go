@@ -19,7 +19,7 @@ func (n *Node) useRuleFiles(s *promconfig.Setup) error {
 	before, _ := n.ruleBook.Groups()
 	defaults := rulefile.Defaults{
 		Interval: time.Duration(s.Config.GlobalConfig.EvaluationInterval), QueryOffset: time.Duration(s.Config.GlobalConfig.RuleQueryOffset),
-		Features: n.config.features,
+		Features: n.config.Features,
 	}
 	var groups []rule.Group
 	var errs []error

@@ -19,7 +19,7 @@ const transferMax = 3 * time.Second
 func (n *Node) Run(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	if n.config.welcome == nil {
+	if n.welcome == nil {
 		// Log, not Info: LOG_LEVEL must not hide where the node listens.
 		n.logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Stringer("address", n.Addr()).Msg("listening")
 	}
@@ -28,7 +28,7 @@ func (n *Node) Run(ctx context.Context) error {
 		startTask(ctx, "http", func(ctx context.Context) error { return n.server.Serve(ctx, n.listener) }, fail),
 		startTask(ctx, "membership", n.runMember, fail),
 		startTask(ctx, "problems", n.watchProblems, fail),
-		startTask(ctx, "reload", n.watchReloads, fail),
+		startTask(ctx, "reload", func(ctx context.Context) error { return n.reloader.Run(ctx, n.clock.Beat()) }, fail),
 		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
 	}
 	failure := n.untilStopped(ctx, fail)

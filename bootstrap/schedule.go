@@ -3,36 +3,19 @@ package bootstrap
 import (
 	"context"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/backup"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 const (
-	// backupEveryLeast bounds BACKUP_EVERY.
-	backupEveryLeast = time.Minute
 	// backupFreeBytesMin must stay free on the disk of BACKUP_DIR. It may be that of DATA_DIR, where writes are refused
 	// earlier than that.
 	backupFreeBytesMin = 2 * duckdb.DiskFreeBytesMinDefault
 )
-
-// checkBackups checks the options of scheduled backups.
-func checkBackups(c *Config) error {
-	switch {
-	case c.BackupEvery < backupEveryLeast:
-		return wrong("BackupEvery", c.BackupEvery.String())
-	case c.BackupKeep < 1:
-		return wrong("BackupKeep", strconv.Itoa(c.BackupKeep))
-	case c.BackupDir != "" && c.Storage == storageMemory:
-		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+storageMemory, "STORAGE="+storageDuckDB+", or no BACKUP_DIR")
-	}
-	return nil
-}
 
 // buildSchedule builds the use case that makes backups by schedule.
 func (m *member) buildSchedule(maker *backup.Maker) {

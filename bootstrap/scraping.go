@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -29,7 +30,7 @@ func (m *member) buildScraper() error {
 	if m.targets = n.setup; m.targets == nil {
 		m.targets = promconfig.NewSource("", n.slogger())
 	}
-	memory := scrapeMemoryOf(memoryBytes(), debug.SetMemoryLimit(-1))
+	memory := scrapeMemoryOf(config.MemoryBytes(), debug.SetMemoryLimit(-1))
 	bodies := admission.NewBodies(memory.bodies)
 	storage, err := appender.NewAppendable(m.scrapeRecorder(), memory.refs)
 	if err != nil {

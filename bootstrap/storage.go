@@ -64,7 +64,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 	c := n.config
 	if n.directory == "" {
 		options := memory.Options{BytesMax: memory.BytesMaxDefault} // all data is in memory, so its default is more than that of a memtable
-		if c.explicit["MEMTABLE_MEMORY_LIMIT"] {
+		if c.IsSet("MEMTABLE_MEMORY_LIMIT") {
 			options.BytesMax = int64(c.MemtableMemory)
 		}
 		s.shards, s.memtableMax = memory.New(options), options.BytesMax
@@ -75,11 +75,11 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		Cluster:          membership.ClusterID,
 		MemtableBytesMax: int64(c.MemtableMemory),
 		MemoryBytesMax:   int64(c.DuckDBMemory),
-		CacheBytesMax:    c.cacheBytes(),
+		CacheBytesMax:    c.CacheBytes(),
 		Refill:           true,
-		Threads:          c.threads(),
-		Disk:             c.disk,
-		OnlyCopy:         c.role() == cluster.Embedded,
+		Threads:          c.Threads(),
+		Disk:             c.Disk,
+		OnlyCopy:         c.Role() == cluster.Embedded,
 		Shrunk:           system.ReleaseForeignBytes,
 		OnCorrupt:        corrupt,
 		Chunks:           func() bool { return view.State().FormatLevel() >= meta.LevelChunks },

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
@@ -41,7 +42,7 @@ func TestHTTPS(t *testing.T) {
 		if err != nil {
 			return "", err
 		}
-		req.Header.Set("Authorization", "Bearer "+developmentToken)
+		req.Header.Set("Authorization", "Bearer "+access.DevelopmentToken)
 		resp, err := client.Do(req)
 		if err != nil {
 			return "", err

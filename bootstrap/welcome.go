@@ -10,6 +10,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
@@ -21,8 +23,8 @@ type welcome struct {
 }
 
 // newWelcome returns the welcome of a node whose log lines go to out; nil if nobody reads them there.
-func newWelcome(c Config, out io.Writer) *welcome {
-	if c.LogFormat != logAuto || !cli.IsTerminal(out) {
+func newWelcome(c config.Config, out io.Writer) *welcome {
+	if c.LogFormat != config.LogAuto || !cli.IsTerminal(out) {
 		return nil
 	}
 	return &welcome{out: out, began: time.Now()}
@@ -37,16 +39,16 @@ func (w *welcome) ordinary(logger zerolog.Logger) *zerolog.Event {
 }
 
 // show prints the welcome. address is where the node listens.
-func (w *welcome) show(c Config, address net.Addr) {
+func (w *welcome) show(c config.Config, address net.Addr) {
 	if w == nil {
 		return
 	}
 	what := "a single node"
-	if c.role() != cluster.Embedded {
+	if c.Role() != cluster.Embedded {
 		what = "node " + c.NodeID + ", " + c.NodeRole + " of a cluster"
 	}
 	data := "its data in " + c.DataDir
-	if c.Storage == storageMemory {
+	if c.Storage == config.StorageMemory {
 		data = "its data in memory only"
 	}
 	host, port, _ := net.SplitHostPort(address.String()) // a listener's address always has a port
@@ -59,12 +61,12 @@ func (w *welcome) show(c Config, address net.Addr) {
 	}
 	url := scheme + net.JoinHostPort(host, port)
 	server := ""
-	if port != portDefault || host != "localhost" || c.TLSCertFile != "" {
+	if port != config.PortDefault || host != "localhost" || c.TLSCertFile != "" {
 		server = " --server " + url
 	}
 	token := "the one in " + cmp.Or(c.AuthTokenFile, c.TokensFile, "AUTH_TOKEN") + "; commands need it as AUTH_TOKEN"
-	if c.development {
-		token = developmentToken + ", for this machine only"
+	if c.Development {
+		token = access.DevelopmentToken + ", for this machine only"
 	}
 	// An error means that the terminal is gone, which does not concern the node.
 	_, _ = fmt.Fprintf(w.out, `

@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
 func TestWelcome(t *testing.T) {
@@ -63,11 +64,11 @@ func TestReadmeShowsTheWelcome(t *testing.T) {
 
 func TestWelcomeIsForTerminals(t *testing.T) {
 	var log bytes.Buffer
-	w := newWelcome(Config{LogFormat: logAuto}, &log)
+	w := newWelcome(config.Config{LogFormat: config.LogAuto}, &log)
 	if w != nil {
 		t.Fatal("a welcome without a terminal")
 	}
-	w.show(Config{}, nil)
+	w.show(config.Config{}, nil)
 	w.ordinary(zerolog.New(&log)).Msg("starting")
 	if !strings.Contains(log.String(), `"info"`) {
 		t.Errorf("without a terminal the log has %q, want the line at level info", log.String())

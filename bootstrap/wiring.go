@@ -41,6 +41,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -87,8 +88,8 @@ func (m *member) buildReplication() (err error) {
 			return m.fetcher.Fetch(ctx, from, id, manifest, n.metrics.SnapshotWriter(w))
 		},
 		Logger:       n.logger,
-		SingleNode:   n.config.role() == cluster.Embedded,
-		RecreateLogs: n.config.role() == cluster.Embedded && n.config.RecoverWithoutLog,
+		SingleNode:   n.config.Role() == cluster.Embedded,
+		RecreateLogs: n.config.Role() == cluster.Embedded && n.config.RecoverWithoutLog,
 	})
 	if err != nil {
 		return err
@@ -154,13 +155,13 @@ func (m *member) buildRequests(placement shard.Map) {
 	}
 	m.questions = authz.NewQueries(n.metrics.Queries(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
 	m.sandboxes = process.New(process.Options{
-		MemoryBytesMax: statementMemory(memoryBytes()), Threads: n.config.threads(), Now: m.clock.Now,
+		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
 		Unfenced: func(missing []string) {
 			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the fence around statements in SQL; DuckDB's own limits hold")
 		},
 	})
-	m.analysis = analysis.New(m.questions, promql.New(m.questions, n.config.promQLOptions()), m.sandboxes)
+	m.analysis = analysis.New(m.questions, promql.New(m.questions, n.config.PromQLOptions()), m.sandboxes)
 	m.balancer = lead.NewBalancer(m.view, m.replication, n.clock, n.clock.Beat(), n.config.RepairAfter, m.problem)
 	m.locator = reach.New(reach.Config{
 		Self: n.self().ID(), View: m.view, Prober: m.peers, Peers: m.members, Leader: m.balancer, Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,
@@ -197,7 +198,7 @@ func (m *member) buildCluster() {
 	})
 	m.balancer.Consult(m.heartbeat.Retained)
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
-		Self: self.ID(), Hosts: n.config.hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage, Balancer: m.balancer,
+		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage, Balancer: m.balancer,
 		Found: m.locator.Learn, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
 		Clock: n.clock, Timer: n.clock.Beat(), LogError: m.problem,
 	})
@@ -210,13 +211,13 @@ func (m *member) buildAdministration() {
 	m.admin = admin.New(admin.Config{
 		Self: self.ID(), View: m.view, Peers: m.members, Shards: m.replication.Shards,
 		Recruiter: m.recruiter, Prober: m.peers, Contact: m.locator.Contact, RepairAfter: n.config.RepairAfter, Timer: n.clock, Entropy: system.Entropy{},
-		SecretOfNodes: n.config.mayCallStrangers(),
+		SecretOfNodes: n.config.MayCallStrangers(),
 		NoNode: func(address string, err error) {
 			n.logger.Warn().Err(err).Str("address", address).Msg("no node answers at an address that was to be added")
 		},
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat.Refresh)
-	m.ruleFiles.Keeper = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.features}, m.view})
+	m.ruleFiles.Keeper = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.Features}, m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
 	m.monitors = rules.NewOverview(m.nodes, m.members)
@@ -318,4 +319,12 @@ type rulesPort struct {
 type storagePort struct {
 	*lead.Verifier
 	*backup.Maker
+}
+
+// warnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
+func (n *Node) warnOfRetention(state *cluster.State) {
+	if kept := state.Retention(); n.config.IsSet("RETENTION") && !n.config.RetentionPolicy.Equal(kept) {
+		n.logger.Warn().Stringer("configured", n.config.RetentionPolicy).Stringer("cluster", kept).
+			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
+	}
 }

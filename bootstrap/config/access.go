@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"context"
@@ -36,8 +36,8 @@ func completeAccess(c *Config) error {
 		return err
 	}
 	if c.AuthToken == "" && c.TokensFile == "" {
-		c.development = true
-		c.AuthToken = developmentToken
+		c.Development = true
+		c.AuthToken = access.DevelopmentToken
 		if c.BindAddr == "" {
 			c.BindAddr = "127.0.0.1"
 		}
@@ -58,7 +58,7 @@ func completeAccess(c *Config) error {
 
 // completeTokens checks TOKENS_FILE, and that a node of a cluster has tokens for clients and a secret for nodes.
 func completeTokens(c *Config) error {
-	if c.role() != cluster.Embedded && c.AuthToken == "" {
+	if c.Role() != cluster.Embedded && c.AuthToken == "" {
 		switch {
 		case c.TokensFile == "":
 			return fault.Field("AUTH_TOKEN", "is missing", "a token, the same on every node of the cluster, or TOKENS_FILE")
@@ -102,11 +102,11 @@ func secretFlags(flags map[string]string) (names []string) {
 	return names
 }
 
-// warnOfTokens logs what lets strangers in.
-func (c Config) warnOfTokens(logger zerolog.Logger) {
+// WarnOfTokens logs what lets strangers in.
+func (c Config) WarnOfTokens(logger zerolog.Logger) {
 	switch {
-	case c.development && c.welcome != nil: // it says so, too
-	case c.development:
+	case c.Development && c.Welcome: // it says so, too
+	case c.Development:
 		logger.Warn().Msg("AUTH_TOKEN is not set: the node listens on loopback only, with the documented development token")
 	case access.IsPublic(string(c.AuthToken)) && !isLoopback(c.BindAddr):
 		logger.Warn().Msg("AUTH_TOKEN is the documented development token: everybody who reaches this node may read and delete everything; set another one")
@@ -114,7 +114,7 @@ func (c Config) warnOfTokens(logger zerolog.Logger) {
 	for _, name := range c.secretFlags {
 		instead := name + "_FILE"
 		if strings.HasPrefix(name, "ALERT_") {
-			instead = configFile
+			instead = FileOption
 		}
 		logger.Warn().Msgf("%s is given as a flag, which every user of this machine can see in the list of processes; use %s", name, instead)
 	}
@@ -125,24 +125,24 @@ func isLoopback(host string) bool {
 	return host == "localhost" || err == nil && addr.Unmap().IsLoopback()
 }
 
-// listenAddr returns the address to listen on.
-func (c Config) listenAddr() string {
+// ListenAddr returns the address to listen on.
+func (c Config) ListenAddr() string {
 	return net.JoinHostPort(c.BindAddr, strconv.Itoa(int(c.Port)))
 }
 
-// listen opens the port.
-func (c Config) listen(ctx context.Context) (net.Listener, error) {
+// Listen opens the port.
+func (c Config) Listen(ctx context.Context) (net.Listener, error) {
 	var how net.ListenConfig
-	listener, err := how.Listen(ctx, "tcp", c.listenAddr())
+	listener, err := how.Listen(ctx, "tcp", c.ListenAddr())
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fault.Newf(fault.Conflict, "port_in_use",
-			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with --port or PORT", c.listenAddr())
+			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with --port or PORT", c.ListenAddr())
 	}
 	return listener, err
 }
 
-// localURL returns the URL of the server for this machine.
-func (c Config) localURL() string {
+// LocalURL returns the URL of the server for this machine.
+func (c Config) LocalURL() string {
 	host := c.BindAddr
 	if addr, err := netip.ParseAddr(host); host == "" || err == nil && addr.IsUnspecified() {
 		host = "127.0.0.1"

@@ -1,10 +1,11 @@
-package bootstrap
+package config
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 )
 
 // TestTokensOfThisMachineStayHere looks which token a command sends to a server.
@@ -14,7 +15,7 @@ func TestTokensOfThisMachineStayHere(t *testing.T) {
 	f := func(server, given string, environment map[string]string, want string) {
 		t.Helper()
 		getenv := func(name string) string { return environment[name] }
-		got, err := serverOf(cli.Call{Flags: map[string]string{"SERVER": server, "TOKEN": given}}, getenv)
+		got, err := ServerOf(cli.Call{Flags: map[string]string{"SERVER": server, "TOKEN": given}}, getenv)
 		if err != nil || got.Token != want {
 			t.Errorf("--server %q --token %q with %v: token %q, %v, want %q", server, given, environment, got.Token, err, want)
 			return
@@ -35,6 +36,6 @@ func TestTokensOfThisMachineStayHere(t *testing.T) {
 	f("", "", single, "token-in-a-file")
 	f("db-1:8080", "", single, "")
 	f("db-1:8080", "", map[string]string{"AUTH_TOKEN": "given-token"}, "given-token") // docs/commands.md
-	f("db-1:8080", "", nil, developmentToken)
+	f("db-1:8080", "", nil, access.DevelopmentToken)
 	f("", "", map[string]string{"AUTH_TOKEN": "given-token", "CLUSTER_SECRET": "a-secret-of-nodes", "NODE_ROLE": "control", "CONTROL_HOSTS": "localhost:8081"}, "given-token") // docs/operations.md
 }

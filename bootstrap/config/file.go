@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"bytes"
@@ -16,16 +16,16 @@ import (
 func readConfigFile(path string, merged map[string]string) (quoted map[string]secret, err error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fault.Field(configFile, "can't be read ("+err.Error()+")", "a readable file")
+		return nil, fault.Field(FileOption, "can't be read ("+err.Error()+")", "a readable file")
 	}
 	known := map[string]bool{}
-	for _, o := range options() {
-		known[o.Name] = o.Name != configFile
+	for _, o := range Options() {
+		known[o.Name] = o.Name != FileOption
 	}
 	quoted = map[string]secret{}
 	number := 0
 	if bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff")) {
-		return nil, fault.Field(configFile, "has UTF-16 text", "a file that is saved as UTF-8")
+		return nil, fault.Field(FileOption, "has UTF-16 text", "a file that is saved as UTF-8")
 	}
 	for line := range strings.Lines(strings.TrimPrefix(string(content), "\ufeff")) {
 		number++

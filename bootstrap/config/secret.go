@@ -1,8 +1,10 @@
-package bootstrap
+package config
 
 import (
 	"strconv"
 	"strings"
+
+	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -39,11 +41,11 @@ func completeSecret(c *Config) error {
 	return nil
 }
 
-// adoptionKey returns the key by which nodes trust each other before they are in one cluster; nil for a single node, which
+// AdoptionKey returns the key by which nodes trust each other before they are in one cluster; nil for a single node, which
 // never needs it.
-func (c Config) adoptionKey() ([]byte, error) {
+func (c Config) AdoptionKey() ([]byte, error) {
 	switch {
-	case c.role() == cluster.Embedded:
+	case c.Role() == cluster.Embedded:
 		return nil, nil
 	case c.ClusterSecret != "":
 		return link.AdoptionKey(string(c.ClusterSecret))
@@ -51,16 +53,16 @@ func (c Config) adoptionKey() ([]byte, error) {
 	return link.AdoptionKey(string(c.AuthToken))
 }
 
-// mayCallStrangers reports whether the node may call any address that a client names.
-func (c Config) mayCallStrangers() bool { return len(c.ClusterSecret) >= clusterSecretBytesSafe }
+// MayCallStrangers reports whether the node may call any address that a client names.
+func (c Config) MayCallStrangers() bool { return len(c.ClusterSecret) >= clusterSecretBytesSafe }
 
-// warnOfSecret logs a warning when clients know the secret of the nodes, or others can guess it.
-func (n *Node) warnOfSecret() {
-	switch c := n.config; {
-	case c.role() == cluster.Embedded || c.mayCallStrangers():
+// WarnOfSecret logs a warning when clients know the secret of the nodes, or others can guess it.
+func (c Config) WarnOfSecret(logger zerolog.Logger) {
+	switch {
+	case c.Role() == cluster.Embedded || c.MayCallStrangers():
 	case c.ClusterSecret == "":
-		n.logger.Warn().Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: set a secret that no client knows, the same on every node")
+		logger.Warn().Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: set a secret that no client knows, the same on every node")
 	default:
-		n.logger.Warn().Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is refused: set a longer one, the same on every node", clusterSecretBytesSafe)
+		logger.Warn().Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is refused: set a longer one, the same on every node", clusterSecretBytesSafe)
 	}
 }

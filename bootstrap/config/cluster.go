@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"net"
@@ -24,7 +24,7 @@ func completeCluster(c *Config) error {
 	if _, err := cluster.NewNodeID(c.NodeID); err != nil {
 		return wrong("NodeID", strconv.Quote(c.NodeID))
 	}
-	if c.role() != cluster.Embedded && !c.explicit["NODE_ID"] {
+	if c.Role() != cluster.Embedded && !c.explicit["NODE_ID"] {
 		return fault.Field("NODE_ID", "is missing", "a name that is unique in the cluster")
 	}
 	for _, hosts := range []struct {
@@ -40,7 +40,7 @@ func completeCluster(c *Config) error {
 	switch {
 	case c.AdvertiseAddr != "" && !isHostPort(c.AdvertiseAddr):
 		return wrong("AdvertiseAddr", strconv.Quote(c.AdvertiseAddr))
-	case len(c.hosts()) > 0 && c.role() != cluster.Control:
+	case len(c.Hosts()) > 0 && c.Role() != cluster.Control:
 		return fault.Field("NODE_ROLE", "is "+strconv.Quote(c.NodeRole)+" while WORKER_HOSTS or CONTROL_HOSTS is set", "control: only control nodes add nodes to a cluster")
 	case c.ReplicationFactor < 1 || c.ReplicationFactor > cluster.ReplicationFactorMax:
 		return wrong("ReplicationFactor", strconv.Itoa(c.ReplicationFactor))
@@ -50,15 +50,15 @@ func completeCluster(c *Config) error {
 	return nil
 }
 
-// portDefault is the port of other nodes whose address has none: the default of PORT.
-const portDefault = "8080"
+// PortDefault is the port of other nodes whose address has none: the default of PORT.
+const PortDefault = "8080"
 
-// withPort returns a host's name or IPv4 address with portDefault, and other text as it is.
+// withPort returns a host's name or IPv4 address with PortDefault, and other text as it is.
 func withPort(host string) string {
 	if host == "" || strings.ContainsAny(host, ":/ ") {
 		return host
 	}
-	return net.JoinHostPort(host, portDefault)
+	return net.JoinHostPort(host, PortDefault)
 }
 
 func isHostPort(text string) bool {
@@ -70,8 +70,8 @@ func isHostPort(text string) bool {
 	return err == nil && n > 0
 }
 
-// role returns NODE_ROLE, which completeCluster has checked.
-func (c Config) role() cluster.Role {
+// Role returns NODE_ROLE, which completeCluster has checked.
+func (c Config) Role() cluster.Role {
 	r, err := cluster.ParseRole(c.NodeRole)
 	if err != nil {
 		return cluster.Embedded
@@ -79,29 +79,37 @@ func (c Config) role() cluster.Role {
 	return r
 }
 
-// hosts returns the addresses of the nodes that a control node adds to its cluster.
-func (c Config) hosts() []string {
+// Hosts returns the addresses of the nodes that a control node adds to its cluster.
+func (c Config) Hosts() []string {
 	return slices.DeleteFunc(slices.Concat(c.WorkerHosts, c.ControlHosts), func(h string) bool { return h == c.AdvertiseAddr })
 }
 
-// warnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
-func (n *Node) warnOfRetention(state *cluster.State) {
-	if kept := state.Retention(); n.config.explicit["RETENTION"] && !n.config.retention.Equal(kept) {
-		n.logger.Warn().Stringer("configured", n.config.retention).Stringer("cluster", kept).
-			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
-	}
-}
-
-// matches returns an error when an option that was set differs from the settings that the cluster was founded with.
-func (c Config) matches(m outbound.Membership) error {
+// Matches returns an error when an option that was set differs from the settings that the cluster was founded with.
+func (c Config) Matches(m outbound.Membership) error {
 	state, err := meta.DecodeState(m.Founding)
 	if err != nil {
 		return err
 	}
-	if d, differs := state.Blueprint().Differs(c.settings(), c.Storage); differs {
+	if d, differs := state.Blueprint().Differs(c.Settings(), c.Storage); differs {
 		return fault.Newf(fault.Invalid, "cluster_mismatch",
 			"%s: is %s, but this cluster was founded with %s; expected %s (it can't be changed later), or another DATA_DIR that is empty",
 			strings.ToUpper(d.Setting), d.Node, d.Cluster, d.Cluster)
 	}
 	return nil
+}
+
+// Settings returns what other nodes must know before this one is in their cluster: the options that were set and that must
+// be equal on all nodes, and the formats that it reads.
+func (c Config) Settings() cluster.Settings {
+	s := cluster.Settings{Storage: c.Storage, FormatLevel: meta.FormatLevel()}
+	if c.explicit["SHARDS"] {
+		s.Shards = c.Shards
+	}
+	if c.explicit["METRIC_SPREAD"] {
+		s.MetricSpread = c.MetricSpread
+	}
+	if c.explicit["REPLICATION_FACTOR"] {
+		s.ReplicationFactor = c.ReplicationFactor
+	}
+	return s
 }

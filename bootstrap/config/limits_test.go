@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"go/ast"
@@ -39,13 +39,13 @@ var unlisted = map[string]string{
 // TestEveryLimitIsListed searches the source for errors of limits: --help lists their codes.
 func TestEveryLimitIsListed(t *testing.T) {
 	listed := map[string]bool{}
-	for _, l := range limits() {
+	for _, l := range Limits() {
 		_, code, _ := strings.Cut(l.Over, " ")
 		listed[code] = true
 	}
 	found := 0
 	for _, folder := range []string{"domain", "application", "adapters/httpapi", "adapters/format", "adapters/promql", "adapters/storage"} {
-		err := filepath.WalkDir(filepath.Join("..", folder), func(name string, d fs.DirEntry, err error) error {
+		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(name string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err
 			}

@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"errors"
@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// byteSize is a number of bytes, written with a unit.
-type byteSize int64
+// ByteSize is a number of bytes, written with a unit.
+type ByteSize int64
 
 // byteUnits are the units. A suffix that ends with another one comes first.
 var byteUnits = []struct {
@@ -28,7 +28,7 @@ var byteUnits = []struct {
 }
 
 // UnmarshalText parses sizes such as 512MiB, 1.5GiB, 100MB or 1000.
-func (b *byteSize) UnmarshalText(text []byte) error {
+func (b *ByteSize) UnmarshalText(text []byte) error {
 	for _, u := range byteUnits {
 		number, ok := strings.CutSuffix(string(text), u.suffix)
 		if !ok {
@@ -38,17 +38,17 @@ func (b *byteSize) UnmarshalText(text []byte) error {
 		if err != nil || !(n >= 0) || n*u.bytes >= math.MaxInt64 {
 			break
 		}
-		*b = byteSize(n * u.bytes)
+		*b = ByteSize(n * u.bytes)
 		return nil
 	}
 	return errors.New("not a size")
 }
 
 // String returns the size in the largest unit that gives a whole number.
-func (b byteSize) String() string {
+func (b ByteSize) String() string {
 	for _, u := range []struct {
 		suffix string
-		bytes  byteSize
+		bytes  ByteSize
 	}{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}} {
 		if b >= u.bytes && b%u.bytes == 0 {
 			return strconv.FormatInt(int64(b/u.bytes), 10) + u.suffix

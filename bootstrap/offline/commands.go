@@ -1,8 +1,8 @@
-// Package stopped has what works on data directories while no node runs on them: restoring a backup, and recovering a node
+// Package offline has what works on data directories while no node runs on them: restoring a backup, and recovering a node
 // from what a disaster has left. Both fill a new data directory, see nodeBuilder.
 //
 // Package bootstrap adds Commands to the program.
-package stopped
+package offline
 
 import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"

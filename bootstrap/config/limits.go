@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"fmt"
@@ -40,25 +40,25 @@ var errArgument = fault.Field("field", "is over its limit", "less")
 
 // writeLimits are the limits on writes.
 var writeLimits = []limit{
-	{"a body, as sent and decompressed", byteSize(admission.BodyBytesMax), admission.ErrBodyTooLarge},
-	{"a body of Prometheus or OpenTelemetry", byteSize(admission.AgentBodyBytesMax), admission.ErrAgentBodyTooLarge},
+	{"a body, as sent and decompressed", ByteSize(admission.BodyBytesMax), admission.ErrBodyTooLarge},
+	{"a body of Prometheus or OpenTelemetry", ByteSize(admission.AgentBodyBytesMax), admission.ErrAgentBodyTooLarge},
 	{"bytes of a native histogram or an exemplar, as remote write encodes it", payload.BytesMax, payload.ErrTooLarge},
 	{"samples of one write", metric.BatchSamplesMax, metric.ErrTooManySamples},
-	{"metric names and tags of one write", byteSize(ingest.KeyBytesMax), ingest.ErrTooLarge},
+	{"metric names and tags of one write", ByteSize(ingest.KeyBytesMax), ingest.ErrTooLarge},
 	{"symbols of a remote write", remotewrite.SymbolsMax, remotewrite.ErrTooManySymbols},
 	{"data points and attributes of a resource in a body of OTLP", otlp.PartsMax, otlp.ErrTooManyParts},
 	{"a metric name, bytes", metric.NameBytesMax, errArgument},
 	{"tags of a series", metric.TagsMax, errArgument},
 	{"a tag key, bytes", metric.TagKeyBytesMax, errArgument},
-	{"a metric name and its tags together", byteSize(metric.SeriesKeyBytesMax), errArgument},
+	{"a metric name and its tags together", ByteSize(metric.SeriesKeyBytesMax), errArgument},
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
-	{"rule files and other documents of the cluster, packed", byteSize(cluster.DocumentsBytesMax), cluster.ErrDocumentsFull},
+	{"rule files and other documents of the cluster, packed", ByteSize(cluster.DocumentsBytesMax), cluster.ErrDocumentsFull},
 	{"series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},
-	{"request bodies in memory on a node", byteSize(httpapi.BodyBytesInFlightMaxDefault), admission.ErrTooManyBytes},
+	{"request bodies in memory on a node", ByteSize(httpapi.BodyBytesInFlightMaxDefault), admission.ErrTooManyBytes},
 }
 
 // queryLimits are the limits on queries.
@@ -74,12 +74,12 @@ var queryLimits = []limit{
 	{"metrics that a PromQL selector matches", metric.ListingMax, promql.ErrTooManyMetrics},
 	{"selectors of a query for exemplars", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
-	{"a statement in SQL", byteSize(statement.TextBytesMax), errArgument},
+	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"tables of a statement", statement.TablesMax, errArgument},
 	{"tags of a metric that is such a table, or is asked for as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
-	{"memory of a statement: an eighth of all, at most", byteSize(statementMemoryMax), statement.ErrTooLarge},
-	{"memory of the processes of all statements: three eighths of all, at most", byteSize(process.ResidentShares * statementMemoryMax), statement.ErrTooLarge},
+	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
+	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(process.ResidentShares * statementMemoryMax), statement.ErrTooLarge},
 	{"states of all patterns of a PromQL query", promql.StatesMax, promql.ErrTooManyStates},
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
@@ -89,15 +89,15 @@ var queryLimits = []limit{
 	{"a condition's pattern, states", metric.PatternStatesMax, errArgument},
 	{"items of a listing", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
-	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", byteSize(responseMemoryMax), query.ErrTableTooLarge},
-	{"the same of all queries on a node", byteSize(responseMemoryMax), query.ErrNoRoom},
+	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(responseMemoryMax), query.ErrTableTooLarge},
+	{"the same of all queries on a node", ByteSize(responseMemoryMax), query.ErrNoRoom},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
 	{"client connections to a node, fewer with a low limit of open files; idle ones are closed first", httpapi.ConnectionsMaxDefault, admission.ErrTooManyConnections},
 }
 
-// limits returns every limit, for --help.
-func limits() (list []cli.Limit) {
+// Limits returns every limit, for --help.
+func Limits() (list []cli.Limit) {
 	for _, l := range slices.Concat(writeLimits, queryLimits) {
 		list = append(list, cli.Limit{
 			What: l.what, Most: fmt.Sprint(l.most),

@@ -1,11 +1,10 @@
-package bootstrap
+package config
 
 import (
 	"crypto/tls"
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
-	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -38,12 +37,12 @@ func checkTLS(c *Config) error {
 }
 
 // certificateFiles returns the files that certificate uses.
-func (c Config) certificateFiles(certificate *https.Certificate) *watchedFiles {
-	w := &watchedFiles{options: []string{"TLS_CERT_FILE", "TLS_KEY_FILE"}, paths: []string{c.TLSCertFile, c.TLSKeyFile}}
+func (c Config) certificateFiles(certificate *https.Certificate) *Files {
+	w := &Files{Options: []string{"TLS_CERT_FILE", "TLS_KEY_FILE"}, Paths: []string{c.TLSCertFile, c.TLSKeyFile}}
 	if c.TLSClientCAFile != "" {
-		w.options, w.paths = append(w.options, "TLS_CLIENT_CA_FILE"), append(w.paths, c.TLSClientCAFile)
+		w.Options, w.Paths = append(w.Options, "TLS_CLIENT_CA_FILE"), append(w.Paths, c.TLSClientCAFile)
 	}
-	w.use = func(contents [][]byte) error { return certificate.Replace(filesOf(contents)) }
+	w.Use = func(contents [][]byte) error { return certificate.Replace(filesOf(contents)) }
 	return w
 }
 
@@ -67,15 +66,11 @@ func (c Config) probeTLS() (*tls.Config, error) {
 	return https.Loopback(filesOf(contents))
 }
 
-// loadCertificate reads the certificate for clients, if there is one.
-func (n *Node) loadCertificate() error {
-	if n.config.TLSCertFile == "" {
-		return nil
+// WatchCertificate loads the certificate of the HTTP API, and again when its files change. It returns nil for plain HTTP.
+func (r *Reloader) WatchCertificate() (*https.Certificate, error) {
+	if r.config.TLSCertFile == "" {
+		return nil, nil //nolint:nilnil // plain HTTP needs none
 	}
-	n.certificate = &https.Certificate{}
-	if err := n.watch(n.config.certificateFiles(n.certificate)); err != nil {
-		return err
-	}
-	n.metrics.Watch(telemetry.CertificateExpiry, func() float64 { return float64(n.certificate.Expiry().Unix()) })
-	return nil
+	certificate := &https.Certificate{}
+	return certificate, r.Watch(r.config.certificateFiles(certificate))
 }

@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"flag"
@@ -13,7 +13,7 @@ var rewriteDocument = flag.Bool("rewrite", false, "write the generated part of d
 
 // TestConfigurationIsDocumented compares the tables in docs/configuration.md with the options and limits.
 func TestConfigurationIsDocumented(t *testing.T) {
-	path := filepath.Join("..", "docs", "configuration.md")
+	path := filepath.Join("..", "..", "docs", "configuration.md")
 	document, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +27,7 @@ func TestConfigurationIsDocumented(t *testing.T) {
 		if *rewriteDocument {
 			err = os.WriteFile(path, []byte(written+mark+want), 0o600)
 		} else {
-			t.Errorf("%s is out of date: go test ./bootstrap -run TestConfigurationIsDocumented -rewrite", path)
+			t.Errorf("%s is out of date: go test ./bootstrap/config -run TestConfigurationIsDocumented -rewrite", path)
 		}
 	}
 	if err != nil {
@@ -38,7 +38,7 @@ func TestConfigurationIsDocumented(t *testing.T) {
 func optionTable() string {
 	table := []string{"| Option | Default | Meaning |", "|---|---|---|"}
 	names := regexp.MustCompile(`\b[A-Z]+(_[A-Z]+)+\b`)
-	for _, o := range options() {
+	for _, o := range Options() {
 		// Defaults that depend on the machine are at the end of the help.
 		meaning, standard, _ := strings.Cut(o.Help, "; default: ")
 		if o.Default != "" {
@@ -52,7 +52,7 @@ func optionTable() string {
 
 func limitTable() string {
 	table := []string{"## Limits", "", "| Limit | Value | Answer beyond it |", "|---|---|---|"}
-	for _, l := range limits() {
+	for _, l := range Limits() {
 		table = append(table, "| "+l.What+" | "+l.Most+" | "+l.Over+" |")
 	}
 	return strings.Join(table, "\n") + "\n"

@@ -1,53 +1,33 @@
-package bootstrap
+// Package config reads, checks and reloads the configuration of a node.
+//
+// Config lists the options, and Load reads them from flags, environment variables and CONFIG_FILE. A Reloader applies a new
+// configuration on SIGHUP, and reads the files that options name again when they change.
+package config
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
-	"runtime"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/caarlos0/env/v11"
-	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// developmentToken is the token of a node without AUTH_TOKEN, which listens on loopback only.
-const developmentToken = access.DevelopmentToken
-
 // Kinds of storage.
 const (
-	storageDuckDB = "duckdb"
-	storageMemory = "memory"
-)
-
-const (
-	duckDBMemoryBytesMax = 4 << 30 // of the default only
-	queryCacheBytesMax   = 1 << 30 // of the default only
-	memtableBytesMax     = 256 << 20
-	memtableBytesMin     = 16 << 20 // of the default, too
-	responseMemoryMax    = 512 << 20
-	queryMemoryMin       = 16 << 20
-	statementMemoryMax   = 1 << 30
-	statementMemoryMin   = 64 << 20 // DuckDB does not work with less
-	memoryBytesUnknown   = 4 << 30  // assumed when the machine's memory cannot be read
-	// shardsAdvised is how many shards one node holds well: creating 4,096 shard files took 211 s and 1.7 GB.
-	shardsAdvised = 512
-	// duckDBThreadsUsed bounds what is used of DUCKDB_THREADS. More threads than CPUs slow each other down.
-	duckDBThreadsUsed = 128
-	// seriesPerShardMax bounds SERIES_PER_SHARD_MAX: 100 million series take 20 GB of memory.
-	seriesPerShardMax = 100_000_000
+	StorageDuckDB = "duckdb"
+	StorageMemory = "memory"
 )
 
 // Config is the configuration of one node. Each field with an env tag is an option: a flag, an environment variable or
@@ -78,11 +58,11 @@ type Config struct {
 	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of series in a shard, about 200 bytes of memory each; further new series are refused, known ones are not; the same on all nodes"`
 	SeriesPerMetric   int           `env:"SERIES_PER_METRIC_MAX" expect:"a number from 1 to 100000000" help:"maximum number of series of one metric in a shard, so that one metric cannot use up all; the same on all nodes; default: SERIES_PER_SHARD_MAX"`
 	Storage           string        `env:"STORAGE" envDefault:"duckdb" expect:"duckdb or memory" help:"where samples are stored: duckdb (durable) or memory (lost when the process ends; DATA_DIR is not used)"`
-	DuckDBMemory      byteSize      `env:"DUCKDB_MEMORY_LIMIT" expect:"a size of at least 64MiB, such as 512MiB or 2GiB" help:"maximum memory of DuckDB; default: a quarter of the machine's or container's, at most 4GiB"`
-	MemtableMemory    byteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then refused with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, at most 256MiB"`
+	DuckDBMemory      ByteSize      `env:"DUCKDB_MEMORY_LIMIT" expect:"a size of at least 64MiB, such as 512MiB or 2GiB" help:"maximum memory of DuckDB; default: a quarter of the machine's or container's, at most 4GiB"`
+	MemtableMemory    ByteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then refused with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, at most 256MiB"`
 	FlushEvery        time.Duration `env:"FLUSH_EVERY" envDefault:"1h" expect:"a duration of at least 1s, such as 5m" help:"how long samples wait at most in memory and in the Raft log before they are written to the shard files; shorter: less is lost with a damaged log; longer: less work"`
-	QueryCacheMemory  byteSize      `env:"QUERY_CACHE_MEMORY_LIMIT" expect:"a size such as 256MiB, or 0" help:"maximum memory of the cache of samples for queries, a quarter of which is for the newest ones; 0: no cache; default: an eighth of the machine's or container's, at most 1GiB"`
-	QueryMemory       byteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that the queries on a node hold at once: results, groups and batches of samples; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
+	QueryCacheMemory  ByteSize      `env:"QUERY_CACHE_MEMORY_LIMIT" expect:"a size such as 256MiB, or 0" help:"maximum memory of the cache of samples for queries, a quarter of which is for the newest ones; 0: no cache; default: an eighth of the machine's or container's, at most 1GiB"`
+	QueryMemory       ByteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that the queries on a node hold at once: results, groups and batches of samples; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
 	QueryTimeout      time.Duration `env:"QUERY_TIMEOUT" envDefault:"30s" expect:"a duration from 1s to 1h, such as 2m" help:"maximum time of a query, in PromQL, SQL or the native API"`
 	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, and of use to rule out a fault of the faster way"`
 	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one question, of which at most 128 are used; 0: one for each CPU"`
@@ -100,20 +80,21 @@ type Config struct {
 	LogFormat         string        `env:"LOG_FORMAT" envDefault:"auto" expect:"auto, json or text" help:"format of log lines on standard error: json, text, or auto: text on a terminal, json elsewhere"`
 	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with what they ask for; 0: none"`
 
-	retention   metric.RetentionPolicy
-	features    promconfig.Features
-	shardMap    int               // version of the shard map of a cluster that this node founds; 0: the newest
-	disk        duckdb.DiskGauge  // set by tests; nil: the disk of DATA_DIR
-	development bool              // no token was configured
+	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
+	Features        promconfig.Features    // ENABLE_FEATURE, parsed
+	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
+	Disk            duckdb.DiskGauge       // set by tests; nil: the disk of DATA_DIR
+	Development     bool                   // no token was configured
+	Welcome         bool                   // a welcome text replaces the log lines of an ordinary start
+
 	secretFlags []string          // flags that hold a secret
-	welcome     *welcome          // nil: nobody watches the start
 	explicit    map[string]bool   // options that were set, not left at their default
 	quoted      map[string]secret // values of CONFIG_FILE with the quotes around them, or the comment after them
 	secretsIn   string            // CONFIG_FILE, if it holds secrets
 }
 
-// configFile is the option that names the configuration file. It is not in Config, because the file cannot contain it.
-const configFile = "CONFIG_FILE"
+// FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
+const FileOption = "CONFIG_FILE"
 
 // secret is text that is never logged.
 type secret string
@@ -124,9 +105,9 @@ func (s secret) String() string { return "(hidden)" }
 // GoString hides the text.
 func (s secret) GoString() string { return s.String() }
 
-// options lists every option for flags and help.
-func options() []cli.Option {
-	list := []cli.Option{{Name: configFile, Help: "file of NAME=value lines with any of these options; flags and environment variables override it"}}
+// Options lists every option for flags and help.
+func Options() []cli.Option {
+	list := []cli.Option{{Name: FileOption, Help: "file of NAME=value lines with any of these options; flags and environment variables override it"}}
 	for f := range reflect.TypeFor[Config]().Fields() {
 		if name := f.Tag.Get("env"); name != "" {
 			list = append(list, cli.Option{Name: name, Default: f.Tag.Get("envDefault"), Help: f.Tag.Get("help")})
@@ -135,14 +116,14 @@ func options() []cli.Option {
 	return list
 }
 
-// LoadConfig reads the options and checks every value. A flag overrides an environment variable, and that overrides the
+// Load reads the options and checks every value. A flag overrides an environment variable, and that overrides the
 // file. An empty value counts as unset. Errors are of kind Invalid and name the option.
-func LoadConfig(flags map[string]string, getenv func(string) string) (Config, error) {
+func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	var c Config
 	merged := map[string]string{}
-	path := flags[configFile]
+	path := flags[FileOption]
 	if path == "" {
-		path = getenv(configFile)
+		path = getenv(FileOption)
 	}
 	if path != "" {
 		var err error
@@ -153,7 +134,7 @@ func LoadConfig(flags map[string]string, getenv func(string) string) (Config, er
 			c.secretsIn = path
 		}
 	}
-	for _, o := range options() {
+	for _, o := range Options() {
 		for _, value := range []string{getenv(o.Name), flags[o.Name]} {
 			if value != "" {
 				merged[o.Name] = value
@@ -168,6 +149,7 @@ func LoadConfig(flags map[string]string, getenv func(string) string) (Config, er
 	for name := range merged {
 		c.explicit[name] = true
 	}
+	c.secretFlags = secretFlags(flags)
 	findQuotedData(&c)
 	err := complete(&c)
 	return c, err
@@ -187,7 +169,7 @@ func parseFault(err error, merged map[string]string) error {
 func wrong(name, shown string) error {
 	f, ok := reflect.TypeFor[Config]().FieldByName(name)
 	if !ok {
-		panic("bootstrap: Config has no field " + name)
+		panic("config: Config has no field " + name)
 	}
 	return fault.Field(f.Tag.Get("env"), "is "+shown, f.Tag.Get("expect"))
 }
@@ -204,14 +186,14 @@ func complete(c *Config) error {
 		return wrong("MetricSpread", strconv.Itoa(c.MetricSpread))
 	}
 	var err error
-	if c.retention, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
+	if c.RetentionPolicy, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
 		return wrong("Retention", strconv.Quote(c.Retention))
 	}
-	c.features, err = promconfig.ParseFeatures(c.EnableFeature)
+	c.Features, err = promconfig.ParseFeatures(c.EnableFeature)
 	if err != nil {
 		return err
 	}
-	if c.Storage != storageDuckDB && c.Storage != storageMemory {
+	if c.Storage != StorageDuckDB && c.Storage != StorageMemory {
 		return wrong("Storage", strconv.Quote(c.Storage))
 	}
 	if c.DuckDBThreads < 0 {
@@ -222,7 +204,7 @@ func complete(c *Config) error {
 	default:
 		return wrong("LogLevel", strconv.Quote(c.LogLevel))
 	}
-	if c.LogFormat != logAuto && c.LogFormat != logJSON && c.LogFormat != logText {
+	if c.LogFormat != LogAuto && c.LogFormat != LogJSON && c.LogFormat != LogText {
 		return wrong("LogFormat", strconv.Quote(c.LogFormat))
 	}
 	if c.FutureMax < 0 {
@@ -240,13 +222,13 @@ func complete(c *Config) error {
 	return errors.Join(checkSeries(c), completeMemory(c), completeAccess(c), checkBackups(c), checkNotifying(c))
 }
 
-// placement returns the shard map of a cluster that this node founds.
-func (c Config) placement() (shard.Map, error) {
+// Placement returns the shard map of a cluster that this node founds.
+func (c Config) Placement() (shard.Map, error) {
 	m, err := shard.NewMap(c.Shards, c.MetricSpread)
-	if err != nil || c.shardMap == 0 {
+	if err != nil || c.ShardMap == 0 {
 		return m, err
 	}
-	return m.In(c.shardMap)
+	return m.In(c.ShardMap)
 }
 
 func checkSeries(c *Config) error {
@@ -262,92 +244,42 @@ func checkSeries(c *Config) error {
 	return nil
 }
 
-// memoryBytes returns the memory of the machine or container.
-func memoryBytes() int64 {
-	if bytes, ok := system.MemoryBytes(os.DirFS("/")); ok {
-		return bytes
-	}
-	return memoryBytesUnknown
-}
-
-func completeMemory(c *Config) error {
-	return completeMemoryOf(c, memoryBytes())
-}
-
-// completeMemoryOf sets the limits that were not set to parts of the machine's memory.
-func completeMemoryOf(c *Config, bytes int64) error {
-	if c.DuckDBMemory == 0 {
-		c.DuckDBMemory = byteSize(max(64<<20, min(bytes/4, duckDBMemoryBytesMax)))
-	}
-	if !c.explicit["QUERY_CACHE_MEMORY_LIMIT"] {
-		c.QueryCacheMemory = byteSize(min(bytes/8, queryCacheBytesMax))
-	}
-	if !c.explicit["QUERY_MEMORY_LIMIT"] {
-		c.QueryMemory = byteSize(max(queryMemoryMin, min(bytes/8, responseMemoryMax)))
-	}
-	if c.QueryMemory < queryMemoryMin {
-		return wrong("QueryMemory", c.QueryMemory.String())
-	}
-	if !c.explicit["MEMTABLE_MEMORY_LIMIT"] {
-		c.MemtableMemory = byteSize(max(memtableBytesMin, min(bytes/8, memtableBytesMax)))
-	}
-	if c.DuckDBMemory < 64<<20 {
-		return wrong("DuckDBMemory", c.DuckDBMemory.String())
-	}
-	if c.MemtableMemory < 1<<20 {
-		return wrong("MemtableMemory", c.MemtableMemory.String())
-	}
-	return nil
-}
-
-// promQLOptions returns the options of the engines that evaluate clients' queries and rules.
-func (c Config) promQLOptions() promql.Options {
+// PromQLOptions returns the options of the engines that evaluate clients' queries and rules.
+func (c Config) PromQLOptions() promql.Options {
 	return promql.Options{
-		Parser: c.features.Parser(), DisablePushdown: !c.PromQLPushdown,
+		Parser: c.Features.Parser(), DisablePushdown: !c.PromQLPushdown,
 		Timeout: c.QueryTimeout, MemoryBytesMax: int64(c.QueryMemory),
 	}
 }
 
-// cacheBytes returns the limit of the query cache in the form that storage expects: -1 for no cache.
-func (c Config) cacheBytes() int64 {
-	if c.QueryCacheMemory == 0 {
-		return -1
+// checkBackups checks the options of scheduled backups.
+func checkBackups(c *Config) error {
+	switch {
+	case c.BackupEvery < backupEveryMin:
+		return wrong("BackupEvery", c.BackupEvery.String())
+	case c.BackupKeep < 1:
+		return wrong("BackupKeep", strconv.Itoa(c.BackupKeep))
+	case c.BackupDir != "" && c.Storage == StorageMemory:
+		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory, "STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
 	}
-	return int64(c.QueryCacheMemory)
+	return nil
 }
 
-// statementMemory returns the memory of DuckDB for one statement in SQL: an eighth of the machine's or container's.
-func statementMemory(bytes int64) int64 {
-	return max(statementMemoryMin, min(bytes/8, statementMemoryMax))
+// checkNotifying checks the addresses of receivers, without showing them.
+func checkNotifying(c *Config) error {
+	for _, o := range []struct{ field, address string }{
+		{"AlertWebhook", string(c.AlertWebhook)}, {"AlertHeartbeat", string(c.AlertHeartbeat)}, {"ExternalURL", c.ExternalURL},
+	} {
+		if _, err := webhook.New(o.address, "", false); o.address != "" && err != nil {
+			return wrong(o.field, "not usable")
+		}
+	}
+	c.ExternalURL = strings.TrimSuffix(c.ExternalURL, "/")
+	return nil
 }
 
-// warnOfSizes logs a warning for options that are far above what is of use.
-func (c Config) warnOfSizes(logger zerolog.Logger) {
-	if c.Shards > shardsAdvised {
-		logger.Warn().Msgf("SHARDS is %d: each shard is a database file, and more than %d take minutes to open", c.Shards, shardsAdvised)
-	}
-	if c.DuckDBThreads > duckDBThreadsUsed {
-		logger.Warn().Msgf("DUCKDB_THREADS is %d, of which %d are used: more threads than CPUs slow each other down", c.DuckDBThreads, duckDBThreadsUsed)
-	}
-}
+// backupEveryMin bounds BACKUP_EVERY.
+const backupEveryMin = time.Minute
 
-// threads returns the number of DuckDB's threads.
-func (c Config) threads() int {
-	if c.DuckDBThreads > 0 {
-		return min(c.DuckDBThreads, duckDBThreadsUsed)
-	}
-	return runtime.GOMAXPROCS(0)
-}
-
-// goMemory returns the soft limit of Go's memory: that of the machine or container without DuckDB's, which Go does not
-// see. Near the limit Go collects garbage more often, before the container kills the process. It is 0 when the memory
-// is unknown.
-func (c Config) goMemory() int64 {
-	bytes, ok := system.MemoryBytes(os.DirFS("/"))
-	if !ok {
-		return 0
-	}
-	return goMemoryOf(bytes, int64(c.DuckDBMemory))
-}
-
-func goMemoryOf(bytes, duckDB int64) int64 { return max(bytes/2, bytes/10*9-duckDB) }
+// IsSet reports whether an option was set, and not left at its default.
+func (c Config) IsSet(option string) bool { return c.explicit[option] }

@@ -1,4 +1,4 @@
-package stopped
+package offline
 
 import (
 	"testing"

@@ -1,0 +1,120 @@
+package config
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// serverVariable is the environment variable that names the server for commands.
+const serverVariable = "RAFTMETRICS_SERVER"
+
+// installedConfig is where the package puts the configuration of this machine's node.
+const installedConfig = "/etc/raftmetrics/raftmetrics.conf"
+
+// LoadForCommand is Load for commands: without CONFIG_FILE it finds the installed configuration. Who is not root can't read
+// the token that it names, and goes on without it. Commands need no name of a node, such as in the shell that has started a cluster.
+func LoadForCommand(flags map[string]string, variables func(string) string) (Config, error) {
+	getenv := func(name string) string {
+		if name == "NODE_ID" {
+			return cmp.Or(variables(name), "command")
+		}
+		return variables(name)
+	}
+	_, err := os.Stat(installedConfig)
+	if err != nil || flags[FileOption] != "" || getenv(FileOption) != "" {
+		return Load(flags, getenv)
+	}
+	c, err := Load(flags, func(name string) string {
+		if name == FileOption {
+			return installedConfig
+		}
+		return getenv(name)
+	})
+	if err != nil && os.Geteuid() != 0 {
+		return Load(flags, getenv)
+	}
+	return c, err
+}
+
+// Local returns the server that this configuration is for, as commands on this machine reach it.
+func (c Config) Local() (client.Server, error) {
+	secure, err := c.probeTLS()
+	return client.Server{URL: c.LocalURL(), Token: c.localToken(access.Read.String()), TokenFor: c.localToken, TLS: secure}, err
+}
+
+// isLocal reports whether a URL names this machine.
+func (c Config) isLocal(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	advertised, _, _ := net.SplitHostPort(c.AdvertiseAddr)
+	return isLoopback(u.Hostname()) || u.Hostname() != "" && (u.Hostname() == c.BindAddr || u.Hostname() == advertised)
+}
+
+// ServerOf returns the server that a command is to ask. Tokens in files are for the node on this machine, so no other server
+// gets one.
+func ServerOf(call cli.Call, getenv func(string) string) (client.Server, error) {
+	server := client.Server{URL: call.Flags["SERVER"], Token: call.Flags["TOKEN"]}
+	if server.URL == "" {
+		server.URL = getenv(serverVariable)
+	}
+	if server.URL != "" && !strings.Contains(server.URL, "://") {
+		server.URL = "http://" + server.URL
+	}
+	authorities, err := authoritiesIn(call.Flags["CA"])
+	if err != nil {
+		return server, err
+	}
+	server.TLS = authorities
+	if server.URL != "" && server.Token != "" {
+		return server, nil
+	}
+	c, err := LoadForCommand(nil, getenv)
+	if err != nil {
+		return server, err
+	}
+	local, err := c.Local()
+	if server.URL == "" {
+		server.URL = local.URL
+		if authorities == nil {
+			server.TLS = local.TLS
+		}
+	}
+	switch {
+	case server.Token != "":
+	case c.isLocal(server.URL):
+		server.Token, server.TokenFor = local.Token, local.TokenFor
+	case c.Development:
+		server.Token = access.DevelopmentToken // which is no secret
+	default:
+		server.Token = getenv("AUTH_TOKEN")
+	}
+	return server, err
+}
+
+// authoritiesIn returns a configuration that trusts the certificates in a file; nil without a file.
+func authoritiesIn(path string) (*tls.Config, error) {
+	if path == "" {
+		return nil, nil //nolint:nilnil // it is Go's default
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fault.Field("--ca", "can't be read: "+err.Error(), "a file with certificates in PEM")
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fault.Field("--ca", "has no certificate", "a file with certificates in PEM")
+	}
+	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
+}

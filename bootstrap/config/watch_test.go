@@ -1,0 +1,54 @@
+package config
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestWatchedFiles(t *testing.T) {
+	folder := t.TempDir()
+	a, b := filepath.Join(folder, "a"), filepath.Join(folder, "b")
+	rewrite(t, a, "1")
+	rewrite(t, b, "1")
+	used := ""
+	w := &Files{Options: []string{"A", "B"}, Paths: []string{a, b}, Use: func(contents [][]byte) error {
+		if string(contents[0]) != string(contents[1]) {
+			return errors.New("they do not fit")
+		}
+		used = string(contents[0])
+		return nil
+	}}
+	if err := w.load(); err != nil {
+		t.Fatal(err)
+	}
+	f := func(wantChanged bool, wantUsed, wantErr string) {
+		t.Helper()
+		changed, err := w.look()
+		if changed != wantChanged || used != wantUsed || (err != nil) != (wantErr != "") || err != nil && !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("look()=%v, %v with %q in use, want %v, %q with %q", changed, err, used, wantChanged, wantErr, wantUsed)
+		}
+	}
+	f(false, "1", "")
+	rewrite(t, a, "2")
+	f(false, "1", "") // b may follow
+	rewrite(t, b, "2")
+	f(false, "1", "")
+	f(true, "2", "")
+	f(false, "2", "")
+	rewrite(t, a, "3")
+	f(false, "2", "")
+	f(true, "2", "they do not fit")
+	f(false, "2", "") // reported once
+	if err := os.Remove(a); err != nil {
+		t.Fatal(err)
+	}
+	f(false, "2", "")
+	f(true, "2", "A: open")
+	f(false, "2", "")
+	rewrite(t, a, "2")
+	f(false, "2", "")
+	f(true, "2", "")
+}
