@@ -16,9 +16,9 @@ type (
 	targets    = interface{ inbound.Targets }
 )
 
-// TestAdministrationIsForThoseWhoMayAll calls every method for a caller with a part of the series. None may get to the use case behind
-// it, which is missing here.
-func TestAdministrationIsForThoseWhoMayAll(t *testing.T) {
+// TestAdministrationRejectsRestrictedCallers calls every method as a caller who is limited to some series. No call may
+// reach the use case behind it, which is nil here.
+func TestAdministrationRejectsRestrictedCallers(t *testing.T) {
 	only := part(t, metric.Matcher{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}})
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: only, Writes: only})
 	nobody := authz.Administered{

@@ -37,7 +37,7 @@ func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound
 	return inbound.Listed{Items: items[:min(len(items), l.Limit())], Truncated: len(items) > l.Limit()}, nil
 }
 
-// counted counts the lists that are asked for.
+// counted counts the listings that are requested.
 type counted struct {
 	inbound.Queries
 	catalog
@@ -59,7 +59,8 @@ func part(t *testing.T, list ...metric.Matcher) metric.Part {
 	return p
 }
 
-// TestListingsByName lists all metrics for a caller who may read some by their names. Each list asks the cluster once.
+// TestListingsByName lists all metrics for a caller who may read some of them by name. Each listing queries the cluster
+// once.
 func TestListingsByName(t *testing.T) {
 	stored := &counted{catalog: catalog{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}}
 	upgraded := true
@@ -101,7 +102,7 @@ func TestListingsByName(t *testing.T) {
 	}
 }
 
-// recorder keeps what is recorded.
+// recorder keeps the samples that are written.
 type recorder struct {
 	inbound.Recorder
 	keys []string
@@ -114,7 +115,8 @@ func (r *recorder) Record(_ context.Context, req inbound.RecordRequest) (inbound
 	return inbound.RecordReply{Stored: len(req.Observations)}, nil
 }
 
-// TestWritesOutsideThePattern sends a batch with samples of others, as a whole and in parts.
+// TestWritesOutsideThePattern writes a batch with samples of forbidden series, both atomically and with partial
+// acceptance.
 func TestWritesOutsideThePattern(t *testing.T) {
 	var batch []metric.Observation
 	for i, key := range []string{`m{team="a"}`, `m{team="b"}`, `n`, `m{team="a"}`} {

@@ -1,6 +1,6 @@
-// Package authz keeps callers to their part of the series, which an inbound.Permission says.
+// Package authz restricts callers to the series that their inbound.Permission allows.
 //
-// Questions, Recorder, Administration and Health stand in front of the other use cases. Adapters get only them, so no request
-// passes them by: questions are asked about the caller's part, other samples are refused, and what cannot be
-// divided is refused as a whole. For callers without limits they pass everything on.
+// Queries, Recorder, Administration and Health wrap the other use cases. Adapters receive only the wrappers, so no
+// request bypasses them: queries are narrowed to the caller's series, samples of other series are rejected, and
+// requests that concern all series are rejected as a whole. Requests of unrestricted callers pass through unchanged.
 package authz

@@ -9,16 +9,16 @@ import (
 
 var _ inbound.HealthReporter = (*Health)(nil)
 
-// Health hides the texts of problems from callers who may not read all series: some name metrics.
+// Health hides the messages of problems from restricted callers, because some of them name metrics.
 type Health struct{ next inbound.HealthReporter }
 
-// NewHealth returns a reporter before next.
+// NewHealth returns a reporter that guards next.
 func NewHealth(next inbound.HealthReporter) *Health { return &Health{next: next} }
 
 // Health implements inbound.HealthReporter.
 func (h *Health) Health(ctx context.Context) inbound.Health {
 	health := h.next.Health(ctx)
-	if isWhole(ctx) || len(health.Problems) == 0 {
+	if isUnrestricted(ctx) || len(health.Problems) == 0 {
 		return health
 	}
 	health.Message = health.NodeID + " is " + string(health.Status)

@@ -9,25 +9,25 @@ import (
 
 // TryNotifying implements inbound.Notifications.
 func (a *Administration) TryNotifying(ctx context.Context) ([]notification.Response, error) {
-	return ask(ctx, a.next.Notifications.TryNotifying)
+	return guard(ctx, a.next.Notifications.TryNotifying)
 }
 
 // Silences implements inbound.Notifications.
 func (a *Administration) Silences(ctx context.Context) ([]silence.Silence, error) {
-	return ask(ctx, a.next.Notifications.Silences)
+	return guard(ctx, a.next.Notifications.Silences)
 }
 
 // Silence implements inbound.Notifications.
 func (a *Administration) Silence(ctx context.Context, id string) (silence.Silence, error) {
-	return ask(ctx, func(ctx context.Context) (silence.Silence, error) { return a.next.Notifications.Silence(ctx, id) })
+	return guard(ctx, func(ctx context.Context) (silence.Silence, error) { return a.next.Notifications.Silence(ctx, id) })
 }
 
 // SetSilence implements inbound.Notifications.
 func (a *Administration) SetSilence(ctx context.Context, s silence.Silence) (string, error) {
-	return ask(ctx, func(ctx context.Context) (string, error) { return a.next.Notifications.SetSilence(ctx, s) })
+	return guard(ctx, func(ctx context.Context) (string, error) { return a.next.Notifications.SetSilence(ctx, s) })
 }
 
 // EndSilence implements inbound.Notifications.
 func (a *Administration) EndSilence(ctx context.Context, id string) error {
-	return do(ctx, func() error { return a.next.Notifications.EndSilence(ctx, id) })
+	return guardErr(ctx, func() error { return a.next.Notifications.EndSilence(ctx, id) })
 }

@@ -15,15 +15,15 @@ import (
 
 var _ inbound.Queries = (*Queries)(nil)
 
-// errWhole refuses what concerns all series.
-var errWhole = fault.New(fault.Forbidden, "missing_scope", "this request is about all series, and the token is for a part of them; use one without a pattern")
+// errRestricted rejects a request that concerns all series.
+var errRestricted = fault.New(fault.Forbidden, "missing_scope", "this request is about all series, and the token is restricted to some of them; use one without a pattern")
 
-// errNames refuses what nodes of the earlier version would answer about all metrics.
-var errNames = fault.New(fault.Unavailable, "format_level",
+// errNameFilter rejects a listing whose filter on metric names nodes of an earlier version would ignore.
+var errNameFilter = fault.New(fault.Unavailable, "format_level",
 	"some nodes may run an earlier version, which cannot list by names as the token's pattern needs it; once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
-// Queries asks only about series that the caller may read. Others are as if they did not exist.
+// Queries narrows queries to the series that the caller may read. Other series appear not to exist.
 type Queries struct {
 	inbound.Queries
 	listsNames func() bool
@@ -38,7 +38,7 @@ func NewQueries(next inbound.Queries, listsNames func() bool) *Queries {
 // Aggregate implements inbound.Queries.
 func (q *Queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (none aggregate.Result, err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
-		if err := q.exists(ctx, part, req); err != nil {
+		if err := q.checkExists(ctx, part, req); err != nil {
 			return none, err
 		}
 		if req.Query, err = req.Query.OfPart(part); err != nil {
@@ -48,9 +48,9 @@ func (q *Queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 	return q.Queries.Aggregate(ctx, req)
 }
 
-// exists returns the error for a metric without series, unless some are in part.
-func (q *Queries) exists(ctx context.Context, part metric.Part, req inbound.AggregateRequest) error {
-	ctx, release := context.WithCancel(ctx) // which releases the memory of the listing
+// checkExists returns the error for an unknown metric unless the metric has series in part.
+func (q *Queries) checkExists(ctx context.Context, part metric.Part, req inbound.AggregateRequest) error {
+	ctx, release := context.WithCancel(ctx) // releases the memory of the listing
 	defer release()
 	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics, Limit: 1})
 	if err == nil {
@@ -106,18 +106,18 @@ func (q *Queries) Pushdown(ctx context.Context, req inbound.PushdownRequest) (re
 	return q.Queries.Pushdown(ctx, req)
 }
 
-// ListSeries implements inbound.Queries. It refuses rankings, which count all series.
+// ListSeries implements inbound.Queries. It rejects rankings, which count all series.
 func (q *Queries) ListSeries(ctx context.Context, req inbound.ListRequest) (none inbound.Listed, err error) {
-	part, asked := inbound.PermissionOf(ctx).Reads, req.Listing
+	part, listing := inbound.PermissionOf(ctx).Reads, req.Listing
 	switch {
 	case part.IsAll():
 		return q.Queries.ListSeries(ctx, req)
-	case asked.IsRanking():
-		return none, errWhole
-	case asked.Metric().IsZero() && part.ChoosesNames() && !q.listsNames():
-		return none, errNames
+	case listing.IsRanking():
+		return none, errRestricted
+	case listing.Metric().IsZero() && part.ChoosesNames() && !q.listsNames():
+		return none, errNameFilter
 	}
-	if req.Listing, err = asked.Within(part, asked.Metric()); err != nil {
+	if req.Listing, err = listing.Within(part, listing.Metric()); err != nil {
 		return none, err
 	}
 	return q.Queries.ListSeries(ctx, req)

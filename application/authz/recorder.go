@@ -12,17 +12,17 @@ import (
 
 var _ inbound.Recorder = (*Recorder)(nil)
 
-// shownMax bounds the series that an error names.
+// shownMax bounds the number of series that an error names.
 const shownMax = 10
 
-// Recorder refuses samples of series that the caller may not store, and more than it may.
+// Recorder rejects samples of series that the caller may not write, and writes beyond the caller's rate limit.
 type Recorder struct{ next inbound.Recorder }
 
-// NewRecorder returns a recorder before next.
+// NewRecorder returns a recorder that guards next.
 func NewRecorder(next inbound.Recorder) *Recorder { return &Recorder{next: next} }
 
-// Record implements inbound.Recorder. In addition to the errors of next it returns Exhausted, and Forbidden
-// (series_not_allowed): then it stores nothing, unless the request has Refusals.
+// Record implements inbound.Recorder. In addition to the errors of next it returns Exhausted and Forbidden
+// (series_not_allowed). After the latter nothing is stored, unless the request has Rejections.
 func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	permission := inbound.PermissionOf(ctx)
 	if permission.Admit != nil {
@@ -34,7 +34,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	var err error
 	switch {
 	case !permission.Writes.IsAll(): // No pattern covers the cluster's state.
-		rejected, err = check(permission.Writes, req.Observations)
+		rejected, err = checkPattern(permission.Writes, req.Observations)
 	case permission.NoClusterState:
 		rejected, err = checkClusterState(req.Observations)
 	}
@@ -48,13 +48,13 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	return inbound.RecordReply{}, err
 }
 
-// Delete implements inbound.Recorder. Only callers who may read and store all series may delete.
+// Delete implements inbound.Recorder. Only unrestricted callers may delete.
 func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	return ask(ctx, func(ctx context.Context) (inbound.DeleteReply, error) { return r.next.Delete(ctx, req) })
+	return guard(ctx, func(ctx context.Context) (inbound.DeleteReply, error) { return r.next.Delete(ctx, req) })
 }
 
-// check returns the indexes of observations that are not in part, and the refusal if there are any.
-func check(part metric.Part, observations []metric.Observation) (rejected []int, rejection error) {
+// checkPattern returns the indexes of the observations that are not in part, and the error for them.
+func checkPattern(part metric.Part, observations []metric.Observation) (rejected []int, rejection error) {
 	var last metric.Series
 	var shown []string
 	has := false

@@ -1,4 +1,4 @@
-// Package dashboards keeps pages of charts, in the state of the cluster.
+// Package dashboards stores the console's dashboards in the cluster state.
 package dashboards
 
 import (
@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// kind is the kind of the documents.
+// kind is the kind of the config objects that hold dashboards.
 const kind = "dashboard"
 
-// page is the content of a document. Readers ignore what they do not know.
+// page is the stored form of a dashboard. Readers ignore unknown fields.
 type page struct {
 	Charts []chart `json:"charts"`
 }
@@ -24,26 +24,26 @@ type chart struct {
 	Queries string `json:"questions"`
 }
 
-// Keeper implements inbound.Dashboards.
-type Keeper struct{ documents outbound.Documents }
+// Service implements inbound.Dashboards.
+type Service struct{ documents outbound.Documents }
 
-var _ inbound.Dashboards = (*Keeper)(nil)
+var _ inbound.Dashboards = (*Service)(nil)
 
-// New returns a keeper.
-func New(documents outbound.Documents) *Keeper { return &Keeper{documents} }
+// New returns a service that stores dashboards in documents.
+func New(documents outbound.Documents) *Service { return &Service{documents} }
 
 // Dashboards implements inbound.Dashboards.
-func (k *Keeper) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
-	if err := k.documents.Fence(ctx); err != nil {
+func (s *Service) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
+	if err := s.documents.Fence(ctx); err != nil {
 		return nil, err
 	}
-	documents, err := k.documents.List(kind)
+	documents, err := s.documents.List(kind)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]inbound.Dashboard, len(documents))
 	for i, d := range documents {
-		if all[i], err = read(d); err != nil {
+		if all[i], err = decode(d); err != nil {
 			return nil, err
 		}
 	}
@@ -51,31 +51,31 @@ func (k *Keeper) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
 }
 
 // Dashboard implements inbound.Dashboards.
-func (k *Keeper) Dashboard(ctx context.Context, name string) (inbound.Dashboard, error) {
-	if err := k.documents.Fence(ctx); err != nil {
+func (s *Service) Dashboard(ctx context.Context, name string) (inbound.Dashboard, error) {
+	if err := s.documents.Fence(ctx); err != nil {
 		return inbound.Dashboard{}, err
 	}
-	d, err := k.documents.Get(kind, name)
+	d, err := s.documents.Get(kind, name)
 	if err != nil {
 		return inbound.Dashboard{}, err
 	}
-	return read(d)
+	return decode(d)
 }
 
 // SetDashboard implements inbound.Dashboards.
-func (k *Keeper) SetDashboard(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := check(d.Charts); err != nil {
+func (s *Service) SetDashboard(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
+	if err := validate(d.Charts); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	content := page{Charts: make([]chart, len(d.Charts))}
 	for i, c := range d.Charts {
 		content.Charts[i] = chart(c)
 	}
-	text, err := json.Marshal(content)
+	encoded, err := json.Marshal(content)
 	if err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("write dashboard %q: %w", d.Name, err)
 	}
-	stored, err := k.documents.Put(ctx, outbound.Document{Kind: kind, Name: d.Name, Revision: d.Revision, Content: text})
+	stored, err := s.documents.Put(ctx, outbound.Document{Kind: kind, Name: d.Name, Revision: d.Revision, Content: encoded})
 	if err != nil {
 		return inbound.Dashboard{}, err
 	}
@@ -84,13 +84,13 @@ func (k *Keeper) SetDashboard(ctx context.Context, d inbound.Dashboard) (inbound
 }
 
 // RemoveDashboard implements inbound.Dashboards.
-func (k *Keeper) RemoveDashboard(ctx context.Context, name string) error {
-	return k.documents.Delete(ctx, kind, name, outbound.AnyRevision)
+func (s *Service) RemoveDashboard(ctx context.Context, name string) error {
+	return s.documents.Delete(ctx, kind, name, outbound.AnyRevision)
 }
 
-func check(charts []inbound.Chart) error {
+func validate(charts []inbound.Chart) error {
 	if len(charts) > inbound.DashboardChartsMax {
-		return fault.Field("charts", fmt.Sprintf("has %d charts", len(charts)), fmt.Sprintf("at most %d; begin another dashboard", inbound.DashboardChartsMax))
+		return fault.Field("charts", fmt.Sprintf("has %d charts", len(charts)), fmt.Sprintf("at most %d; create another dashboard", inbound.DashboardChartsMax))
 	}
 	for i, c := range charts {
 		if len(c.Title) > inbound.ChartTitleBytesMax {
@@ -98,13 +98,13 @@ func check(charts []inbound.Chart) error {
 		}
 		if c.Queries == "" || len(c.Queries) > inbound.ChartQueriesBytesMax {
 			return fault.Field(fmt.Sprintf("charts[%d].questions", i), "is missing or too long",
-				fmt.Sprintf("what the console has in its address behind #/explore?, such as metric=load&by=host, of at most %d bytes", inbound.ChartQueriesBytesMax))
+				fmt.Sprintf("the part of the console's URL after #/explore?, such as metric=load&by=host, of at most %d bytes", inbound.ChartQueriesBytesMax))
 		}
 	}
 	return nil
 }
 
-func read(d outbound.Document) (inbound.Dashboard, error) {
+func decode(d outbound.Document) (inbound.Dashboard, error) {
 	var content page
 	if err := json.Unmarshal(d.Content, &content); err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("read dashboard %q: %w", d.Name, err)

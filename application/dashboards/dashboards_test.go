@@ -36,31 +36,31 @@ func (o *one) Put(_ context.Context, d outbound.Document) (outbound.Document, er
 
 func TestWhatIsKeptComesBack(t *testing.T) {
 	o := &one{}
-	k := dashboards.New(o)
+	s := dashboards.New(o)
 	d := inbound.Dashboard{Name: "team", Charts: []inbound.Chart{{Title: "Load <b>", Queries: "metric=load&by=host"}, {Queries: "metric=ü"}}}
-	kept, err := k.SetDashboard(t.Context(), d)
+	kept, err := s.SetDashboard(t.Context(), d)
 	if err != nil {
 		t.Fatal(err)
 	}
 	d.Revision = 7
-	got, err := k.Dashboard(t.Context(), "team")
+	got, err := s.Dashboard(t.Context(), "team")
 	if diff := cmp.Diff([]inbound.Dashboard{d, d}, []inbound.Dashboard{kept, got}); err != nil || diff != "" {
 		t.Errorf("Dashboard: %v %s", err, diff)
 	}
-	all, err := k.Dashboards(t.Context())
+	all, err := s.Dashboards(t.Context())
 	if diff := cmp.Diff([]inbound.Dashboard{d}, all); err != nil || diff != "" || o.fenced != 2 {
 		t.Errorf("Dashboards: %v %s; waited %d times for what was acknowledged, want 2", err, diff, o.fenced)
 	}
 	if o.document.Content = []byte(`{"charts":[{"title":"a","questions":"b","color":"red"}],"columns":2}`); o.document.Kind != "dashboard" {
 		t.Errorf("the kind is %q", o.document.Kind)
 	}
-	if got, err := k.Dashboard(t.Context(), "team"); err != nil || len(got.Charts) != 1 {
+	if got, err := s.Dashboard(t.Context(), "team"); err != nil || len(got.Charts) != 1 {
 		t.Errorf("written by a later release: %v %v", got, err)
 	}
 }
 
 func TestLimits(t *testing.T) {
-	k := dashboards.New(&one{})
+	s := dashboards.New(&one{})
 	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x", inbound.ChartQueriesBytesMax)}
 	set := func(change func(*inbound.Dashboard)) error {
 		d := inbound.Dashboard{Name: "x", Charts: make([]inbound.Chart, inbound.DashboardChartsMax)}
@@ -68,7 +68,7 @@ func TestLimits(t *testing.T) {
 			d.Charts[i] = chart
 		}
 		change(&d)
-		_, err := k.SetDashboard(t.Context(), d)
+		_, err := s.SetDashboard(t.Context(), d)
 		return err
 	}
 	if err := set(func(*inbound.Dashboard) {}); err != nil {

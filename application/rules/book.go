@@ -8,7 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// Book has the groups of this node's configuration, from several sources. It is safe for concurrent use.
+// Registry holds the rule groups that this node is configured with, from several sources. It is safe for concurrent
+// use.
 type Book struct {
 	mu struct {
 		sync.Mutex
@@ -17,15 +18,15 @@ type Book struct {
 	}
 }
 
-// NewBook returns an empty book.
+// NewRegistry returns an empty registry.
 func NewBook() *Book {
 	b := &Book{}
 	b.mu.sources, b.mu.changed = map[string][]rule.Group{}, make(chan struct{})
 	return b
 }
 
-// Set replaces the groups of a source, such as all rule files, which must not be changed afterwards. Groups of two sources differ in
-// File. A source whose groups cannot be read does not call it, and they stay.
+// Set replaces the groups of a source, such as all rule files on disk. The caller must not modify them afterwards.
+// Groups of different sources must differ in File. A source that fails to load does not call Set, so its groups stay.
 func (b *Book) Set(source string, groups []rule.Group) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -34,7 +35,8 @@ func (b *Book) Set(source string, groups []rule.Group) {
 	b.mu.changed = make(chan struct{})
 }
 
-// Groups returns all groups by file, those of a file in their order there, and a channel that is closed when there are others.
+// Groups returns all groups, sorted by file and in their order within a file, and a channel that is closed at the next
+// change.
 func (b *Book) Groups() (groups []rule.Group, changed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

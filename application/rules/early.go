@@ -10,25 +10,25 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// early has what is known of alerts while evaluations are due.
+// early is the state of early notifications, which are sent while evaluations are overdue.
 type early struct {
-	quiet  time.Duration          // monotonic: since when nobody was notified; 0: nothing was due
-	alerts map[string]rule.Alerts // by rule: as people know them
-	passed bool                   // they are of a later time than what is stored
+	quietSince time.Duration          // monotonic: since when no notification was sent; 0 if nothing was due
+	alerts     map[string]rule.Alerts // by rule key: as last notified
+	sent       bool                   // the alerts are newer than the stored state
 }
 
-// remember stores the alerts that people are notified of before they are evaluated, so that a node that takes the group over goes on with
-// them. Notices of what cannot be stored, because the disk's reserve is used up, it may repeat.
-func (f *follower) remember(ctx context.Context, at time.Time) {
+// saveSent stores the alerts of an early notification, so that the next owner of the group continues with them. If they
+// cannot be stored because the disk reserve is used up, that owner may repeat the notification.
+func (f *groupRunner) saveSent(ctx context.Context, at time.Time) {
 	var batch []metric.Observation
 	for key, alerts := range f.early.alerts {
 		for _, a := range alerts {
-			kept, err := keptOf(a, time.Time{}, earlyTagsOf(f.key), key)
+			state, err := stateSample(a, time.Time{}, earlyTagsOf(f.key), key)
 			if err != nil {
-				continue // its labels cannot be stored, see evaluation.take
+				continue // its labels cannot be stored, see evaluation.apply
 			}
-			for i, value := range kept.Values {
-				if o, err := metric.NewReadingAt(kept.Series, metric.Timestamp(at.UnixMicro()+int64(i)), value); err == nil {
+			for i, value := range state.Values {
+				if o, err := metric.NewReadingAt(state.Series, metric.Timestamp(at.UnixMicro()+int64(i)), value); err == nil {
 					batch = append(batch, o)
 				}
 			}
@@ -46,26 +46,26 @@ func (f *follower) remember(ctx context.Context, at time.Time) {
 	}
 }
 
-// recollect returns the state that was stored, with the alerts as people know them: another node may have sent notices before it had
-// evaluated them.
-func (f *follower) recollect(ctx context.Context, s *State, now time.Time) (*State, error) {
-	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - f.plan.group.Interval).UnixMicro()) // what was sent before that is in the state
+// restoreSent reconciles the stored state with the early notifications that another node may have sent before it had
+// evaluated their alerts.
+func (f *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time) (*State, error) {
+	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - f.plan.group.Interval).UnixMicro()) // earlier notifications are in the state
 	newest, err := f.latest(ctx, earlyTagsOf(f.key), rule.StateName, from, now)
 	if err != nil || newest == from {
 		return s, err
 	}
 	sent := newest.Time().Truncate(time.Millisecond)
-	e := early{passed: true}
+	e := early{sent: true}
 	if e.alerts, _, err = f.alertsAt(ctx, earlyTagsOf(f.key), metric.Timestamp(sent.UnixMicro())); err != nil {
 		return nil, err
 	}
 	if !sent.After(s.last) {
-		return e.settle(s, sent), nil
+		return e.reconcile(s, sent), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
 	for i, key := range f.plan.keys {
-		if err := f.recall(ctx, f.plan, i, e.alerts[key], sent); err != nil {
+		if err := f.restoreAnnotations(ctx, f.plan, i, e.alerts[key], sent); err != nil {
 			return nil, err
 		}
 	}
@@ -73,9 +73,9 @@ func (f *follower) recollect(ctx context.Context, s *State, now time.Time) (*Sta
 	return s, nil
 }
 
-// settle returns a state in which alerts that fire, and did so by a time, have fired since they were passed on: with another time they
-// would be others.
-func (e early) settle(s *State, by time.Time) *State {
+// reconcile returns a copy of s in which alerts that were firing by the given time have the FiredAt of their early
+// notification. With another FiredAt, receivers would take them for new alerts.
+func (e early) reconcile(s *State, by time.Time) *State {
 	settled := *s
 	settled.alerts = maps.Clone(s.alerts)
 	for key, alerts := range s.alerts {

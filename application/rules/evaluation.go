@@ -12,22 +12,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// State is what a group's next evaluation needs of its last one. It does not change.
+// State is what the next evaluation of a group needs from the previous one. It is immutable.
 type State struct {
-	last   time.Time
-	alerts map[string]rule.Alerts // by rule
-	series map[string]seriesSet   // by rule: those that it has written
-	heavy  map[string]bool        // rules that took too long, or too much memory
-	blind  map[string]time.Time   // by rule: the last evaluation without anything to read, see bridge
-	streak map[string]time.Time   // by rule: since when gaps in scrapes affect it, see holder.held
-	down   downtime
+	last    time.Time
+	alerts  map[string]rule.Alerts // by rule key
+	series  map[string]seriesSet   // by rule key: the series that it wrote
+	heavy   map[string]bool        // rules that exceeded their time or memory
+	noInput map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
+	streak  map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
+	down    downtime
 }
 
-// seriesSet has series by their keys.
+// seriesSet is a set of series, indexed by series key.
 type seriesSet map[string]metric.Series
 
-// evaluation is the evaluation of a group as of one time. What fails for the moment is done again by the next call of run; what was
-// stored is not evaluated again, since a rule may read what it has written.
+// evaluation is the evaluation of a group at one timestamp. The next call of run retries what failed with a retryable
+// error. Stages that were stored are not evaluated again, because a rule may read its own output.
 type evaluation struct {
 	*Evaluator
 	plan   *plan
@@ -36,36 +36,36 @@ type evaluation struct {
 	began  time.Duration // monotonic
 	rules  []rule.Status
 
-	stage    int                  // the next one
-	outcomes []outcome            // of its rules, as far as they are known
-	batch    []metric.Observation // of the stage before, not stored yet
-	owners   []int                // by observation: the index of its rule
+	stage    int                  // index of the next stage
+	outcomes []outcome            // of that stage's rules, as far as they are final
+	batch    []metric.Observation // results of the previous stage that are not stored yet
+	ruleOf   []int                // for each observation in batch, the index of its rule
 	written  seriesSet
 }
 
-// Evaluate evaluates a group as of a time, whether this node leads or not. before is the state after the evaluation before, nil if there
-// was none.
+// Evaluate evaluates a group at a timestamp, whether or not this node owns it. before is the state after the previous
+// evaluation, or nil if there was none.
 func (e *Evaluator) Evaluate(ctx context.Context, g rule.Group, before *State, at time.Time) (after *State, rules []rule.Status, err error) {
 	if before == nil {
 		before = &State{}
 	}
-	v := e.evaluate(newPlan(g, e.config.Engine), before, at)
+	v := e.newEvaluation(newPlan(g, e.config.Engine), before, at)
 	err = v.run(ctx)
 	return v.after, v.rules, err
 }
 
-func (e *Evaluator) evaluate(p *plan, before *State, at time.Time) *evaluation {
+func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time) *evaluation {
 	return &evaluation{
 		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{}, rules: make([]rule.Status, len(p.keys)),
 		after: &State{
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{},
-			blind:  map[string]time.Time{},
-			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
+			noInput: map[string]time.Time{},
+			streak:  map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
 		},
 	}
 }
 
-// run returns once all results are stored, and then the evaluation in the journal. An error says that it must run again.
+// run stores all results, and then records the evaluation in the journal. After an error it must be called again.
 func (v *evaluation) run(ctx context.Context) error {
 	for {
 		if err := v.store(ctx); err != nil {
@@ -74,26 +74,26 @@ func (v *evaluation) run(ctx context.Context) error {
 		if v.stage == len(v.plan.stages) {
 			return v.journal(ctx)
 		}
-		if err := v.next(ctx); err != nil {
+		if err := v.evalStage(ctx); err != nil {
 			return err
 		}
 		v.stage, v.outcomes = v.stage+1, nil
 	}
 }
 
-// outcome is what a rule has said.
+// outcome is the result of evaluating one rule.
 type outcome struct {
-	readings []rule.Reading
-	alerts   rule.Alerts
-	blind    time.Time
-	streak   time.Time
-	err      error
-	took     time.Duration
-	known    bool // as it will stay
+	samples []rule.Reading
+	alerts  rule.Alerts
+	noInput time.Time
+	streak  time.Time
+	err     error
+	took    time.Duration
+	final   bool // the rule is not retried
 }
 
-// next evaluates the rules of the next stage. Those that have passed before are not evaluated again.
-func (v *evaluation) next(ctx context.Context) error {
+// evalStage evaluates the rules of the next stage, except those whose outcome is already final.
+func (v *evaluation) evalStage(ctx context.Context) error {
 	first, end := 0, v.plan.stages[v.stage]
 	if v.stage > 0 {
 		first = v.plan.stages[v.stage-1]
@@ -102,71 +102,72 @@ func (v *evaluation) next(ctx context.Context) error {
 		v.outcomes = make([]outcome, end-first)
 	}
 	holder := v.newHolder(&v.plan.group, v.after.last, v.after.down)
-	v.each(ctx, len(v.outcomes), func(i int) {
-		if o := &v.outcomes[i]; !o.known {
-			*o = v.ask(ctx, first+i, holder)
+	v.forEach(ctx, len(v.outcomes), func(i int) {
+		if o := &v.outcomes[i]; !o.final {
+			*o = v.evalRule(ctx, first+i, holder)
 		}
 	})
 	if err := ctx.Err(); err != nil {
 		return context.Cause(ctx)
 	}
 	for _, o := range v.outcomes {
-		if !o.known {
+		if !o.final {
 			return o.err
 		}
 	}
-	if err := v.keep(ctx, first, v.outcomes); err != nil {
+	if err := v.preferStored(ctx, first, v.outcomes); err != nil {
 		return err
 	}
 	for i, o := range v.outcomes {
-		v.take(first+i, o)
+		v.apply(first+i, o)
 	}
 	for i := range v.outcomes {
-		v.end(first + i)
+		v.markEnded(first + i)
 	}
 	return nil
 }
 
-// each calls do for 0 to n-1, side by side as there are turns.
-func (e *Evaluator) each(ctx context.Context, n int, do func(i int)) {
+// forEach calls do for 0 to n-1, concurrently up to the node's limit.
+func (e *Evaluator) forEach(ctx context.Context, n int, do func(i int)) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for i := range n {
 		select {
 		case <-ctx.Done():
 			return
-		case e.turns <- struct{}{}:
+		case e.slots <- struct{}{}:
 		}
 		wg.Go(func() {
-			defer func() { <-e.turns }()
+			defer func() { <-e.slots }()
 			do(i)
 		})
 	}
 }
 
-// ask evaluates the rule with an index.
-func (v *evaluation) ask(ctx context.Context, i int, holder *holder) outcome {
+// evalRule evaluates the rule with index i.
+func (v *evaluation) evalRule(ctx context.Context, i int, holder *holder) outcome {
 	g, r, key := &v.plan.group, &v.plan.group.Rules[i], v.plan.keys[i]
 	o := outcome{alerts: v.before.alerts[key]}
 	began := v.config.Clock.Monotonic()
 	own, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
 	if r.Record != "" {
-		o.readings, o.err = v.config.Engine.Record(own, g, r, v.after.last)
-		if n := len(o.readings); g.Limit > 0 && n > g.Limit {
-			o.readings, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d series", g.Limit, n)
+		o.samples, o.err = v.config.Engine.Record(own, g, r, v.after.last)
+		if n := len(o.samples); g.Limit > 0 && n > g.Limit {
+			o.samples, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d series", g.Limit, n)
 		}
 	} else {
-		o.err = v.alert(own, i, holder, &o)
+		o.err = v.evalAlert(own, i, holder, &o)
 	}
 	o.took = v.config.Clock.Monotonic() - began
-	o.known = !isRetryable(o.err) || isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
+	o.final = !isRetryable(o.err) ||
+		isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
 	return o
 }
 
-// alert evaluates the alerting rule with an index. o has the alerts of the evaluation before, and gets those of this
-// one.
-func (v *evaluation) alert(ctx context.Context, i int, holder *holder, o *outcome) error {
+// evalAlert evaluates the alerting rule with index i. It replaces the alerts in o, which are those of the previous
+// evaluation.
+func (v *evaluation) evalAlert(ctx context.Context, i int, holder *holder, o *outcome) error {
 	g, r, at := &v.plan.group, &v.plan.group.Rules[i], v.after.last
 	found, err := v.config.Engine.Alert(ctx, g, r, at)
 	if err != nil {
@@ -177,7 +178,7 @@ func (v *evaluation) alert(ctx context.Context, i int, holder *holder, o *outcom
 	if err != nil {
 		return err
 	}
-	if o.blind, err = v.bridge(ctx, i, found, hold.Alerts); err != nil {
+	if o.noInput, err = v.holdAlerts(ctx, i, found, hold.Alerts); err != nil {
 		return err
 	}
 	o.alerts, err = r.FollowExcept(hold, o.alerts, found, at, g.Limit)
@@ -185,42 +186,44 @@ func (v *evaluation) alert(ctx context.Context, i int, holder *holder, o *outcom
 }
 
 const (
-	// ruleMax bounds the time for one rule.
+	// ruleMax is the timeout for one rule.
 	ruleMax = 20 * time.Second
-	// heavyMax is for how long a rule is tried again that takes too long, or too much memory. The next time it is only tried once.
+	// heavyMax is how long a rule that exceeds its time or memory is retried. In the next evaluation it is tried only
+	// once.
 	heavyMax = 30 * time.Second
 )
 
-// sightMax is how long it takes, after an outage, until all samples come again.
-const sightMax = 2 * time.Minute
+// recoveryMax is how long after an outage clients may take to send all of their samples again.
+const recoveryMax = 2 * time.Minute
 
-// bridge adds to found the alerts that are missing because the rule has no samples at all while it catches up: clients
-// could not push any during the outage. It skips held alerts. It returns when the rule last had nothing to read.
-func (v *evaluation) bridge(ctx context.Context, i int, found, held rule.Alerts) (blind time.Time, err error) {
+// holdAlerts adds to found the alerts that are missing only because the rule has no input at all while it catches up:
+// clients could not push samples during the outage. It skips alerts that are already held. It returns when the rule
+// last had no input.
+func (v *evaluation) holdAlerts(ctx context.Context, i int, found, held rule.Alerts) (noInput time.Time, err error) {
 	g, at := &v.plan.group, v.after.last
-	blind = v.before.blind[v.plan.keys[i]]
+	noInput = v.before.noInput[v.plan.keys[i]]
 	missing := rule.Alerts{}
 	for key, a := range v.before.alerts[v.plan.keys[i]].Without(held) {
-		if _, there := found[key]; !there && a.State != rule.Inactive && a.KeepFiringSince.IsZero() {
+		if _, present := found[key]; !present && a.State != rule.Inactive && a.KeepFiringSince.IsZero() {
 			missing[key] = a
 		}
 	}
 	if len(missing) == 0 {
-		return blind, nil
+		return noInput, nil
 	}
 	if g.Due(at, v.config.Clock.Now()) > 0 {
-		nothing, err := v.config.Engine.Blind(ctx, g, &g.Rules[i], at)
+		empty, err := v.config.Engine.Blind(ctx, g, &g.Rules[i], at)
 		if err != nil {
-			return blind, err
+			return noInput, err
 		}
-		if nothing {
-			blind = at
+		if empty {
+			noInput = at
 		}
 	}
-	if !blind.IsZero() && at.Sub(blind) <= sightMax {
+	if !noInput.IsZero() && at.Sub(noInput) <= recoveryMax {
 		maps.Copy(found, missing)
 	}
-	return blind, nil
+	return noInput, nil
 }
 
 // isRetryable reports whether an evaluation that failed with err must be repeated. That includes a full disk: the
@@ -229,7 +232,7 @@ func isRetryable(err error) bool {
 	return fault.IsTransient(err) || fault.KindOf(err) == fault.DiskFull
 }
 
-// isHeavy reports whether an error may be the rule's fault, or that of much other work.
+// isHeavy reports whether an error may be caused by the cost of the rule, or by other load.
 func isHeavy(err error) bool {
 	kind := outbound.FaultOf(err).Kind()
 	return kind == fault.Timeout || kind == fault.Exhausted

@@ -1,8 +1,9 @@
-// Package rules evaluates each group of rules on one node of the cluster at a time.
+// Package rules evaluates each rule group on one node of the cluster at a time.
 //
-// The end of each evaluation is a sample of the metric rule.JournalName, at the time of the evaluation. The node that leads the
-// shard of that series evaluates the group if it can (outbound.Ownership), and what was evaluated last is a
-// linearizable read. If two nodes evaluate a group for a moment, they store the same samples at the same times.
+// Each finished evaluation is recorded as a sample of the metric rule.JournalName, at the timestamp of the evaluation.
+// The leader of that series' shard evaluates the group if it can (outbound.Ownership), and finds the last evaluation
+// with a linearizable read. If two nodes evaluate a group for a moment, they store the same samples at the same
+// timestamps.
 package rules
 
 import (
@@ -17,27 +18,27 @@ import (
 )
 
 const (
-	// lookInterval is how often a node checks whether it owns a group.
-	lookInterval = 250 * time.Millisecond
-	// retryMost bounds the time between two tries of an evaluation that fails.
-	retryMost = 2 * time.Second
-	// behindMax is how long evaluations are made up for. Earlier ones are left out.
-	behindMax = 24 * time.Hour
-	// concurrentMax bounds the rules that a node evaluates at once.
+	// pollInterval is how often a node checks whether it owns a group.
+	pollInterval = 250 * time.Millisecond
+	// retryMax bounds the backoff between two attempts of a failing evaluation.
+	retryMax = 2 * time.Second
+	// catchUpMax is how far back missed evaluations are caught up. Older ones are skipped.
+	catchUpMax = 24 * time.Hour
+	// concurrentMax bounds the number of rules that a node evaluates at once.
 	concurrentMax = 4
-	// stepMax bounds the time until a node checks again whether it owns the group. What it has evaluated by then is not lost.
+	// stepMax bounds the time until a node checks again whether it owns the group. Progress made until then is kept.
 	stepMax = time.Minute
-	// slowMax is how far a group may be behind whose evaluations take longer than its interval. paceLength is over how many of them
-	// that is averaged.
+	// slowMax is how far a group may fall behind if its evaluations take longer than its interval. paceLength is the
+	// number of evaluations over which their duration is averaged.
 	slowMax    = 5 * time.Minute
 	paceLength = 8
-	// aheadMax is how far evaluations may be ahead of the cluster's time, which may go back a little.
+	// aheadMax is how far evaluations may be ahead of the cluster time, which may step back a little.
 	aheadMax = time.Minute
 )
 
-// Config is what an Evaluator needs.
+// Config holds the dependencies of an Evaluator.
 type Config struct {
-	Node      string // this one's name
+	Node      string // the ID of this node
 	Book      *Book
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
@@ -58,28 +59,28 @@ type Config struct {
 // Evaluator evaluates the groups that this node owns. Run it on every node.
 type Evaluator struct {
 	config Config
-	turns  chan struct{} // of rules that are evaluated
+	slots  chan struct{} // semaphore of the rules being evaluated
 	mu     struct {
 		sync.Mutex
-		followers map[string]*follower // by the text of their keys
-		order     []string
+		runners map[string]*groupRunner // by group key
+		order   []string
 	}
 }
 
 // New returns an evaluator.
 func New(c Config) *Evaluator {
-	e := &Evaluator{config: c, turns: make(chan struct{}, concurrentMax)}
-	e.mu.followers = map[string]*follower{}
+	e := &Evaluator{config: c, slots: make(chan struct{}, concurrentMax)}
+	e.mu.runners = map[string]*groupRunner{}
 	return e
 }
 
-// Run works until ctx ends.
+// Run evaluates the groups until ctx ends.
 func (e *Evaluator) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for {
 		groups, changed := e.config.Book.Groups()
-		added := e.adopt(groups)
+		added := e.sync(groups)
 		e.offer(groups)
 		for _, f := range added {
 			wg.Go(func() { f.run(ctx) })
@@ -92,41 +93,41 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	}
 }
 
-// adopt gives the groups to their followers, and returns those that are new.
-func (e *Evaluator) adopt(groups []rule.Group) (added []*follower) {
+// sync passes the groups to their runners, and returns the runners that it had to create.
+func (e *Evaluator) sync(groups []rule.Group) (added []*groupRunner) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.mu.order = e.mu.order[:0:0]
-	there := map[string]bool{}
+	present := map[string]bool{}
 	for _, g := range groups {
 		key := g.Key().String()
-		f, known := e.mu.followers[key]
-		if there[key] {
+		f, known := e.mu.runners[key]
+		if present[key] {
 			continue
 		}
 		if !known {
 			var err error
-			if f, err = newFollower(e, g.Key()); err != nil {
-				e.config.Report("evaluate the group of rules "+key+", whose name cannot be stored", err)
+			if f, err = newGroupRunner(e, g.Key()); err != nil {
+				e.config.Report("evaluate the rule group "+key+", whose name cannot be stored", err)
 				continue
 			}
-			e.mu.followers[key] = f
+			e.mu.runners[key] = f
 			added = append(added, f)
 		}
-		there[key] = true
+		present[key] = true
 		e.mu.order = append(e.mu.order, key)
-		f.define(g, false)
+		f.update(g, false)
 	}
-	for key, f := range e.mu.followers {
-		if !there[key] {
-			f.define(rule.Group{}, true)
+	for key, f := range e.mu.runners {
+		if !present[key] {
+			f.update(rule.Group{}, true)
 		}
 	}
 	return added
 }
 
-// retire forgets a follower, unless its group is there again.
-func (e *Evaluator) retire(f *follower) bool {
+// retire removes a runner, unless its group has been added again.
+func (e *Evaluator) retire(f *groupRunner) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	f.mu.Lock()
@@ -134,17 +135,17 @@ func (e *Evaluator) retire(f *follower) bool {
 	if f.mu.plan != nil {
 		return false
 	}
-	delete(e.mu.followers, f.key.String())
+	delete(e.mu.runners, f.key.String())
 	return true
 }
 
-// Local returns the groups of this node's configuration, as this node sees them: with a state and its name if it evaluates them.
+// Local returns the status of the groups in this node's configuration. Those that it evaluates have a state and its ID.
 func (e *Evaluator) Local() []rule.GroupStatus {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	list := make([]rule.GroupStatus, 0, len(e.mu.order))
 	for _, key := range e.mu.order {
-		if f, ok := e.mu.followers[key]; ok {
+		if f, ok := e.mu.runners[key]; ok {
 			list = append(list, f.status())
 		}
 	}

@@ -10,46 +10,46 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// follower evaluates one group whenever this node owns it.
-type follower struct {
+// groupRunner evaluates one group whenever this node owns it.
+type groupRunner struct {
 	*Evaluator
 	key rule.Key
 
-	mu struct { // what others see or set
+	mu struct { // shared with other goroutines
 		sync.Mutex
 		plan    *plan // nil: the group was removed
 		changed chan struct{}
-		shown   rule.GroupStatus
+		status  rule.GroupStatus
 	}
 
-	home shard.ID // of the journal
+	shard shard.ID // the shard of the journal series
 
-	// Only run uses these.
-	plan    *plan
-	state   *State      // nil: another node evaluates the group
-	now     *evaluation // that is not finished
-	owed    *evaluation // that nobody was notified of yet
-	early   early
-	parting []parting
-	leftOut int
-	// failures is how many steps in a row have failed.
+	// The remaining fields belong to the goroutine of run.
+	plan       *plan
+	state      *State      // nil: another node evaluates the group
+	current    *evaluation // the evaluation in progress
+	unnotified *evaluation // finished, but its alerts are not notified yet
+	early      early
+	stale      []staleBatch
+	skipped    int
+	// failures counts consecutive failed steps.
 	failures int
-	failed   bool          // a part of it at first
-	pace     time.Duration // what an evaluation takes on average if nothing fails
+	retried  bool          // the current evaluation has needed a retry
+	pace     time.Duration // average duration of the evaluations that needed no retry
 }
 
-func newFollower(e *Evaluator, key rule.Key) (*follower, error) {
+func newGroupRunner(e *Evaluator, key rule.Key) (*groupRunner, error) {
 	journal, err := journalOf(key)
 	if err != nil {
 		return nil, err
 	}
-	f := &follower{Evaluator: e, key: key, home: e.config.Shards.Of(journal)}
+	f := &groupRunner{Evaluator: e, key: key, shard: e.config.Shards.Of(journal)}
 	f.mu.changed = make(chan struct{}, 1)
 	return f, nil
 }
 
-// define sets what the group is from now on, or that there is none any more.
-func (f *follower) define(g rule.Group, removed bool) {
+// update sets the definition of the group. A nil g removes the group.
+func (f *groupRunner) update(g rule.Group, removed bool) {
 	f.mu.Lock()
 	known := f.mu.plan
 	f.mu.Unlock()
@@ -69,19 +69,19 @@ func (f *follower) define(g rule.Group, removed bool) {
 	}
 }
 
-// run works until ctx ends, or the group was removed and its series have ended.
-func (f *follower) run(ctx context.Context) {
+// run evaluates the group until ctx ends, or until the group is removed and its series are marked stale.
+func (f *groupRunner) run(ctx context.Context) {
 	for {
 		f.mu.Lock()
 		next := f.mu.plan
 		f.mu.Unlock()
-		f.change(next)
+		f.switchPlan(next)
 		wait, err := f.step(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if wait = f.pause(wait, err); f.failures == 1 {
-			f.config.Report("evaluate the group of rules "+f.key.String(), err)
+		if wait = f.backoff(wait, err); f.failures == 1 {
+			f.config.Report("evaluate the rule group "+f.key.String(), err)
 		}
 		if f.plan == nil && f.state == nil && f.retire(f) {
 			return
@@ -98,146 +98,146 @@ func (f *follower) run(ctx context.Context) {
 	}
 }
 
-// pause returns how long to wait after a step. Failures in a row make it longer.
-func (f *follower) pause(wait time.Duration, err error) time.Duration {
+// backoff returns how long to wait after a step. The wait grows with consecutive failures.
+func (f *groupRunner) backoff(wait time.Duration, err error) time.Duration {
 	if err == nil {
 		f.failures = 0
 		return wait
 	}
 	f.failures++
-	return min(lookInterval<<min(f.failures-1, 10), retryMost)
+	return min(pollInterval<<min(f.failures-1, 10), retryMax)
 }
 
-// change goes on with another definition of the group.
-func (f *follower) change(next *plan) {
+// switchPlan continues with another definition of the group.
+func (f *groupRunner) switchPlan(next *plan) {
 	if next == f.plan {
 		return
 	}
-	f.now = nil // it begins again by the new rules
+	f.current = nil // restart it with the new rules
 	if f.state != nil {
-		f.part(next)
+		f.scheduleStale(next)
 	}
 	f.plan = next
-	f.show(nil)
+	f.publish(nil)
 }
 
-// step does what is due, and returns how long nothing will be.
-func (f *follower) step(ctx context.Context) (wait time.Duration, err error) {
+// step does the work that is due, and returns the time until the next step.
+func (f *groupRunner) step(ctx context.Context) (wait time.Duration, err error) {
 	if !f.owns() {
-		if f.state != nil || f.now != nil {
-			f.state, f.now, f.owed, f.early, f.parting, f.leftOut = nil, nil, nil, early{}, nil, 0
-			f.show(nil)
+		if f.state != nil || f.current != nil {
+			f.state, f.current, f.unnotified, f.early, f.stale, f.skipped = nil, nil, nil, early{}, nil, 0
+			f.publish(nil)
 		}
-		return lookInterval, nil
+		return pollInterval, nil
 	}
 	if !f.config.Timed() {
-		return lookInterval, nil
+		return pollInterval, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	now := f.config.Clock.Now()
-	if err := f.farewell(ctx, now); err != nil || f.plan == nil {
-		return lookInterval, err
+	if err := f.markStale(ctx, now); err != nil || f.plan == nil {
+		return pollInterval, err
 	}
-	if f.state == nil || f.state.last.After(now.Add(aheadMax)) { // in the latter case the clocks have gone back
+	if f.state == nil || f.state.last.After(now.Add(aheadMax)) { // the latter after the clocks were set back
 		failover := f.state == nil
-		f.state, err = f.take(ctx, now)
-		f.show(nil)
+		f.state, err = f.takeOver(ctx, now)
+		f.publish(nil)
 		if err != nil {
 			return 0, err
 		}
 		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
 		if failover && len(f.state.alerts) > 0 {
-			f.owed = &evaluation{plan: f.plan, after: f.state}
+			f.unnotified = &evaluation{plan: f.plan, after: f.state}
 		}
 	}
-	if f.owed != nil {
+	if f.unnotified != nil {
 		if err := f.notify(ctx); err != nil {
 			return 0, err
 		}
 	}
-	f.foresee(ctx, now)
-	if f.now == nil {
+	f.notifyEarly(ctx, now)
+	if f.current == nil {
 		due := f.due(now)
 		if due.After(now) {
-			return min(lookInterval, due.Sub(now)), nil
+			return min(pollInterval, due.Sub(now)), nil
 		}
-		f.now, f.failed = f.evaluate(f.plan, f.state, due), false
+		f.current, f.retried = f.newEvaluation(f.plan, f.state, due), false
 	}
-	if err := f.now.run(ctx); err != nil {
-		f.failed = true
+	if err := f.current.run(ctx); err != nil {
+		f.retried = true
 		return 0, err
 	}
-	done := f.now
-	f.state, f.now, f.owed = done.after, nil, done
-	if !f.failed {
+	done := f.current
+	f.state, f.current, f.unnotified = done.after, nil, done
+	if !f.retried {
 		f.pace += (min(f.config.Clock.Monotonic()-done.began, 2*done.plan.group.Interval) - f.pace) / paceLength
 	}
-	f.show(done)
+	f.publish(done)
 	if f.config.Evaluated != nil {
 		f.config.Evaluated(f.status())
 	}
 	return 0, f.notify(ctx)
 }
 
-// take returns the state in which this node takes the group over.
-func (f *follower) take(ctx context.Context, now time.Time) (*State, error) {
-	f.now, f.owed, f.early, f.leftOut, f.pace = nil, nil, early{}, 0, 0
-	if err := f.unwind(ctx, now); err != nil {
+// takeOver returns the state with which this node takes the group over.
+func (f *groupRunner) takeOver(ctx context.Context, now time.Time) (*State, error) {
+	f.current, f.unnotified, f.early, f.skipped, f.pace = nil, nil, early{}, 0, 0
+	if err := f.deleteFuture(ctx, now); err != nil {
 		return nil, err
 	}
-	last, err := f.newest(ctx, f.key, now)
+	last, err := f.lastEvaluation(ctx, f.key, now)
 	if err != nil {
 		return nil, err
 	}
-	if last.IsZero() { // a new group begins at once
+	if last.IsZero() { // a new group starts immediately
 		return &State{last: f.plan.group.Slot(now).Add(-f.plan.group.Interval)}, nil
 	}
 	state, err := f.resume(ctx, f.plan, last)
-	if err != nil || !alerting(&f.plan.group) {
+	if err != nil || !hasAlerts(&f.plan.group) {
 		return state, err
 	}
-	return f.recollect(ctx, state, now)
+	return f.restoreSent(ctx, state, now)
 }
 
-// due returns the time of the next evaluation. It leaves out those that were due too long ago, and those that a group has no time for which
-// is always slower than its interval.
-func (f *follower) due(now time.Time) time.Time {
+// due returns the timestamp of the next evaluation. It skips evaluations that are too old to catch up, and the backlog
+// of a group that is consistently slower than its interval.
+func (f *groupRunner) due(now time.Time) time.Time {
 	g := &f.plan.group
 	next := g.Next(f.state.last)
-	first := g.Next(now.Add(-behindMax))
+	first := g.Next(now.Add(-catchUpMax))
 	if f.isSlow() && now.Sub(next) > slowMax {
 		first = g.Slot(now)
 	}
 	if first.After(next) {
-		f.leftOut += int(first.Sub(next) / g.Interval)
+		f.skipped += int(first.Sub(next) / g.Interval)
 		return first
 	}
 	return next
 }
 
-// isSlow reports whether the evaluations of the group take longer than its interval, and not only now and then.
-func (f *follower) isSlow() bool { return f.pace > f.plan.group.Interval }
+// isSlow reports whether the group's evaluations take longer than its interval on average.
+func (f *groupRunner) isSlow() bool { return f.pace > f.plan.group.Interval }
 
-// show updates what status returns. done is the newest evaluation, or nil if this node did none since it took the group over, or since the
-// group was changed. Then the alerts are those that were stored.
-func (f *follower) show(done *evaluation) {
+// publish updates what status returns. done is the latest evaluation, or nil if this node has done none since it took
+// the group over or since the group changed. In that case the alerts come from the stored state.
+func (f *groupRunner) publish(done *evaluation) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.plan == nil {
 		return
 	}
-	s := rule.GroupStatus{Group: f.plan.group, LeftOut: f.leftOut}
+	s := rule.GroupStatus{Group: f.plan.group, LeftOut: f.skipped}
 	if f.state != nil {
 		s.Node = f.config.Node
 	}
 	if done != nil {
 		s.LastEvaluation, s.Rules = done.after.last, done.rules
 		s.Took = f.config.Clock.Monotonic() - done.began
-		f.mu.shown = s
+		f.mu.status = s
 		return
 	}
-	if f.state != nil && f.state.alerts != nil { // it is not new
+	if f.state != nil && f.state.alerts != nil { // the group is not new
 		s.LastEvaluation = f.state.last
 	}
 	for i, r := range f.plan.group.Rules {
@@ -251,14 +251,14 @@ func (f *follower) show(done *evaluation) {
 		}
 		s.Rules = append(s.Rules, status)
 	}
-	f.mu.shown = s
+	f.mu.status = s
 }
 
-// status returns the group as people see it.
-func (f *follower) status() rule.GroupStatus {
+// status returns the status of the group for the API.
+func (f *groupRunner) status() rule.GroupStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s := f.mu.shown
+	s := f.mu.status
 	if !s.LastEvaluation.IsZero() {
 		s.Missing = s.Group.Due(s.LastEvaluation, f.config.Clock.Now())
 	}

@@ -100,12 +100,11 @@ func (h *holder) inputs(r *rule.Rule) []rule.Input {
 // sources are the targets whose series an input selects.
 type sources struct {
 	jobs, instances []string // ascending
-	// gaps has the beginning of the earliest gap that distorts the input, by target. An empty job or instance stands for
-	// any.
+	// gaps has the start of the earliest gap that distorts the input, by target. An empty job or instance matches any.
 	gaps map[target.Identity]time.Time
 }
 
-// gapOf returns the beginning of the earliest gap on which an alert depends. Labels that name a source exclude the
+// gapOf returns the start of the earliest gap on which an alert depends. Labels that name one source exclude the
 // others.
 func (s sources) gapOf(labels map[string]string) (began time.Time, affected bool) {
 	var id target.Identity

@@ -71,7 +71,7 @@ func (s *scenario) Inputs(r *rule.Rule) []rule.Input {
 	return []rule.Input{s.input}
 }
 
-// catalog answers which targets the inputs of a scenario select.
+// catalog lists the targets that the inputs of a scenario select.
 type catalog struct {
 	*node
 	of *scenario
@@ -151,7 +151,7 @@ func (s *scenario) run(t *testing.T) string {
 	return strings.Join(changes, " ")
 }
 
-func TestGapsInScrapesFalsifyNoAlert(t *testing.T) {
+func TestScrapeGapsCauseNoFalseAlerts(t *testing.T) {
 	const m, end = time.Minute, time.Hour
 	f := func(name string, s *scenario, want string) {
 		t.Helper()

@@ -16,7 +16,7 @@ func AlertingTask(shards shard.Map, k rule.Key) (ownership.Task, bool) {
 }
 
 func kindOf(g *rule.Group) ownership.Kind {
-	if alerting(g) {
+	if hasAlerts(g) {
 		return ownership.AlertingGroup
 	}
 	return ownership.RecordingGroup
@@ -34,12 +34,12 @@ func (e *Evaluator) offer(groups []rule.Group) {
 	}
 }
 
-// owns reports whether this node is to work on the group. The last owner of a removed group writes its stale markers
-// even if another node still has the group: they are left out for series that have newer samples.
-func (f *follower) owns() bool {
+// owns reports whether this node is responsible for the group. The last owner of a removed group writes its stale
+// markers even if another node still has the group: markers are omitted for series that have newer samples.
+func (f *groupRunner) owns() bool {
 	if f.plan == nil {
 		return true
 	}
-	task := ownership.Task{Kind: kindOf(&f.plan.group), ID: ownership.ID(f.key.String()), Shard: f.home}
+	task := ownership.Task{Kind: kindOf(&f.plan.group), ID: ownership.ID(f.key.String()), Shard: f.shard}
 	return f.config.Ownership.Owns(task)
 }

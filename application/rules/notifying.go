@@ -8,37 +8,38 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// quietMax is for how long nobody is notified of a group's alerts while evaluations are due. Then they are looked at as of now.
+// quietMax is how long notifications wait for overdue evaluations. After that the alerts are evaluated at the current
+// time.
 const quietMax = time.Minute
 
-// notify passes the alerts of the newest evaluation on, unless there are newer ones: due ones, or those of another node that has taken over
-// while this one did not get to work. After an error it must be called again.
-func (f *follower) notify(ctx context.Context) error {
-	done := f.owed
+// notify sends the alerts of the latest evaluation to the notifier, unless it is superseded: by one that is due, or by
+// that of another node which took over while this one was stalled. After an error it must be called again.
+func (f *groupRunner) notify(ctx context.Context) error {
+	done := f.unnotified
 	now := f.config.Clock.Now()
-	untrue := done.after.last.After(now.Add(aheadMax)) // the clock was wrong, and take evaluates the group again
-	if untrue || !alerting(&done.plan.group) || done.plan.group.Due(done.after.last, now) > 0 && !f.isSlow() {
-		f.owed = nil
+	inFuture := done.after.last.After(now.Add(aheadMax)) // the clock was wrong; takeOver evaluates the group again
+	if inFuture || !hasAlerts(&done.plan.group) || done.plan.group.Due(done.after.last, now) > 0 && !f.isSlow() {
+		f.unnotified = nil
 		return nil
 	}
-	newest, err := f.newest(ctx, f.key, now)
+	newest, err := f.lastEvaluation(ctx, f.key, now)
 	if err != nil {
 		return err
 	}
-	f.owed = nil
+	f.unnotified = nil
 	if newest.After(done.after.last) {
 		return nil
 	}
-	if f.early.passed {
-		f.state = f.early.settle(f.state, now)
+	if f.early.sent {
+		f.state = f.early.reconcile(f.state, now)
 	}
 	f.early = early{}
-	f.pass(f.state.alerts, done.plan, done.after.last)
+	f.send(f.state.alerts, done.plan, done.after.last)
 	return nil
 }
 
-// pass passes those alerts on that are not pending.
-func (f *follower) pass(alerts map[string]rule.Alerts, p *plan, at time.Time) {
+// send passes all alerts that are not pending to the notifier.
+func (f *groupRunner) send(alerts map[string]rule.Alerts, p *plan, at time.Time) {
 	var list []rule.Alert
 	for _, key := range p.keys {
 		for _, a := range alerts[key].Sorted() {
@@ -50,7 +51,7 @@ func (f *follower) pass(alerts map[string]rule.Alerts, p *plan, at time.Time) {
 	f.config.Notifier.Notify(p.group, at, list)
 }
 
-func alerting(g *rule.Group) bool {
+func hasAlerts(g *rule.Group) bool {
 	for _, r := range g.Rules {
 		if r.Alert != "" {
 			return true
@@ -59,63 +60,63 @@ func alerting(g *rule.Group) bool {
 	return false
 }
 
-// foresee notifies of alerts that fire now, though the evaluations before are not stored yet: there are many to make up for, or a disk is
-// full. No alert ends here, since it may have no samples yet after an outage.
-func (f *follower) foresee(ctx context.Context, now time.Time) {
+// notifyEarly notifies of alerts that fire now although earlier evaluations are not stored yet, because there are many
+// to catch up or a disk is full. It resolves no alert, since samples may still be missing after an outage.
+func (f *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
 	g, clock := &f.plan.group, f.config.Clock.Monotonic()
-	if !alerting(g) || g.Due(f.state.last, now) == 0 {
-		f.early.quiet = 0
+	if !hasAlerts(g) || g.Due(f.state.last, now) == 0 {
+		f.early.quietSince = 0
 		return
 	}
-	if f.early.quiet == 0 {
-		f.early.quiet = clock
-		if !f.early.passed {
+	if f.early.quietSince == 0 {
+		f.early.quietSince = clock
+		if !f.early.sent {
 			f.early.alerts = f.state.alerts
 		}
 	}
-	if clock-f.early.quiet < quietMax {
+	if clock-f.early.quietSince < quietMax {
 		return
 	}
-	f.early.quiet = clock
-	own, cancel := context.WithTimeout(ctx, stepMax/2) // the rest is for what is due
+	f.early.quietSince = clock
+	own, cancel := context.WithTimeout(ctx, stepMax/2) // leaves time for the overdue evaluations
 	defer cancel()
 	at := g.Slot(now)
 	alerts := make([]rule.Alerts, len(g.Rules))
 	for i, key := range f.plan.keys {
 		alerts[i] = maps.Clone(f.early.alerts[key])
-		if !f.early.passed { // nobody knows whether they were active all the time
+		if !f.early.sent { // it is unknown whether they have been active throughout
 			maps.DeleteFunc(alerts[i], func(_ string, a rule.Alert) bool { return a.State == rule.Pending })
 		}
 	}
 	holder := f.newHolder(g, at, downtime{from: f.state.last, until: now})
-	f.each(own, len(g.Rules), func(i int) {
+	f.forEach(own, len(g.Rules), func(i int) {
 		if g.Rules[i].Alert != "" {
-			alerts[i] = f.glance(own, &g.Rules[i], alerts[i], at, holder)
+			alerts[i] = f.evalNow(own, &g.Rules[i], alerts[i], at, holder)
 		}
 	})
-	if newest, err := f.newest(ctx, f.key, now); err != nil || newest.After(f.state.last) {
-		return // another node may evaluate the group by now
+	if newest, err := f.lastEvaluation(ctx, f.key, now); err != nil || newest.After(f.state.last) {
+		return // another node may own the group by now
 	}
-	f.early.alerts, f.early.passed = map[string]rule.Alerts{}, true
+	f.early.alerts, f.early.sent = map[string]rule.Alerts{}, true
 	for i, key := range f.plan.keys {
 		f.early.alerts[key] = alerts[i]
 	}
-	f.remember(ctx, at)
-	f.pass(f.early.alerts, f.plan, at)
+	f.saveSent(ctx, at)
+	f.send(f.early.alerts, f.plan, at)
 }
 
-// glance returns the alerts of a rule as of a time, with all that fired before.
-func (f *follower) glance(
+// evalNow returns the alerts of a rule at a timestamp. Alerts that were firing keep firing.
+func (f *groupRunner) evalNow(
 	ctx context.Context, r *rule.Rule, before rule.Alerts, at time.Time, holder *holder,
 ) rule.Alerts {
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
 	found, err := f.config.Engine.Alert(ctx, &f.plan.group, r, at)
 	if err != nil {
-		return before // the evaluation will show the error
+		return before // the regular evaluation will report the error
 	}
 	for key, a := range before {
-		if _, there := found[key]; !there && a.State == rule.Firing {
+		if _, present := found[key]; !present && a.State == rule.Firing {
 			found[key] = a
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// fired returns when the only alert fires by the newest of some notices, or the zero time.
+// fired returns the FiredAt of the only alert in the newest notification, or the zero time.
 func fired(list []notified) time.Time {
 	if len(list) > 0 && len(list[len(list)-1].alerts) == 1 && list[len(list)-1].alerts[0].State == rule.Firing {
 		return list[len(list)-1].alerts[0].FiredAt
@@ -17,7 +17,8 @@ func fired(list []notified) time.Time {
 	return time.Time{}
 }
 
-// TestAlertsDoNotWaitForEvaluations has alerts that begin while nothing can be stored, or while nobody evaluates anything.
+// TestAlertsDoNotWaitForEvaluations has alerts that start while nothing can be stored, or while no node evaluates
+// rules.
 func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 	t.Parallel()
 	f := func(what string, hinder, mend func(s *site)) {
@@ -80,8 +81,8 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 	})
 }
 
-// TestANotificationIsTriedAgain fails the read of the journal after an evaluation. The next one is an hour later.
-func TestANotificationIsTriedAgain(t *testing.T) {
+// TestNotificationIsRetried fails the read of the journal after an evaluation. The next evaluation is an hour later.
+func TestNotificationIsRetried(t *testing.T) {
 	t.Parallel()
 	inSite(t, time.Hour, func(s *site) {
 		t := s.t
@@ -106,8 +107,8 @@ func TestANotificationIsTriedAgain(t *testing.T) {
 	})
 }
 
-// TestNobodyHearsOfTheFuture has the clock set ahead for one evaluation, as of whose time an alert fires.
-func TestNobodyHearsOfTheFuture(t *testing.T) {
+// TestFutureEvaluationIsNotNotified sets the clock ahead for one evaluation, in which an alert fires.
+func TestFutureEvaluationIsNotNotified(t *testing.T) {
 	t.Parallel()
 	inSite(t, 15*time.Second, func(s *site) {
 		turn := func(offset time.Duration) {

@@ -16,7 +16,7 @@ import (
 type scraped struct {
 	engine
 	from, to time.Time
-	ends     time.Time // of what the alert is about
+	ends     time.Time // when the condition of the alert ends
 }
 
 func (s scraped) missing(at time.Time) bool { return at.After(s.from) && at.Before(s.to) }
@@ -35,9 +35,9 @@ func (s scraped) Blind(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.T
 	return s.missing(at), nil
 }
 
-// TestAnOutageEndsNoAlert makes up for an outage in which no target was scraped. Scrapes come back some time later. One node does all
-// evaluations, or each is done by another one.
-func TestAnOutageEndsNoAlert(t *testing.T) {
+// TestOutageResolvesNoAlert catches up after an outage in which no target was scraped. Scrapes resume some time later.
+// Either one node does all evaluations, or the group moves after each.
+func TestOutageResolvesNoAlert(t *testing.T) {
 	const outage, scrapes = 20 * time.Minute, 50 * time.Second
 	one := func(name string, missing, ends, fires time.Duration, others bool) {
 		t.Helper()

@@ -13,7 +13,7 @@ import (
 
 var _ inbound.Targets = (*Overview)(nil)
 
-// Overview asks all nodes.
+// Overview collects the status of rules and targets from all nodes.
 type Overview struct {
 	nodes func() []cluster.NodeID
 	peers outbound.Peers
@@ -24,7 +24,7 @@ func NewOverview(nodes func() []cluster.NodeID, peers outbound.Peers) *Overview 
 	return &Overview{nodes: nodes, peers: peers}
 }
 
-// Groups is the method of inbound.Rules.
+// Groups implements the method of inbound.Rules.
 func (s *Overview) Groups(ctx context.Context) (inbound.RuleOverview, error) {
 	reports, missing := route.AskAll(ctx, s.peers, s.nodes(), func(ctx context.Context, n outbound.Node) (rule.Report, error) { return n.Rules(ctx) })
 	return inbound.RuleOverview{Report: rule.Merge(reports...), Missing: missing}, nil

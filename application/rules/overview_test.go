@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// knownReports is what nodes know, by their names. The others do not answer.
+// knownReports holds the reports of nodes by name. Other nodes are unreachable.
 type knownReports map[string]rule.Report
 
 func (k knownReports) At(id cluster.NodeID) outbound.Node {
@@ -36,7 +36,7 @@ func (unreachableNode) Targets(context.Context) (target.Report, error) {
 	return target.Report{}, errUnreachable
 }
 
-// localNode is what a node itself knows.
+// localNode serves the report of one node.
 type localNode struct {
 	outbound.Node
 	rules rule.Report
@@ -58,7 +58,8 @@ func groupStatus(file, name, node string, evaluated int64) rule.GroupStatus {
 	return g
 }
 
-// TestEachGroupIsShownOnce has groups that another node evaluates, that two nodes have evaluated, and whose node is silent.
+// TestEachGroupIsShownOnce has groups that another node evaluates, that two nodes have evaluated, and whose node is
+// unreachable.
 func TestEachGroupIsShownOnce(t *testing.T) {
 	var nodes []cluster.NodeID
 	for _, name := range []string{"a", "b", "c"} {

@@ -11,17 +11,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// parting has the series of rules that were removed. They end a while later, unless another rule has them by then: that of another group,
-// to which it was moved.
-type parting struct {
-	last   time.Time // their newest samples
-	end    time.Time // of their markers
+// staleBatch holds the series of removed rules. They are marked stale after a delay, unless another rule writes them by
+// then, as when the rule has moved to another group.
+type staleBatch struct {
+	last   time.Time // timestamp of their latest samples
+	end    time.Time // timestamp of their stale markers
 	series seriesSet
-	when   time.Time // to decide
+	due    time.Time // when to write the markers
 }
 
-// part takes leave of the series of rules that next does not have.
-func (f *follower) part(next *plan) {
+// scheduleStale queues stale markers for the series of the rules that next does not have.
+func (f *groupRunner) scheduleStale(next *plan) {
 	kept := map[string]bool{}
 	if next != nil {
 		for _, key := range next.keys {
@@ -29,9 +29,9 @@ func (f *follower) part(next *plan) {
 		}
 	}
 	g := &f.plan.group
-	shownAt := f.state.last.Add(-g.QueryOffset)
-	p := parting{last: shownAt, end: shownAt.Add(g.Interval), series: seriesSet{}, when: f.state.last.Add(3 * g.Interval)}
-	after := &State{last: f.state.last, alerts: f.state.alerts, series: map[string]seriesSet{}, blind: f.state.blind}
+	sampleTime := f.state.last.Add(-g.QueryOffset)
+	p := staleBatch{last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: f.state.last.Add(3 * g.Interval)}
+	after := &State{last: f.state.last, alerts: f.state.alerts, series: map[string]seriesSet{}, noInput: f.state.noInput}
 	for key, set := range f.state.series {
 		if kept[key] {
 			after.series[key] = set
@@ -41,25 +41,25 @@ func (f *follower) part(next *plan) {
 	}
 	f.state = after
 	if len(p.series) > 0 {
-		f.parting = append(f.parting, p)
+		f.stale = append(f.stale, p)
 	}
 }
 
-// farewell marks the series of removed rules that nothing has written since. A removed group is forgotten after the last of them.
-func (f *follower) farewell(ctx context.Context, now time.Time) error {
-	for len(f.parting) > 0 && !now.Before(f.parting[0].when) {
-		if err := f.mark(ctx, f.parting[0], now); err != nil {
+// markStale writes the stale markers that are due. The state of a removed group is dropped after the last of them.
+func (f *groupRunner) markStale(ctx context.Context, now time.Time) error {
+	for len(f.stale) > 0 && !now.Before(f.stale[0].due) {
+		if err := f.writeStale(ctx, f.stale[0], now); err != nil {
 			return err
 		}
-		f.parting = f.parting[1:]
+		f.stale = f.stale[1:]
 	}
-	if f.plan == nil && len(f.parting) == 0 {
+	if f.plan == nil && len(f.stale) == 0 {
 		f.state = nil
 	}
 	return nil
 }
 
-func (f *follower) mark(ctx context.Context, p parting, now time.Time) error {
+func (f *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Time) error {
 	names := map[metric.Metric]bool{}
 	var selectors []rawdata.Selector
 	from, to := metric.Timestamp(p.last.UnixMicro()+1), metric.Timestamp(now.UnixMicro())
@@ -73,7 +73,7 @@ func (f *follower) mark(ctx context.Context, p parting, now time.Time) error {
 			selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: true})
 		}
 	}
-	if err := f.selected(ctx, selectors, func(_ int, s rawdata.Series) { delete(p.series, s.Series.Key()) }); err != nil {
+	if err := f.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) { delete(p.series, s.Series.Key()) }); err != nil {
 		return err
 	}
 	var batch []metric.Observation
@@ -83,15 +83,15 @@ func (f *follower) mark(ctx context.Context, p parting, now time.Time) error {
 			return err
 		}
 		if batch = append(batch, o); len(batch) == metric.BatchSamplesMax {
-			break // the others end by their age
+			break // the others expire with the lookback
 		}
 	}
 	if len(batch) == 0 {
 		return nil
 	}
 	_, err = f.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
-	if isLevel(err) {
-		return nil // they end by their age
+	if isFormatLevel(err) {
+		return nil // they expire with the lookback
 	}
 	return err
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// TestSeriesOfRemovedRulesEnd changes groups while they are evaluated. What nothing records any more gets a stale marker, an interval after
-// its last sample, and what another group records goes on.
-func TestSeriesOfRemovedRulesEnd(t *testing.T) {
+// TestRemovedRulesAreMarkedStale changes groups while they are evaluated. A series that no rule records any more gets a
+// stale marker one interval after its last sample; one that another group records continues.
+func TestRemovedRulesAreMarkedStale(t *testing.T) {
 	steps, twice := rule.Rule{Record: "steps"}, rule.Rule{Record: "twice"}
 	group := func(name string, of ...rule.Rule) rule.Group {
 		return rule.Group{File: "f", Name: name, Interval: interval, Rules: of}

@@ -7,20 +7,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// plan is how a group is evaluated.
+// plan is the order of evaluation of a group's rules.
 type plan struct {
 	group rule.Group
 	keys  []string // of the rules
-	// stages has the end of each stage. The rules of a stage do not read what others of it write, so they are evaluated side by side,
-	// and their results are stored together.
+	// stages has the end index of each stage. The rules of a stage do not read each other's output, so they are
+	// evaluated concurrently and their results are stored together.
 	stages []int
-	// looksBack has the recording rules that may read what they or later ones have written: the results of the evaluation before.
+	// looksBack marks the recording rules that may read their own output or that of later rules, that is, results of
+	// the previous evaluation.
 	looksBack []bool
 }
 
 func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 	p := &plan{group: g, keys: g.RuleKeys()}
-	var written []string // in the stage
+	var written []string // metrics written in the current stage
 	for i := range g.Rules {
 		r := &g.Rules[i]
 		reads, known := engine.Reads(r)

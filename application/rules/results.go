@@ -15,10 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// take adds what a rule has said to what is stored.
-func (v *evaluation) take(i int, o outcome) {
+// apply adds the outcome of a rule to the new state and to the batch.
+func (v *evaluation) apply(i int, o outcome) {
 	key := v.plan.keys[i]
-	v.after.alerts[key], v.after.series[key], v.after.blind[key] = o.alerts, seriesSet{}, o.blind
+	v.after.alerts[key], v.after.series[key], v.after.noInput[key] = o.alerts, seriesSet{}, o.noInput
 	v.after.streak[key] = o.streak
 	if isRetryable(o.err) {
 		v.after.heavy[key] = true
@@ -26,32 +26,33 @@ func (v *evaluation) take(i int, o outcome) {
 	v.rules[i] = rule.Status{Rule: v.plan.group.Rules[i], State: o.alerts.State(), LastEvaluation: v.after.last, Took: o.took, Alerts: o.alerts.Sorted()}
 	if o.err != nil {
 		v.rules[i].Error = reasonOf(o.err)
-		v.after.series[key] = v.before.series[key] // they may go on the next time
+		v.after.series[key] = v.before.series[key] // they may continue in the next evaluation
 	}
-	shownAt := v.after.last.Add(-v.plan.group.QueryOffset)
-	for _, reading := range o.readings {
-		v.add(i, reading, shownAt)
+	sampleTime := v.after.last.Add(-v.plan.group.QueryOffset)
+	for _, sample := range o.samples {
+		v.add(i, sample, sampleTime)
 	}
 	for _, a := range o.alerts {
-		kept, err := keptOf(a, o.blind, tagsOf(v.plan.group.Key()), key)
-		var shown []rule.Reading
+		state, err := stateSample(a, o.noInput, tagsOf(v.plan.group.Key()), key)
+		var visible []rule.Reading
 		if err == nil && a.State != rule.Inactive && o.err == nil {
-			shown, err = shownOf(a)
+			visible, err = alertSamples(a)
 		}
-		if err != nil { // its labels are not such as can be stored
+		if err != nil { // its labels cannot be stored
 			v.rules[i].Error = err.Error()
 			continue
 		}
-		v.observe(i, kept, v.after.last)
-		for _, reading := range shown {
-			v.add(i, reading, shownAt)
+		v.observe(i, state, v.after.last)
+		for _, sample := range visible {
+			v.add(i, sample, sampleTime)
 		}
 	}
 }
 
-// keep replaces results of rules that look back by what is stored as of the same time: this evaluation was begun before, here or on
-// another node, and the rule has read its own new results.
-func (v *evaluation) keep(ctx context.Context, first int, outcomes []outcome) error {
+// preferStored replaces the results of rules that look back with those already stored at the same timestamp. Such
+// results exist if this evaluation was started before, here or on another node, and then the rule has read its own new
+// output.
+func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []outcome) error {
 	var selectors []rawdata.Selector
 	var of []int
 	at := metric.Timestamp(v.after.last.Add(-v.plan.group.QueryOffset).UnixMicro())
@@ -61,27 +62,27 @@ func (v *evaluation) keep(ctx context.Context, first int, outcomes []outcome) er
 		return err
 	}
 	for i, o := range outcomes {
-		if v.plan.looksBack[first+i] && len(o.readings) > 0 && len(selectors) < rawdata.SelectorsMax {
-			selectors, of = append(selectors, rawdata.Selector{Metric: o.readings[0].Series.Name(), Range: times}), append(of, i)
+		if v.plan.looksBack[first+i] && len(o.samples) > 0 && len(selectors) < rawdata.SelectorsMax {
+			selectors, of = append(selectors, rawdata.Selector{Metric: o.samples[0].Series.Name(), Range: times}), append(of, i)
 		}
 	}
 	if len(selectors) == 0 {
 		return nil
 	}
-	return v.selected(ctx, selectors, func(i int, s rawdata.Series) {
-		readings := outcomes[of[i]].readings
-		k := slices.IndexFunc(readings, func(r rule.Reading) bool { return r.Series.Key() == s.Series.Key() })
+	return v.selectSeries(ctx, selectors, func(i int, s rawdata.Series) {
+		samples := outcomes[of[i]].samples
+		k := slices.IndexFunc(samples, func(r rule.Reading) bool { return r.Series.Key() == s.Series.Key() })
 		if values := valuesOf(s); k >= 0 && !metric.IsStale(values[0]) {
-			readings[k].Values = values
+			samples[k].Values = values
 		}
 	})
 }
 
-// add adds a reading of a series that people see.
+// add adds a sample of a user-visible series, which is marked stale when the rule stops writing it.
 func (v *evaluation) add(i int, r rule.Reading, at time.Time) {
 	key := r.Series.Key()
 	if known, ok := v.before.series[v.plan.keys[i]][key]; ok {
-		r.Series = known // which the recorder knows
+		r.Series = known // reuse the recorder's memo
 	} else {
 		r.Series = r.Series.Attach(&inbound.SeriesMemo{})
 	}
@@ -96,17 +97,17 @@ func (v *evaluation) observe(i int, r rule.Reading, at time.Time) {
 			v.rules[i].Error = err.Error()
 			return
 		}
-		v.batch, v.owners = append(v.batch, o), append(v.owners, i)
+		v.batch, v.ruleOf = append(v.batch, o), append(v.ruleOf, i)
 	}
 }
 
-// end marks the series that a rule has written the last time, and none has written now.
-func (v *evaluation) end(i int) {
+// markEnded adds stale markers for the series that a rule wrote last time and that no rule has written now.
+func (v *evaluation) markEnded(i int) {
 	key := v.plan.keys[i]
 	at := v.after.last.Add(-v.plan.group.QueryOffset)
 	for name, series := range v.before.series[key] {
-		_, goesOn := v.after.series[key][name]
-		if _, again := v.written[name]; !again && !goesOn {
+		_, continues := v.after.series[key][name]
+		if _, again := v.written[name]; !again && !continues {
 			v.observe(i, rule.Reading{Series: series, Values: []float64{metric.StaleMarker}}, at)
 		}
 	}
@@ -122,48 +123,51 @@ func (v *evaluation) store(ctx context.Context) error {
 			Observations: v.batch[:n], Replace: true, Special: special, Rejections: &rejections,
 			UseReserve: v.plan.group.MonitorsCluster(),
 		})
-		if special && isLevel(err) {
-			v.leaveOut(err)
+		if special && isFormatLevel(err) {
+			v.dropSpecial(err)
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		for _, i := range rejections.Observations {
-			v.rules[v.owners[i]].Error = rejections.First.Error()
+			v.rules[v.ruleOf[i]].Error = rejections.First.Error()
 		}
-		v.batch, v.owners = v.batch[n:], v.owners[n:]
+		v.batch, v.ruleOf = v.batch[n:], v.ruleOf[n:]
 	}
 	return nil
 }
 
-// isSpecial reports whether a cluster that still writes the first format cannot store an observation.
+// isSpecial reports whether an observation has a value that the first format level cannot store.
 func isSpecial(o metric.Observation) bool { return !metric.IsFinite(o.At(0).Value()) }
 
-// isLevel reports whether that is why an observation was not stored.
-func isLevel(err error) bool { return err != nil && outbound.FaultOf(err).Code() == "format_level" }
+// isFormatLevel reports whether a write failed because of the cluster's format level.
+func isFormatLevel(err error) bool {
+	return err != nil && outbound.FaultOf(err).Code() == "format_level"
+}
 
-// leaveOut leaves out the series that have special values. Without stale markers, series end by their age.
-func (v *evaluation) leaveOut(why error) {
+// dropSpecial drops the series that have special values from the batch. Without stale markers, series expire with the
+// lookback.
+func (v *evaluation) dropSpecial(why error) {
 	special := map[string]bool{}
 	for i, o := range v.batch {
 		if isSpecial(o) {
 			special[o.Series().Key()] = true
 			if !metric.IsStale(o.At(0).Value()) {
-				v.rules[v.owners[i]].Error = reasonOf(why)
+				v.rules[v.ruleOf[i]].Error = reasonOf(why)
 			}
 		}
 	}
-	batch, owners := v.batch, v.owners
-	v.batch, v.owners = nil, nil
+	batch, owners := v.batch, v.ruleOf
+	v.batch, v.ruleOf = nil, nil
 	for i, o := range batch {
 		if !special[o.Series().Key()] {
-			v.batch, v.owners = append(v.batch, o), append(v.owners, owners[i])
+			v.batch, v.ruleOf = append(v.batch, o), append(v.ruleOf, owners[i])
 		}
 	}
 }
 
-// journal stores that the evaluation is done.
+// journal records that the evaluation is finished.
 func (v *evaluation) journal(ctx context.Context) error {
 	series, err := journalOf(v.plan.group.Key())
 	if err != nil {
@@ -181,7 +185,7 @@ func (v *evaluation) journal(ctx context.Context) error {
 	return err
 }
 
-// reasonOf returns what an error says to people, which has its cause already.
+// reasonOf returns the message of an error for users. The message of a fault already includes its cause.
 func reasonOf(err error) string {
 	if known, ok := errors.AsType[*fault.Error](err); ok {
 		return known.Message()

@@ -23,15 +23,15 @@ import (
 
 // world is the storage of a cluster, linearizable, and its nodes.
 type world struct {
-	inbound.Queries // none of those that evaluators do not ask
+	inbound.Queries // nil: evaluators call only Samples
 	sync.Mutex
 	random  *rand.Rand // of requests; nil: they take no time
 	draws   *rand.Rand // of what happens to the nodes
 	series  map[string]metric.Series
 	samples map[string]map[metric.Timestamp]float64 // by series
-	failing float64                                 // the part of the requests that fail, before or after they were done
+	failing float64                                 // the fraction of requests that fail, before or after taking effect
 	nodes   []*node
-	early   map[time.Time]bool // when alerts fired that were seen before the evaluations until then were stored
+	early   map[time.Time]bool // FiredAt of the alerts in early notifications
 }
 
 // node is one evaluator's view of the world.
@@ -46,8 +46,8 @@ type node struct {
 
 var errAway = fault.New(fault.Unavailable, "away", "nobody answers")
 
-// ask lets a request take its time, and fail.
-func (w *world) ask(do func()) error {
+// request simulates the latency and the failures of a request.
+func (w *world) request(do func()) error {
 	w.Lock()
 	if w.random == nil {
 		defer w.Unlock()
@@ -73,7 +73,7 @@ func (w *world) ask(do func()) error {
 // Record implements inbound.Recorder. Each sample is stored by itself, so that a write may be stored in part.
 func (n *node) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	for _, o := range req.Observations {
-		if err := n.ask(func() { n.put(o) }); err != nil {
+		if err := n.request(func() { n.put(o) }); err != nil {
 			return inbound.RecordReply{}, err
 		}
 	}
@@ -91,7 +91,7 @@ func (w *world) put(o metric.Observation) {
 
 // Samples implements inbound.Queries.
 func (n *node) Samples(_ context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
-	err = n.ask(func() {
+	err = n.request(func() {
 		for _, selector := range req.Query.Selectors() {
 			result = append(result, n.find(selector))
 		}
@@ -120,7 +120,7 @@ func (w *world) find(selector rawdata.Selector) (found []rawdata.Series) {
 
 // Delete implements inbound.Recorder.
 func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	return inbound.DeleteReply{}, n.ask(func() {
+	return inbound.DeleteReply{}, n.request(func() {
 		for key, series := range n.series {
 			if series.Name() == req.Metric {
 				maps.DeleteFunc(n.samples[key], func(at metric.Timestamp, _ float64) bool { return at >= req.Range.From() && at <= req.Range.To() })
@@ -193,15 +193,15 @@ func (engine) Inputs(*rule.Rule) []rule.Input { return nil }
 
 // Blind implements outbound.RuleEngine.
 func (e engine) Blind(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
-	return false, e.ask(func() {})
+	return false, e.request(func() {})
 }
 
 // Record implements outbound.RuleEngine.
-func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time) (readings []rule.Reading, err error) {
+func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time) (samples []rule.Reading, err error) {
 	name, _ := metric.New(r.Record)
 	steps, _ := metric.New("steps")
 	series, _ := metric.NewSeries(name, metric.Tags{})
-	err = e.ask(func() {
+	err = e.request(func() {
 		newest, value := metric.TimestampMin, 0.
 		for t, v := range e.samples[steps.String()] {
 			if t <= metric.Timestamp(at.UnixMicro()) && t > newest {
@@ -211,9 +211,9 @@ func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.T
 		if value++; r.Record == "twice" {
 			value = 2 * (value - 1)
 		}
-		readings = []rule.Reading{{Series: series, Values: []float64{value}}}
+		samples = []rule.Reading{{Series: series, Values: []float64{value}}}
 	})
-	return readings, err
+	return samples, err
 }
 
 // Alert implements outbound.RuleEngine.
@@ -223,14 +223,14 @@ func (e engine) Alert(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Ti
 		labels := map[string]string{"alertname": r.Alert}
 		alerts[rule.LabelsKey(labels)] = rule.Alert{Labels: labels}
 	}
-	return alerts, e.ask(func() {})
+	return alerts, e.request(func() {})
 }
 
 // engine implements outbound.RuleEngine.
 type engine struct{ *node }
 
-// TestNoEvaluationIsMissingOrDouble draws who leads, which requests fail, and what the clocks show. Two nodes may lead for a while.
-func TestNoEvaluationIsMissingOrDouble(t *testing.T) {
+// TestNoEvaluationIsMissedOrRepeated randomizes leaders, failing requests and clocks. Two nodes may lead for a while.
+func TestNoEvaluationIsMissedOrRepeated(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	rounds := 20
 	if testing.Short() {
@@ -269,7 +269,7 @@ func (w *world) run(t *testing.T) error {
 		wg.Go(func() { _ = e.Run(ctx) })
 	}
 	w.lead(0)
-	time.Sleep(6 * time.Minute) // more than clocks go back: a group without a past begins at once
+	time.Sleep(6 * time.Minute) // longer than clocks step back: a new group starts immediately
 	for range 60 {
 		w.disturb()
 		time.Sleep(time.Duration(w.draws.Int64N(int64(4 * time.Second))))
@@ -305,7 +305,7 @@ func (w *world) disturb() {
 		w.lead(next, (next+1)%3)
 	case 2: // all clocks jump, as the cluster's time is one
 		w.lead(next)
-		time.Sleep(2 * time.Second) // others have noticed that they do not lead any more
+		time.Sleep(2 * time.Second) // the others have noticed that they no longer lead
 		jump := []time.Duration{0, 5 * time.Minute, -5 * time.Minute}[w.draws.IntN(3)]
 		w.Lock()
 		for _, n := range w.nodes {
@@ -322,7 +322,7 @@ func (w *world) disturb() {
 	n.offset += time.Duration(w.draws.Int64N(int64(time.Second))) - n.offset%time.Second
 }
 
-// check compares what is stored with one node's work that nothing disturbs.
+// check compares the stored samples with those of an undisturbed single node.
 func (w *world) check() error {
 	journal := w.journal()
 	times := slices.Sorted(maps.Keys(journal))

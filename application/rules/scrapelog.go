@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// openGapGrace is how long a gap lasts without any sign of its target while the cluster runs. After that the target
-	// counts as removed: it gets no stale marker if that happens during an outage.
+	// openGapGrace is how long a gap stays open without any sign of its target while the cluster is up. After that the
+	// target counts as removed, since a target that is removed during an outage gets no stale marker.
 	openGapGrace = 2 * time.Minute
 	// lateMax is the delay from which an evaluation indicates an outage, unless its interval is shorter.
 	lateMax = time.Minute
@@ -22,11 +22,11 @@ const (
 	logLookback = 15 * time.Minute
 )
 
-// downtime is the last period in which a group's evaluations were due and did not run, or in which some targets
-// had no node to scrape them. The zero value is none.
+// downtime is the last period in which a group's evaluations were due but did not run, or in which some targets had no
+// node to scrape them. The zero value means none.
 type downtime struct{ from, until time.Time }
 
-// observe returns the downtime after an evaluation at a time has begun now. last is the evaluation before.
+// observe returns the downtime given that the evaluation for at starts now. last is the previous evaluation.
 func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
 	// A group that is always late must not extend its downtime, or open gaps would never end.
 	if now.Sub(at) <= min(g.Interval, lateMax) || at.Sub(d.until) <= openGapGrace {
@@ -35,7 +35,7 @@ func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
 	return downtime{from: last, until: now}
 }
 
-// extend returns the downtime after an evaluation that finds it to last until now. last is the evaluation before.
+// extend returns the downtime given that it lasts until now. last is the previous evaluation.
 func (d downtime) extend(last, now time.Time) downtime {
 	if last.IsZero() {
 		last = now
@@ -82,7 +82,7 @@ func (e *Evaluator) scrapeGaps(
 	if err != nil {
 		return nil, err
 	}
-	// All entries of the recent past are needed, and the newest one of the periods before and after it.
+	// All recent entries are needed, and the newest one of the periods before and after them.
 	now := e.config.Clock.Now()
 	bounds := []time.Time{down.oldest(at), at.Add(-rule.GapEffectMax - lateMax), at, now}
 	var selectors []rawdata.Selector
@@ -95,7 +95,7 @@ func (e *Evaluator) scrapeGaps(
 		selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: i != 2})
 	}
 	logs := map[target.Identity][]target.LogEntry{}
-	err = e.selected(ctx, selectors, func(_ int, s rawdata.Series) {
+	err = e.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) {
 		id := target.IdentityOf(s.Series.Tags())
 		for _, column := range s.Columns {
 			for k, value := range column.Values() {

@@ -9,28 +9,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Metrics that people see, as Prometheus writes them.
+// User-visible metrics, as Prometheus writes them.
 const (
-	alertsName   = "ALERTS"           // 1 for each alert, with its state
-	forStateName = "ALERTS_FOR_STATE" // since when it is active, in seconds since 1970
+	alertsName   = "ALERTS"           // 1 for each active alert, labelled with its state
+	forStateName = "ALERTS_FOR_STATE" // activeAt in Unix seconds
 )
 
-// IsBookkeeping reports whether evaluations write a metric to keep or show the state of groups and alerts.
+// IsBookkeeping reports whether evaluations write a metric to store or show the state of groups and alerts.
 func IsBookkeeping(name metric.Metric) bool {
 	return slices.Contains([]string{rule.JournalName, rule.StateName, alertsName, forStateName}, name.String())
 }
 
-// Names of tags.
+// Tag names.
 const (
 	stateTag = "alertstate"
 	fileTag  = "__file__"
 	groupTag = "__group__"
 	ruleTag  = "__rule__"
-	// earlyTag has the group's name in place of groupTag where an alert is of no evaluation, but of a notice before it.
+	// earlyTag replaces groupTag in the state of alerts that come from an early notification.
 	earlyTag = "__early__"
 )
 
-// newSeries returns the series of a metric with labels. Those without a value do not count.
+// newSeries returns the series of a metric with labels. Labels with an empty value are omitted.
 func newSeries(name string, labels map[string]string, more ...metric.Tag) (metric.Series, error) {
 	of, err := metric.New(name)
 	if err != nil {
@@ -49,25 +49,25 @@ func newSeries(name string, labels map[string]string, more ...metric.Tag) (metri
 	return metric.NewSeries(of, set)
 }
 
-// tagsOf returns the tags by which the series of a group are known.
+// tagsOf returns the tags that identify the internal series of a group.
 func tagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: groupTag, Value: k.Name}}
 }
 
-// earlyTagsOf is tagsOf for alerts that people were notified of before they were evaluated.
+// earlyTagsOf is tagsOf for the alerts of early notifications.
 func earlyTagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: earlyTag, Value: k.Name}}
 }
 
-// journalOf returns the series with a group's evaluations.
+// journalOf returns the series that records a group's evaluations.
 func journalOf(k rule.Key) (metric.Series, error) {
 	return newSeries(rule.JournalName, nil, tagsOf(k)...)
 }
 
-// shownOf returns what people see of an active alert: its series of ALERTS and ALERTS_FOR_STATE.
-func shownOf(a rule.Alert) ([]rule.Reading, error) {
+// alertSamples returns the samples of ALERTS and ALERTS_FOR_STATE for an active alert.
+func alertSamples(a rule.Alert) ([]rule.Reading, error) {
 	labels := maps.Clone(a.Labels)
-	delete(labels, stateTag) // of alerts about ALERTS
+	delete(labels, stateTag) // present in alerts on ALERTS
 	shown, err := newSeries(alertsName, labels, metric.Tag{Key: stateTag, Value: string(a.State)})
 	if err != nil {
 		return nil, err
@@ -76,19 +76,20 @@ func shownOf(a rule.Alert) ([]rule.Reading, error) {
 	return []rule.Reading{{Series: shown, Values: []float64{1}}, {Series: since, Values: []float64{float64(a.ActiveAt.Unix())}}}, err
 }
 
-// keptOf returns what a node needs to go on with an alert of a rule: its times, and that of State.blind.
-func keptOf(a rule.Alert, blind time.Time, group []metric.Tag, key string) (rule.Reading, error) {
+// stateSample encodes what another node needs to continue an alert: its timestamps, and that of State.noInput.
+func stateSample(a rule.Alert, noInput time.Time, group []metric.Tag, key string) (rule.Reading, error) {
 	series, err := newSeries(rule.StateName, a.Labels, append(group, metric.Tag{Key: ruleTag, Value: key})...)
-	return rule.Reading{Series: series, Values: timesOf(a, blind)}, err
+	return rule.Reading{Series: series, Values: timesOf(a, noInput)}, err
 }
 
-// alertTimes is how many samples the times of an alert take.
+// alertTimes is the number of samples that the timestamps of an alert take.
 const alertTimes = 5
 
-// timesOf returns ActiveAt, FiredAt, ResolvedAt, KeepFiringSince and blind in microseconds since 1970, without zeros at the end.
-func timesOf(a rule.Alert, blind time.Time) []float64 {
+// timesOf returns ActiveAt, FiredAt, ResolvedAt, KeepFiringSince and noInput in Unix microseconds, without trailing
+// zeros.
+func timesOf(a rule.Alert, noInput time.Time) []float64 {
 	var values []float64
-	for i, at := range [alertTimes]time.Time{a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince, blind} {
+	for i, at := range [alertTimes]time.Time{a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince, noInput} {
 		if !at.IsZero() {
 			for len(values) < i {
 				values = append(values, 0)
@@ -99,8 +100,8 @@ func timesOf(a rule.Alert, blind time.Time) []float64 {
 	return values
 }
 
-// parseAlert is the inverse of keptOf.
-func parseAlert(series metric.Series, values []float64) (a rule.Alert, blind time.Time, key string) {
+// parseAlert is the inverse of stateSample.
+func parseAlert(series metric.Series, values []float64) (a rule.Alert, noInput time.Time, key string) {
 	a.Labels = map[string]string{}
 	tags := series.Tags()
 	for i := range tags.Len() {
@@ -112,8 +113,8 @@ func parseAlert(series metric.Series, values []float64) (a rule.Alert, blind tim
 			a.Labels[tag.Key] = tag.Value
 		}
 	}
-	for i, at := range [alertTimes]*time.Time{&a.ActiveAt, &a.FiredAt, &a.ResolvedAt, &a.KeepFiringSince, &blind} {
-		if i < len(values) && (i == 0 || values[i] != 0) { // an alert is always active since some time
+	for i, at := range [alertTimes]*time.Time{&a.ActiveAt, &a.FiredAt, &a.ResolvedAt, &a.KeepFiringSince, &noInput} {
+		if i < len(values) && (i == 0 || values[i] != 0) { // ActiveAt is always set
 			*at = time.UnixMicro(int64(values[i])).UTC()
 		}
 	}
@@ -125,5 +126,5 @@ func parseAlert(series metric.Series, values []float64) (a rule.Alert, blind tim
 	default:
 		a.State = rule.Pending
 	}
-	return a, blind, key
+	return a, noInput, key
 }

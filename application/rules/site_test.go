@@ -37,14 +37,14 @@ type site struct {
 	}
 }
 
-// notified is what a notifier got.
+// notified is one call of the notifier.
 type notified struct {
 	at     time.Time // of the evaluation
 	when   time.Time
 	alerts []rule.Alert
 }
 
-// inSite runs do in a site whose first node has led for a minute, and whose alerts have begun half a minute ago.
+// inSite runs do in a site whose first node has led for a minute, and whose alerts started half a minute ago.
 func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -10,8 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestAlertsStayInView looks at a group between two evaluations, after a takeover and after changes of the rule files.
-func TestAlertsStayInView(t *testing.T) {
+// TestAlertsStayVisible checks the status of a group between two evaluations, after a takeover and after changes of the
+// rule files.
+func TestAlertsStayVisible(t *testing.T) {
 	t.Parallel()
 	inSite(t, time.Hour, func(s *site) {
 		t := s.t
@@ -42,8 +43,8 @@ func TestAlertsStayInView(t *testing.T) {
 	})
 }
 
-// TestTooManyAlertsEndNone exceeds the limit of a group while an alert fires.
-func TestTooManyAlertsEndNone(t *testing.T) {
+// TestExceededLimitResolvesNoAlert exceeds the limit of a group while an alert fires.
+func TestExceededLimitResolvesNoAlert(t *testing.T) {
 	t.Parallel()
 	inSite(t, interval, func(s *site) {
 		t := s.t
@@ -68,8 +69,8 @@ func TestTooManyAlertsEndNone(t *testing.T) {
 	})
 }
 
-// TestAClusterOfTheFirstFormatHasAlerts stores no special values.
-func TestAClusterOfTheFirstFormatHasAlerts(t *testing.T) {
+// TestAlertsWorkAtTheFirstFormatLevel uses a store that rejects special values.
+func TestAlertsWorkAtTheFirstFormatLevel(t *testing.T) {
 	t.Parallel()
 	inSite(t, interval, func(s *site) {
 		t := s.t

@@ -12,9 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// newest returns when a group was evaluated last until now, on any node, or the zero time. Later evaluations are those of clocks that
-// were wrong.
-func (e *Evaluator) newest(ctx context.Context, key rule.Key, now time.Time) (last time.Time, err error) {
+// lastEvaluation returns the timestamp of a group's last evaluation on any node, or the zero time. It ignores those
+// after now, which come from wrong clocks.
+func (e *Evaluator) lastEvaluation(ctx context.Context, key rule.Key, now time.Time) (last time.Time, err error) {
 	at, err := e.latest(ctx, tagsOf(key), rule.JournalName, metric.TimestampMin, now)
 	if err != nil || at == metric.TimestampMin {
 		return time.Time{}, err
@@ -22,7 +22,8 @@ func (e *Evaluator) newest(ctx context.Context, key rule.Key, now time.Time) (la
 	return at.Time(), nil
 }
 
-// latest returns the time of the newest sample in a hidden metric with these tags, or from if there is none after it until now.
+// latest returns the timestamp of the newest sample between from and now in an internal metric with these tags, or from
+// if there is none.
 func (e *Evaluator) latest(ctx context.Context, tags []metric.Tag, name string, from metric.Timestamp, now time.Time) (last metric.Timestamp, err error) {
 	last = from
 	err = e.read(ctx, tags, name, true, from, metric.Timestamp(now.UnixMicro()), func(s rawdata.Series) {
@@ -32,8 +33,9 @@ func (e *Evaluator) latest(ctx context.Context, tags []metric.Tag, name string, 
 	return last, err
 }
 
-// unwind forgets that groups were evaluated as of times that are yet to come, which clocks did that were ahead. They are evaluated again.
-func (e *Evaluator) unwind(ctx context.Context, now time.Time) error {
+// deleteFuture deletes journal entries with future timestamps, which were written while the clocks were ahead. Those
+// evaluations are repeated when they are due.
+func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 	name, err := metric.New(rule.JournalName)
 	if err != nil {
 		return err
@@ -45,14 +47,14 @@ func (e *Evaluator) unwind(ctx context.Context, now time.Time) error {
 	}
 	found := false
 	future := rawdata.Selector{Metric: name, Range: times, Newest: true}
-	if err := e.selected(ctx, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true }); err != nil || !found {
+	if err := e.selectSeries(ctx, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true }); err != nil || !found {
 		return err
 	}
 	_, err = e.config.Recorder.Delete(ctx, inbound.DeleteRequest{Metric: name, Range: times})
 	return err
 }
 
-// read calls use for the series with these tags in a hidden metric, with all samples or the newest one.
+// read calls use for each series with these tags in an internal metric, with all of its samples or only the newest.
 func (e *Evaluator) read(ctx context.Context, tags []metric.Tag, name string, newest bool, from, to metric.Timestamp, use func(rawdata.Series)) error {
 	of, err := metric.New(name)
 	if err != nil {
@@ -67,11 +69,11 @@ func (e *Evaluator) read(ctx context.Context, tags []metric.Tag, name string, ne
 		return err
 	}
 	selector := rawdata.Selector{Metric: of, Matchers: matchers, Range: times, Newest: newest}
-	return e.selected(ctx, []rawdata.Selector{selector}, func(_ int, s rawdata.Series) { use(s) })
+	return e.selectSeries(ctx, []rawdata.Selector{selector}, func(_ int, s rawdata.Series) { use(s) })
 }
 
-// selected calls use for each series that selectors select, with the index of the selector.
-func (e *Evaluator) selected(ctx context.Context, selectors []rawdata.Selector, use func(i int, s rawdata.Series)) error {
+// selectSeries calls use for each series that the selectors match, with the index of the selector.
+func (e *Evaluator) selectSeries(ctx context.Context, selectors []rawdata.Selector, use func(i int, s rawdata.Series)) error {
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return err
@@ -97,35 +99,36 @@ func valuesOf(s rawdata.Series) (values []float64) {
 	return values
 }
 
-// Resume returns the state that a group had after its evaluation at last, on whatever node.
+// Resume returns the state of a group after its evaluation at last, whichever node did it.
 func (e *Evaluator) Resume(ctx context.Context, g rule.Group, last time.Time) (*State, error) {
 	return e.resume(ctx, newPlan(g, e.config.Engine), last)
 }
 
-// resumeMax bounds the time for the rules that are evaluated again to go on. What they do not say by then only costs annotations and the
-// ends of recorded series, whereas without alerts that fire there would be notices that they have ended.
+// resumeMax bounds the time for re-evaluating rules in a takeover. A rule that does not finish loses only its
+// annotations and the stale markers of its series, whereas losing firing alerts would send false resolved
+// notifications.
 const resumeMax = stepMax / 2
 
 func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State, error) {
 	s := &State{last: last, series: map[string]seriesSet{}}
 	var err error
-	if s.alerts, s.blind, err = e.alertsAt(ctx, tagsOf(p.group.Key()), metric.Timestamp(last.UnixMicro())); err != nil {
+	if s.alerts, s.noInput, err = e.alertsAt(ctx, tagsOf(p.group.Key()), metric.Timestamp(last.UnixMicro())); err != nil {
 		return nil, err
 	}
 	errs := make([]error, len(p.keys))
 	sets := make([]seriesSet, len(p.keys))
 	for i, key := range p.keys {
-		sets[i] = shown(s.alerts[key])
+		sets[i] = alertSeries(s.alerts[key])
 	}
-	asking, cancel := context.WithTimeout(ctx, resumeMax)
+	bounded, cancel := context.WithTimeout(ctx, resumeMax)
 	defer cancel()
-	e.each(asking, len(p.keys), func(i int) {
-		own, cancel := context.WithTimeout(asking, ruleMax)
+	e.forEach(bounded, len(p.keys), func(i int) {
+		own, cancel := context.WithTimeout(bounded, ruleMax)
 		defer cancel()
 		if p.group.Rules[i].Record != "" {
-			sets[i], errs[i] = e.recorded(own, p, i, last)
+			sets[i], errs[i] = e.recordedSeries(own, p, i, last)
 		} else {
-			errs[i] = e.recall(own, p, i, s.alerts[p.keys[i]], last)
+			errs[i] = e.restoreAnnotations(own, p, i, s.alerts[p.keys[i]], last)
 		}
 	})
 	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
@@ -137,21 +140,22 @@ func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State
 	return s, nil
 }
 
-// alertsAt returns the alerts that were stored as of a time, and when rules were blind, by rule.
-func (e *Evaluator) alertsAt(ctx context.Context, tags []metric.Tag, at metric.Timestamp) (alerts map[string]rule.Alerts, blind map[string]time.Time, err error) {
-	alerts, blind = map[string]rule.Alerts{}, map[string]time.Time{}
+// alertsAt returns the alerts that were stored at a timestamp, and when rules last had no input, by rule key.
+func (e *Evaluator) alertsAt(ctx context.Context, tags []metric.Tag, at metric.Timestamp) (alerts map[string]rule.Alerts, noInput map[string]time.Time, err error) {
+	alerts, noInput = map[string]rule.Alerts{}, map[string]time.Time{}
 	err = e.read(ctx, tags, rule.StateName, false, at, at+alertTimes-1, func(s rawdata.Series) {
 		a, missed, key := parseAlert(s.Series, valuesOf(s))
 		if alerts[key] == nil {
 			alerts[key] = rule.Alerts{}
 		}
-		alerts[key][rule.LabelsKey(a.Labels)], blind[key] = a, missed
+		alerts[key][rule.LabelsKey(a.Labels)], noInput[key] = a, missed
 	})
-	return alerts, blind, err
+	return alerts, noInput, err
 }
 
-// recorded returns the series that a recording rule had at an evaluation, so that those that end get their markers.
-func (e *Evaluator) recorded(ctx context.Context, p *plan, i int, last time.Time) (seriesSet, error) {
+// recordedSeries returns the series that a recording rule wrote in an evaluation, so that those that end get stale
+// markers.
+func (e *Evaluator) recordedSeries(ctx context.Context, p *plan, i int, last time.Time) (seriesSet, error) {
 	found, err := e.config.Engine.Record(ctx, &p.group, &p.group.Rules[i], last)
 	set := seriesSet{}
 	for _, r := range found {
@@ -163,43 +167,44 @@ func (e *Evaluator) recorded(ctx context.Context, p *plan, i int, last time.Time
 	return set, nil
 }
 
-// shown returns the series that people have seen of alerts.
-func shown(alerts rule.Alerts) seriesSet {
+// alertSeries returns the series of ALERTS and ALERTS_FOR_STATE that were written for alerts.
+func alertSeries(alerts rule.Alerts) seriesSet {
 	set := seriesSet{}
 	for _, a := range alerts {
 		if a.State == rule.Inactive {
 			continue
 		}
-		readings, err := shownOf(a)
+		samples, err := alertSamples(a)
 		if err != nil {
 			continue // so they were not stored either
 		}
-		for _, r := range readings {
+		for _, r := range samples {
 			set[r.Series.Key()] = r.Series
 		}
 	}
 	return set
 }
 
-// recall finds the annotations and values of alerts, at the time when the expression has selected them last.
-func (e *Evaluator) recall(ctx context.Context, p *plan, i int, alerts rule.Alerts, last time.Time) error {
+// restoreAnnotations recomputes the annotations and values of alerts, at the time when the expression last selected
+// them.
+func (e *Evaluator) restoreAnnotations(ctx context.Context, p *plan, i int, alerts rule.Alerts, last time.Time) error {
 	found := map[time.Time]rule.Alerts{}
 	for key, a := range alerts {
-		times := []time.Time{last, a.ActiveAt} // the latter if nobody has taken samples since, see bridge
+		times := []time.Time{last, a.ActiveAt} // the latter if there has been no input since, see holdAlerts
 		if !a.KeepFiringSince.IsZero() {
 			times[0] = a.KeepFiringSince.Add(-p.group.Interval)
 		} else if !a.ResolvedAt.IsZero() {
 			times[0] = a.ResolvedAt.Add(-p.group.Interval)
 		}
 		for _, at := range times {
-			if _, asked := found[at]; !asked {
+			if _, evaluated := found[at]; !evaluated {
 				then, err := e.config.Engine.Alert(ctx, &p.group, &p.group.Rules[i], at)
 				if isRetryable(err) && !isHeavy(err) {
 					return err
 				}
 				found[at] = then
 			}
-			if then, there := found[at][key]; there {
+			if then, present := found[at][key]; present {
 				a.Annotations, a.Value = then.Annotations, then.Value
 				alerts[key] = a
 				break

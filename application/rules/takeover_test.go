@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// TestATakeoverKnowsAllOrNothing fails queries of a node that takes a group over whose alert ends meanwhile.
-func TestATakeoverKnowsAllOrNothing(t *testing.T) {
+// TestTakeoverRestoresAllOrNothing fails the queries of a node that takes over a group whose alert resolves meanwhile.
+func TestTakeoverRestoresAllOrNothing(t *testing.T) {
 	f := func(what string, kind fault.Kind, failures int, annotated bool) {
 		t.Helper()
 		inSite(t, 10*time.Second, func(s *site) {
@@ -43,9 +43,9 @@ func TestATakeoverKnowsAllOrNothing(t *testing.T) {
 	f("the rule needs too much", fault.Exhausted, 1000, false)
 }
 
-// TestANewOwnerNotifiesAtOnce moves a group between two evaluations that are an hour apart, as happens when its owner
-// cannot reach the webhook.
-func TestANewOwnerNotifiesAtOnce(t *testing.T) {
+// TestNewOwnerNotifiesImmediately moves a group between two evaluations that are an hour apart, as happens when its
+// owner cannot reach the webhook.
+func TestNewOwnerNotifiesImmediately(t *testing.T) {
 	inSite(t, time.Hour, func(s *site) {
 		time.Sleep(time.Until(s.group.Next(time.Now()).Add(time.Minute)))
 		moved := time.Now()
@@ -58,8 +58,8 @@ func TestANewOwnerNotifiesAtOnce(t *testing.T) {
 	})
 }
 
-// TestAnAlertAboutAlerts has the label that ALERTS adds.
-func TestAnAlertAboutAlerts(t *testing.T) {
+// TestAlertOnAlerts has an alert with the label that ALERTS adds.
+func TestAlertOnAlerts(t *testing.T) {
 	t.Parallel()
 	inSite(t, interval, func(s *site) {
 		t := s.t

@@ -116,7 +116,7 @@ func (c Caller) Need(s Scope) error {
 		return nil
 	}
 	if s == ReadAll && c.May(Read) {
-		return fault.Newf(fault.Forbidden, "missing_scope", "this request is about all series, and the token %s is for a part of them; use one without a pattern", c.name).
+		return fault.Newf(fault.Forbidden, "missing_scope", "this request is about all series, and the token %s is restricted to some of them; use one without a pattern", c.name).
 			WithDetail("scope", s.String())
 	}
 	return fault.Newf(fault.Forbidden, "missing_scope", "this request needs a token with the scope %s; the token %s has only %s", s, c.name, c.Scopes()).

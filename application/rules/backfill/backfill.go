@@ -1,7 +1,8 @@
-// Package backfill computes what recording rules would have recorded, for times gone by.
+// Package backfill computes and stores what recording rules would have recorded in a past time range.
 //
-// It goes through the time slice by slice, and through the rules of each slice in their order, because a rule may read what one before it
-// has recorded. All that it stores replaces what has the same series and time, so whatever was interrupted can be done again.
+// It works through the range in slices, and through the rules of each slice in order, because a rule may read the
+// output of an earlier one. Its writes replace samples with the same series and timestamp, so an interrupted backfill
+// can be repeated.
 package backfill
 
 import (
@@ -17,23 +18,23 @@ import (
 )
 
 const (
-	// stepsMax bounds the evaluations of a rule in a slice.
+	// stepsMax bounds the number of evaluations of a rule in a slice.
 	stepsMax = 10_000
-	// stepsFirst is how many the first slice has.
+	// stepsFirst is the number of evaluations in the first slice.
 	stepsFirst = 120
-	// sliceTime is how long a slice should take. The next one is longer or shorter.
+	// sliceTime is the target duration of a slice. The length of the next slice adapts to it.
 	sliceTime = 2 * time.Second
-	// sliceMax bounds the time of a slice.
+	// sliceMax is the timeout for a slice.
 	sliceMax = time.Minute
-	// retryWait is the pause after an error that passes, such as an election.
+	// retryWait is the pause after a transient error, as during an election.
 	retryWait = time.Second
 )
 
-// ErrBusy is the error of an evaluation of the past while another one runs on the node.
-var ErrBusy = fault.New(fault.Exhausted, "past_running", "this node computes the past of other rules; try again when that is finished, or ask another node").
+// ErrBusy rejects a backfill while another one runs on the node.
+var ErrBusy = fault.New(fault.Exhausted, "past_running", "this node is backfilling other rules; retry when that has finished, or use another node").
 	WithRetryAfter(time.Minute)
 
-// Config is what a Historian needs.
+// Config holds the dependencies of a Backfiller.
 type Config struct {
 	// Files returns a rule file that was set over the API.
 	Files func(ctx context.Context, name string) (inbound.RuleFile, error)
@@ -47,44 +48,44 @@ type Config struct {
 	Timer     outbound.Timer
 }
 
-// Historian computes the past of rules. It is safe for concurrent use, and does one thing at a time.
+// Backfiller backfills recording rules. It is safe for concurrent use, and runs one backfill at a time.
 type Historian struct {
 	config Config
 	busy   chan struct{}
 }
 
-// New returns a historian.
+// New returns a backfiller.
 func New(c Config) *Historian { return &Historian{config: c, busy: make(chan struct{}, 1)} }
 
-// Evaluate implements the method of inbound.Rules.
-func (h *Historian) Evaluate(ctx context.Context, req inbound.PastRequest) (inbound.PastReply, error) {
+// Backfill implements the method of inbound.Rules.
+func (b *Historian) Evaluate(ctx context.Context, req inbound.PastRequest) (inbound.PastReply, error) {
 	select {
-	case h.busy <- struct{}{}:
-		defer func() { <-h.busy }()
+	case b.busy <- struct{}{}:
+		defer func() { <-b.busy }()
 	default:
 		return inbound.PastReply{}, ErrBusy
 	}
-	rules, err := h.find(ctx, req)
+	rules, err := b.find(ctx, req)
 	if err != nil {
 		return inbound.PastReply{}, err
 	}
-	to := min(req.To, metric.Timestamp(h.config.Clock.Now().UnixMicro()))
-	r := &run{Historian: h, rules: rules, from: req.From, to: to}
-	if err := r.rejectOthers(ctx, req.Overwrite); err != nil {
+	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
+	r := &run{Historian: b, rules: rules, from: req.From, to: to}
+	if err := r.rejectForeign(ctx, req.Overwrite); err != nil {
 		return inbound.PastReply{}, err
 	}
 	return r.all(ctx, req.Watch)
 }
 
-// run is one evaluation of the past.
+// run is one backfill.
 type run struct {
 	*Historian
-	rules    []*past
+	rules    []*job
 	from, to metric.Timestamp
 	samples  int
 }
 
-// all goes through the slices until everything is there, or ctx ends at its deadline.
+// all processes slices until the range is complete or ctx reaches its deadline.
 func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timestamp, metric.Timestamp) (context.Context, func(error) error)) (inbound.PastReply, error) {
 	shortest := r.rules[0].group.Interval
 	for _, p := range r.rules {
@@ -112,7 +113,7 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 			return r.reply(at), nil
 		case ctx.Err() != nil || outbound.FaultOf(err).Kind() == fault.Canceled || fault.From(err).Code() == "query_ended":
 			return inbound.PastReply{}, err
-		case isTooMuch(err) && length > step:
+		case isTooLarge(err) && length > step:
 			length = max(length/4, step)
 		case !fault.IsTransient(err) && !errors.Is(err, context.DeadlineExceeded):
 			return inbound.PastReply{}, err
@@ -126,7 +127,7 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 	return r.reply(at), nil
 }
 
-// reply says how far the past is there: until the time next, without it.
+// reply reports that the range is backfilled up to, but excluding, next.
 func (r *run) reply(next metric.Timestamp) inbound.PastReply {
 	reply := inbound.PastReply{Samples: r.samples, Next: next, Complete: next > r.to}
 	for _, p := range r.rules {
@@ -137,17 +138,17 @@ func (r *run) reply(next metric.Timestamp) inbound.PastReply {
 	return reply
 }
 
-// isTooMuch reports whether less time at once may work.
-func isTooMuch(err error) bool {
+// isTooLarge reports whether a shorter slice may succeed.
+func isTooLarge(err error) bool {
 	code := fault.From(err).Code()
 	return code == "too_many_samples" || code == "question_too_large" || fault.KindOf(err) == fault.Timeout || errors.Is(err, context.DeadlineExceeded)
 }
 
-// slice computes and stores what all rules would have recorded from at until before end.
+// slice computes and stores the results of all rules in [at, end).
 func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
 	stored := 0
 	for _, p := range r.rules {
-		if err := r.refreshBegin(p); err != nil {
+		if err := r.refreshStart(p); err != nil {
 			return err
 		}
 		n, err := p.record(ctx, r.Historian, max(at, p.from), end)
@@ -156,7 +157,7 @@ func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
 		}
 		stored += n
 	}
-	for _, p := range r.rules { // a slice that failed begins anew from what it was before
+	for _, p := range r.rules { // only now, so that a failed slice is retried from the previous state
 		p.open = p.next
 	}
 	r.samples += stored

@@ -20,11 +20,11 @@ func (wall) Now() time.Time                         { return time.Now() }
 func (w wall) Monotonic() time.Duration             { return time.Since(w.began) }
 func (wall) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
-// engine has a result for each evaluation. It fails now and then.
+// engine has a result for each evaluation, and fails now and then.
 type engine struct {
 	t     *testing.T
 	calls int
-	first map[string]time.Time // evaluation of each rule
+	first map[string]time.Time // the first evaluation of each rule
 }
 
 func (*engine) Reads(r *rule.Rule) ([]string, bool) { return []string{r.Expression}, true }
@@ -56,7 +56,7 @@ func (e *engine) Recorded(_ context.Context, g *rule.Group, r *rule.Rule, from, 
 	return use(c)
 }
 
-// store has the samples that were recorded, and none of others.
+// store has the samples that were recorded, and no foreign ones.
 type store struct {
 	inbound.Recorder
 	inbound.Queries
@@ -79,14 +79,14 @@ func (s *store) Record(_ context.Context, req inbound.RecordRequest) (inbound.Re
 	return inbound.RecordReply{}, nil
 }
 
-// TestNothingIsComputedFromExpiredSamples asks for two days of a rule whose samples are kept for one, and of another one that reads its
-// results. Every evaluation that can be computed is there, whatever fails in between.
+// TestNothingIsComputedFromExpiredSamples backfills two days of a rule whose input is retained for one day, and of
+// another rule that reads its output. Every evaluation that can be computed is stored, despite failures in between.
 func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Record: "a", Expression: "raw"}, {Record: "b", Expression: "a"}}}
 		e, s := &engine{t: t, first: map[string]time.Time{}}, &store{samples: map[string]map[metric.Timestamp]bool{}}
 		clock := wall{time.Now()}
-		h := backfill.New(backfill.Config{
+		b := backfill.New(backfill.Config{
 			Files: func(context.Context, string) (inbound.RuleFile, error) {
 				return inbound.RuleFile{Groups: []rule.Group{g}}, nil
 			},
@@ -96,7 +96,7 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 			},
 		})
 		now := time.Now()
-		reply, err := h.Evaluate(t.Context(), inbound.PastRequest{
+		reply, err := b.Evaluate(t.Context(), inbound.PastRequest{
 			File: "f", From: metric.Timestamp(now.Add(-48 * time.Hour).UnixMicro()), To: metric.Timestamp(now.UnixMicro()),
 			Watch: func(ctx context.Context, _, _ metric.Timestamp) (context.Context, func(error) error) {
 				return ctx, func(err error) error { return err }

@@ -13,18 +13,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// expiryAhead is how long before its time a sample counts as expired: it must be there until the slice is stored.
+// expiryAhead is how early a sample counts as expired, because it must still exist when the slice is stored.
 const expiryAhead = 2 * time.Minute
 
-// find returns the recording rules that are asked for, in their order.
-func (h *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []*past, err error) {
-	f, err := h.config.Files(ctx, req.File)
+// find returns the requested recording rules in order.
+func (b *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []*job, err error) {
+	f, err := b.config.Files(ctx, req.File)
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return nil, err
 	}
 	groups := f.Groups
 	if err != nil {
-		for _, g := range h.config.Groups() {
+		for _, g := range b.config.Groups() {
 			if g.File == req.File {
 				groups = append(groups, g)
 			}
@@ -38,11 +38,11 @@ func (h *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []
 			if g.Rules[i].Record == "" {
 				continue
 			}
-			p := &past{group: &g, rule: &g.Rules[i], from: req.From}
-			if p.behind, err = h.config.Engine.Behind(p.rule); err != nil {
+			p := &job{group: &g, rule: &g.Rules[i], from: req.From}
+			if p.lookback, err = b.config.Engine.Behind(p.rule); err != nil {
 				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(), "rule "+p.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
 			}
-			p.reads, p.known = h.config.Engine.Reads(p.rule)
+			p.reads, p.known = b.config.Engine.Reads(p.rule)
 			rules = append(rules, p)
 		}
 	}
@@ -52,11 +52,12 @@ func (h *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []
 	return rules, nil
 }
 
-// refreshBegin moves the beginning of p behind the samples that have expired meanwhile, and behind those of rules that it reads.
-func (r *run) refreshBegin(p *past) error {
+// refreshStart moves the start of p past the samples that have expired meanwhile, and past the start of the rules that
+// it reads.
+func (r *run) refreshStart(p *job) error {
 	now := metric.Timestamp(r.config.Clock.Now().Add(expiryAhead).UnixMicro())
 	cutoffs := r.config.Retention().Cutoffs(now)
-	complete := metric.TimestampMin // from when on all that p reads is there
+	complete := metric.TimestampMin // from when on all inputs of p exist
 	if !p.known {
 		complete = cutoffs.Newest()
 	}
@@ -76,41 +77,41 @@ func (r *run) refreshBegin(p *past) error {
 		}
 	}
 	if complete != metric.TimestampMin {
-		p.from = max(p.from, complete+metric.Timestamp((p.behind+p.group.QueryOffset).Microseconds()))
+		p.from = max(p.from, complete+metric.Timestamp((p.lookback+p.group.QueryOffset).Microseconds()))
 	}
 	return nil
 }
 
-// rejectOthers returns an error if the metrics to be recorded have more than confirmed samples that no rule has written.
-func (r *run) rejectOthers(ctx context.Context, confirmed int64) error {
-	others, first := int64(0), ""
+// rejectForeign returns an error if the output metrics have more than confirmed samples that no rule has written.
+func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
+	foreign, first := int64(0), ""
 	counted := map[string]bool{}
 	for _, p := range r.rules {
 		if counted[p.rule.Record] {
 			continue
 		}
 		counted[p.rule.Record] = true
-		n, err := r.countOthers(ctx, p.rule.Record)
+		n, err := r.countForeign(ctx, p.rule.Record)
 		if err != nil {
 			return err
 		}
-		if others += n; n > 0 && first == "" {
+		if foreign += n; n > 0 && first == "" {
 			first = p.rule.Record
 		}
 	}
-	if others <= confirmed {
+	if foreign <= confirmed {
 		return nil
 	}
 	return fault.Newf(fault.Conflict, "samples_of_others",
-		"%s has samples that its rule has not written, %d in all; if the rule's results belong among them, repeat the request with overwrite=%d", first, others, others).
-		WithDetail("samples", others)
+		"%s has samples that its rule has not written, %d in all; if the rule's results belong among them, repeat the request with overwrite=%d", first, foreign, foreign).
+		WithDetail("samples", foreign)
 }
 
-// pageSamples bounds the samples that are looked at at once.
+// pageSamples bounds the number of samples that are read at once.
 const pageSamples = 1_000_000
 
-// countOthers counts the samples of a metric at times at which no group writes it.
-func (r *run) countOthers(ctx context.Context, name string) (others int64, err error) {
+// countForeign counts the samples of a metric at timestamps at which no group writes it.
+func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err error) {
 	of, err := metric.New(name)
 	if err != nil {
 		return 0, err
@@ -143,14 +144,14 @@ func (r *run) countOthers(ctx context.Context, name string) (others int64, err e
 				for k := range c.Len() {
 					at := metric.Timestamp(c.At(k))
 					if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.Wrote(at) }) {
-						others++
+						foreign++
 					}
 				}
 			}
 		}
 		release()
 		if !page.More {
-			return others, nil
+			return foreign, nil
 		}
 		from, skip = page.Next, page.Skip
 	}

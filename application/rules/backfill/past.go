@@ -9,38 +9,38 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// past is a recording rule whose past is computed.
-type past struct {
-	group  *rule.Group
-	rule   *rule.Rule
-	behind time.Duration // how old the samples may be that it reads
-	reads  []string      // the metrics that it reads, if known
-	known  bool
-	from   metric.Timestamp // its first evaluation is not before
+// job is the backfill of one recording rule.
+type job struct {
+	group    *rule.Group
+	rule     *rule.Rule
+	lookback time.Duration // how far back the rule reads
+	reads    []string      // the metrics that it reads, if known
+	known    bool
+	from     metric.Timestamp // no evaluation is earlier
 
-	open map[string]metric.Series // the series that the last evaluation of the slice before has recorded
-	next map[string]metric.Series // the same of this slice
+	open map[string]metric.Series // the series in the last evaluation of the previous slice
+	next map[string]metric.Series // the same for the current slice
 }
 
-// record stores what the rule would have recorded from at until before end, with the markers of series that end, and returns how many
-// samples that are.
-func (p *past) record(ctx context.Context, h *Historian, at, end metric.Timestamp) (stored int, err error) {
+// record stores the results of the rule in [at, end), with stale markers for series that end, and returns the number of
+// samples.
+func (p *job) record(ctx context.Context, b *Historian, at, end metric.Timestamp) (stored int, err error) {
 	p.next = p.open
 	first, last := p.group.Next((at - 1).Time()), p.group.Slot((end - 1).Time())
 	if last.Before(first) {
 		return 0, nil
 	}
 	p.next = map[string]metric.Series{}
-	w := &writer{ctx: ctx, recorder: h.config.Recorder}
-	began, ended := p.shownAt(first), p.shownAt(last)
-	went := map[string]bool{} // on from the slice before
-	err = h.config.Engine.Recorded(ctx, p.group, p.rule, first, last, func(c rule.Course) error {
+	w := &writer{ctx: ctx, recorder: b.config.Recorder}
+	began, ended := p.sampleTime(first), p.sampleTime(last)
+	continued := map[string]bool{} // series that continue from the previous slice
+	err = b.config.Engine.Recorded(ctx, p.group, p.rule, first, last, func(c rule.Course) error {
 		if len(c.Points) == 0 {
 			return nil
 		}
 		key := c.Series.Key()
 		c.Series = c.Series.Attach(&inbound.SeriesMemo{})
-		went[key] = c.Points[0].At == began
+		continued[key] = c.Points[0].At == began
 		if c.Points[len(c.Points)-1].At == ended {
 			p.next[key] = c.Series
 		}
@@ -50,7 +50,7 @@ func (p *past) record(ctx context.Context, h *Historian, at, end metric.Timestam
 		return 0, err
 	}
 	for key, series := range p.open {
-		if !went[key] {
+		if !continued[key] {
 			if err := w.add(series, began, metric.StaleMarker); err != nil {
 				return 0, err
 			}
@@ -59,13 +59,13 @@ func (p *past) record(ctx context.Context, h *Historian, at, end metric.Timestam
 	return w.samples, w.flush()
 }
 
-// shownAt returns the time of the results of an evaluation.
-func (p *past) shownAt(at time.Time) metric.Timestamp {
+// sampleTime returns the timestamp of the results of an evaluation.
+func (p *job) sampleTime(at time.Time) metric.Timestamp {
 	return metric.Timestamp(at.Add(-p.group.QueryOffset).UnixMicro())
 }
 
-// write writes a series, and a marker wherever it ends.
-func (p *past) write(w *writer, c rule.Course, ended metric.Timestamp) error {
+// write writes a series, with a stale marker wherever it ends.
+func (p *job) write(w *writer, c rule.Course, ended metric.Timestamp) error {
 	interval := metric.Timestamp(p.group.Interval.Microseconds())
 	for i, point := range c.Points {
 		if err := w.add(c.Series, point.At, point.Value); err != nil {

@@ -1,4 +1,4 @@
-// Package rulefiles keeps the rule files that are set over the API, in the state of the cluster.
+// Package rulefiles stores the rule files that are set through the API in the cluster state.
 package rulefiles
 
 import (
@@ -13,39 +13,39 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// kind is the kind of the documents.
+// kind is the kind of the config objects that hold rule files.
 const kind = "rule file"
 
 // Parser reads rule files. file is the File of their groups, and errors name it.
 type Parser interface {
 	// Parse returns the groups of a file. It accepts whatever an earlier release has stored.
-	Parse(file string, text []byte) ([]rule.Group, error)
+	Parse(file string, content []byte) ([]rule.Group, error)
 	// Check returns an error if a new file has something that could never be evaluated. It does so before Parse would take
 	// long.
-	Check(file string, text []byte) error
+	Check(file string, content []byte) error
 }
 
-// Keeper keeps rule files. Its methods are those of inbound.Rules that are about files.
+// Service implements the methods of inbound.Rules that concern rule files.
 type Keeper struct {
 	documents outbound.Documents
 	parser    Parser
 }
 
-// New returns a keeper.
+// New returns a service that stores rule files in documents.
 func New(documents outbound.Documents, parser Parser) *Keeper { return &Keeper{documents, parser} }
 
-// Files returns all files by name.
-func (k *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
-	if err := k.documents.Fence(ctx); err != nil {
+// Files returns all files, sorted by name.
+func (s *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
+	if err := s.documents.Fence(ctx); err != nil {
 		return nil, err
 	}
-	documents, err := k.documents.List(kind)
+	documents, err := s.documents.List(kind)
 	if err != nil {
 		return nil, err
 	}
 	files := make([]inbound.RuleFile, len(documents))
 	for i, d := range documents {
-		if files[i], err = k.fileOf(d); err != nil {
+		if files[i], err = s.fileOf(d); err != nil {
 			return nil, err
 		}
 	}
@@ -53,64 +53,64 @@ func (k *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
 }
 
 // File returns a file.
-func (k *Keeper) File(ctx context.Context, name string) (inbound.RuleFile, error) {
-	if err := k.documents.Fence(ctx); err != nil {
+func (s *Keeper) File(ctx context.Context, name string) (inbound.RuleFile, error) {
+	if err := s.documents.Fence(ctx); err != nil {
 		return inbound.RuleFile{}, err
 	}
-	d, err := k.documents.Get(kind, name)
+	d, err := s.documents.Get(kind, name)
 	if err != nil {
 		return inbound.RuleFile{}, err
 	}
-	return k.fileOf(d)
+	return s.fileOf(d)
 }
 
-func (k *Keeper) fileOf(d outbound.Document) (inbound.RuleFile, error) {
-	groups, err := k.parser.Parse(rule.FileOfAPI(d.Name), d.Content)
+func (s *Keeper) fileOf(d outbound.Document) (inbound.RuleFile, error) {
+	groups, err := s.parser.Parse(rule.FileOfAPI(d.Name), d.Content)
 	return inbound.RuleFile{Name: d.Name, Text: d.Content, Groups: groups}, err
 }
 
-// errNoGroups refuses what is more likely a file that went missing on its way than the wish to have no alerts any more.
-var errNoGroups = fault.New(fault.Invalid, "invalid_rules", "there are no groups of rules in it; to end the rules of a file, remove it")
+// errNoGroups rejects an empty file, which is more likely a failed upload than a request to remove all alerts.
+var errNoGroups = fault.New(fault.Invalid, "invalid_rules", "the file has no rule groups; to stop evaluating its rules, remove the file")
 
-// SetFile replaces a file, or adds it.
-func (k *Keeper) SetFile(ctx context.Context, name string, text []byte) (f inbound.RuleFile, added bool, err error) {
-	if err := k.parser.Check(rule.FileOfAPI(name), text); err != nil {
+// SetFile adds or replaces a file.
+func (s *Keeper) SetFile(ctx context.Context, name string, content []byte) (f inbound.RuleFile, added bool, err error) {
+	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
 		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
 	}
-	groups, err := k.parser.Parse(rule.FileOfAPI(name), text)
+	groups, err := s.parser.Parse(rule.FileOfAPI(name), content)
 	if err != nil {
 		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
 	}
 	if len(groups) == 0 {
 		return f, false, errNoGroups
 	}
-	_, err = k.documents.Get(kind, name)
+	_, err = s.documents.Get(kind, name)
 	added = fault.KindOf(err) == fault.NotFound
-	if _, err := k.documents.Put(ctx, outbound.Document{Kind: kind, Name: name, Revision: outbound.AnyRevision, Content: text}); err != nil {
+	if _, err := s.documents.Put(ctx, outbound.Document{Kind: kind, Name: name, Revision: outbound.AnyRevision, Content: content}); err != nil {
 		return f, false, err
 	}
-	return inbound.RuleFile{Name: name, Text: text, Groups: groups}, added, nil
+	return inbound.RuleFile{Name: name, Text: content, Groups: groups}, added, nil
 }
 
 // RemoveFile removes a file.
-func (k *Keeper) RemoveFile(ctx context.Context, name string) error {
-	return k.documents.Delete(ctx, kind, name, outbound.AnyRevision)
+func (s *Keeper) RemoveFile(ctx context.Context, name string) error {
+	return s.documents.Delete(ctx, kind, name, outbound.AnyRevision)
 }
 
-// Reader reads the groups of all files again when these change. It is not safe for concurrent use.
+// Reader parses the stored files again whenever they change. It is not safe for concurrent use.
 type Reader struct {
-	keeper  *Keeper
+	service *Keeper
 	known   []outbound.Document
 	invalid error // why some of known do not parse
 }
 
 // Reader returns a reader that has read nothing yet.
-func (k *Keeper) Reader() *Reader { return &Reader{keeper: k} }
+func (s *Keeper) Reader() *Reader { return &Reader{service: s} }
 
-// Read returns the groups of all files as this node knows them, and whether there are others than at the last call. Files that
-// cannot be read are left out: another version may have written them. Every call returns their errors.
+// Read returns the groups of all files as this node knows them, and whether they have changed since the last call. It
+// skips files that do not parse, which another version may have written; every call returns their errors.
 func (r *Reader) Read() (groups []rule.Group, changed bool, err error) {
-	documents, err := r.keeper.documents.List(kind)
+	documents, err := r.service.documents.List(kind)
 	if err != nil || slices.EqualFunc(documents, r.known, func(a, b outbound.Document) bool {
 		return a.Name == b.Name && a.Revision == b.Revision && bytes.Equal(a.Content, b.Content)
 	}) {
@@ -118,9 +118,9 @@ func (r *Reader) Read() (groups []rule.Group, changed bool, err error) {
 	}
 	r.known, r.invalid = documents, nil
 	for _, d := range documents {
-		f, wrong := r.keeper.fileOf(d)
-		if wrong != nil {
-			r.invalid = errors.Join(r.invalid, wrong)
+		f, invalid := r.service.fileOf(d)
+		if invalid != nil {
+			r.invalid = errors.Join(r.invalid, invalid)
 			continue
 		}
 		groups = append(groups, f.Groups...)

@@ -40,22 +40,22 @@ func (s *shelf) Put(_ context.Context, d outbound.Document) (outbound.Document, 
 
 type parser struct{}
 
-func (parser) Check(file string, text []byte) error {
-	if bytes.HasPrefix(text, []byte("never")) {
+func (parser) Check(file string, content []byte) error {
+	if bytes.HasPrefix(content, []byte("never")) {
 		return errors.New(file + ": it could never be evaluated")
 	}
 	return nil
 }
 
 // Parse takes each file for a group that is called as its text, unless that is wrong.
-func (parser) Parse(file string, text []byte) ([]rule.Group, error) {
-	if bytes.HasPrefix(text, []byte("wrong")) {
+func (parser) Parse(file string, content []byte) ([]rule.Group, error) {
+	if bytes.HasPrefix(content, []byte("wrong")) {
 		return nil, errors.New(file + ": line 1 is wrong")
 	}
-	if len(text) == 0 {
+	if len(content) == 0 {
 		return nil, nil
 	}
-	return []rule.Group{{File: file, Name: string(text)}}, nil
+	return []rule.Group{{File: file, Name: string(content)}}, nil
 }
 
 func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
@@ -65,9 +65,9 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	if _, changed, err := reader.Read(); changed || err != nil {
 		t.Fatalf("no files: %v, %v", changed, err)
 	}
-	for _, text := range []string{"wrong", ""} {
-		if _, _, err := k.SetFile(t.Context(), "a", []byte(text)); fault.From(err).Code() != "invalid_rules" || len(s.kept) != 0 {
-			t.Fatalf("the wrong file %q: %v, stored %v", text, err, s.kept)
+	for _, content := range []string{"wrong", ""} {
+		if _, _, err := k.SetFile(t.Context(), "a", []byte(content)); fault.From(err).Code() != "invalid_rules" || len(s.kept) != 0 {
+			t.Fatalf("the wrong file %q: %v, stored %v", content, err, s.kept)
 		}
 	}
 	if _, added, err := k.SetFile(t.Context(), "a", []byte("first")); err != nil || !added {

@@ -9,27 +9,29 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// resolvedKept is how long an alert is known after its end. Until then its end is repeated to all receivers, in case that they have missed it.
-const resolvedKept = 15 * time.Minute
+// resolvedRetention is how long a resolved alert is kept. Until then it is resent to all receivers, in case they missed
+// it.
+const resolvedRetention = 15 * time.Minute
 
-// Alerts are the alerts of a rule by LabelsKey. They change only as Follow says, so a node that knows those of one evaluation can go on.
+// Alerts are the alerts of a rule, indexed by LabelsKey. They change only through Advance, so any node that has the
+// alerts of one evaluation can continue.
 type Alerts map[string]Alert
 
-// LabelsKey returns a text that is equal for equal labels only.
+// LabelsKey returns a string that is equal only for equal label sets.
 func LabelsKey(labels map[string]string) string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		b.WriteString(name)
-		b.WriteByte('\xff') // is in no UTF-8
+		b.WriteByte('\xff') // never occurs in UTF-8
 		b.WriteString(labels[name])
 		b.WriteByte('\xff')
 	}
 	return b.String()
 }
 
-// Follow returns the alerts of r after an evaluation that has found those in found, which have labels, annotations and a value. It does not
-// change before, the alerts of the last evaluation. With more than limit alerts there is an error, and it
-// returns before: nobody knows that those have ended.
+// Advance returns the alerts of r after an evaluation whose result is found, with labels, annotations and values. It
+// does not modify before, the alerts of the previous evaluation. With more than limit active alerts it returns an error
+// and before, since it is unknown whether those have resolved.
 func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, error) {
 	after := make(Alerts, len(found))
 	active := 0
@@ -40,7 +42,7 @@ func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, er
 		} else {
 			a.State, a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince = Pending, at, time.Time{}, time.Time{}, time.Time{}
 		}
-		after[key] = r.settle(a, at)
+		after[key] = r.applyFor(a, at)
 		active++
 	}
 	for key, a := range before {
@@ -52,7 +54,7 @@ func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, er
 				a.KeepFiringSince = at
 			}
 			if at.Sub(a.KeepFiringSince) < r.KeepFiringFor {
-				after[key] = r.settle(a, at)
+				after[key] = r.applyFor(a, at)
 				active++
 				continue
 			}
@@ -61,7 +63,7 @@ func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, er
 		case a.State == Firing:
 			a.State, a.ResolvedAt = Inactive, at
 			after[key] = a
-		case a.State == Inactive && at.Sub(a.ResolvedAt) <= resolvedKept:
+		case a.State == Inactive && at.Sub(a.ResolvedAt) <= resolvedRetention:
 			after[key] = a
 		}
 	}
@@ -71,7 +73,7 @@ func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, er
 	return after, nil
 }
 
-// Unsettled returns the alerts that an evaluation which has found those in found would start, advance or resolve.
+// Unsettled returns the alerts that an evaluation with the result found would start, advance or resolve.
 func Unsettled(before, found Alerts) Alerts {
 	unsettled := Alerts{}
 	for key, a := range found {
@@ -90,10 +92,10 @@ func Unsettled(before, found Alerts) Alerts {
 // Hold names alerts about which an evaluation knows nothing.
 type Hold struct {
 	Alerts  Alerts
-	Elapsed time.Duration // since the evaluation before
+	Elapsed time.Duration // since the previous evaluation
 }
 
-// FollowExcept is Follow for all alerts but the held ones. Those neither start nor resolve, and the elapsed time does
+// AdvanceExcept is Advance for all alerts but the held ones. Those neither start nor resolve, and the elapsed time does
 // not count towards For and KeepFiringFor.
 func (r *Rule) FollowExcept(hold Hold, before, found Alerts, at time.Time, limit int) (Alerts, error) {
 	if len(hold.Alerts) == 0 {
@@ -127,18 +129,18 @@ func (a Alerts) Without(others Alerts) Alerts {
 	return rest
 }
 
-// settle makes an active alert pending or firing, by how long it is active.
-func (r *Rule) settle(a Alert, at time.Time) Alert {
+// applyFor makes an active alert pending or firing, depending on how long it has been active.
+func (r *Rule) applyFor(a Alert, at time.Time) Alert {
 	long := at.Sub(a.ActiveAt) >= r.For
 	if long && a.State == Pending {
 		a.State, a.FiredAt = Firing, at
-	} else if !long && a.State == Firing { // the rule waits longer since it was changed
+	} else if !long && a.State == Firing { // the rule's For was increased
 		a.State, a.FiredAt, a.KeepFiringSince = Pending, time.Time{}, time.Time{}
 	}
 	return a
 }
 
-// State returns the worst state of the alerts.
+// State returns the most severe state of the alerts.
 func (a Alerts) State() State {
 	worst := Inactive
 	for _, one := range a {

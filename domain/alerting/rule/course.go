@@ -6,20 +6,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Course is what a recording rule says of one series, evaluation after evaluation.
+// SeriesResult holds the results of a recording rule for one series over consecutive evaluations.
 type Course struct {
 	Series metric.Series
 	Points []Point // ascending
 }
 
-// Point is one result. More has what a histogram takes besides Value, as in Reading.
+// Point is one result. More has the remaining values of a histogram, as in Sample.
 type Point struct {
 	At    metric.Timestamp
 	Value float64
 	More  []float64
 }
 
-// Wrote reports whether g writes results at a time. Those of histograms take the microseconds after it, too.
+// WritesAt reports whether g writes results at a timestamp. Histograms also take the microseconds after it.
 func (g *Group) Wrote(at metric.Timestamp) bool {
 	evaluated := at.Time().Add(g.QueryOffset)
 	return evaluated.Sub(g.Slot(evaluated)) < time.Millisecond

@@ -29,8 +29,8 @@ type Input struct {
 	SpansGaps bool
 }
 
-// Through returns inner, an input of the recording rule that writes in at an interval, as an input of the rule that has
-// in.
+// Through converts inner, an input of the recording rule that writes in at the given interval, into an input of the
+// rule that reads in.
 func (in Input) Through(inner Input, interval time.Duration) Input {
 	inner.Range += in.Range
 	inner.Offset += in.Offset

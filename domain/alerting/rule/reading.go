@@ -2,16 +2,16 @@ package rule
 
 import "github.com/raftmetrics/raftmetrics/domain/metric"
 
-// Reading is what a recording rule says of one series.
+// Sample is the result of a recording rule for one series.
 type Reading struct {
 	Series metric.Series
-	Values []float64 // as they are stored, from the time of the evaluation on, one microsecond apart
+	Values []float64 // as stored: one microsecond apart, starting at the timestamp of the evaluation
 }
 
-// Metrics that only evaluations read.
+// Internal metrics, which only evaluations read.
 const (
-	// JournalName has a sample for each evaluation of a group that is done: its value is how many seconds it took.
+	// JournalName has a sample for each finished evaluation of a group. Its value is the duration in seconds.
 	JournalName = metric.JournalName
-	// StateName has what a node needs to know of an alert to go on with it.
+	// StateName has the state that another node needs to continue an alert.
 	StateName = metric.AlertStateName
 )

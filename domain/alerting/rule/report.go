@@ -5,14 +5,15 @@ import (
 	"slices"
 )
 
-// Report is what a node knows of rules.
+// Report is one node's status of rules.
 type Report struct {
-	Groups        []GroupStatus // all of its configuration; those that it evaluates have its name in Node
+	Groups        []GroupStatus // all configured groups; those that the node evaluates have its ID in Node
 	Alertmanagers []string      // the URLs to which it sends alerts
-	Unsent        string        // why none of them takes what it sends; "" if one does
+	Unsent        string        // why none of them accepts alerts; "" if one does
 }
 
-// Merge returns what several nodes know together: each group once, by file and name, as the node sees it that has evaluated it last.
+// Merge combines the reports of several nodes. Each group appears once, sorted by file and name, with the status from
+// the node that evaluated it last.
 func Merge(reports ...Report) Report {
 	var all Report
 	for _, r := range reports {

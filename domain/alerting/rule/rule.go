@@ -1,4 +1,4 @@
-// Package rule has groups of recording and alerting rules, their alerts, and what people see of both.
+// Package rule defines groups of recording and alerting rules, their alerts and their status.
 package rule
 
 import (
@@ -7,17 +7,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Group is a group of rules, which are evaluated one after the other as of the same time.
+// Group is a group of rules, which are evaluated in order at the same timestamp.
 type Group struct {
-	File        string // where it stands: a rule file's path as its configuration names it, or "api/NAME" if it was set over the API
+	File        string // the path of its rule file as configured, or "api/NAME" if it was set through the API
 	Name        string // unique in File
 	Interval    time.Duration
-	QueryOffset time.Duration // how long before the time of an evaluation its samples are
-	Limit       int           // the most series or alerts that a rule may have; 0: any number
+	QueryOffset time.Duration // how far before the time of an evaluation its queries run
+	Limit       int           // the most series or alerts that a rule may produce; 0: no limit
 	Rules       []Rule
 }
 
-// apiFolder is where the files that are set over the API seem to be.
+// apiFolder prefixes the names of the files that are set through the API.
 const apiFolder = "api/"
 
 // MonitorName is the name of the rule file with the alerts about the cluster itself.
@@ -26,7 +26,7 @@ const MonitorName = "raftmetrics"
 // MonitorsCluster reports whether the group has the alerts about the cluster itself.
 func (g *Group) MonitorsCluster() bool { return g.File == FileOfAPI(MonitorName) }
 
-// FileOfAPI returns the File of groups that were set over the API under a name.
+// FileOfAPI returns the File of groups that were set through the API under a name.
 func FileOfAPI(name string) string { return apiFolder + name }
 
 // Rule is a recording rule, which has Record, or an alerting rule, which has Alert.
@@ -36,10 +36,10 @@ type Rule struct {
 	Labels        map[string]string
 	Annotations   map[string]string
 	For           time.Duration // how long an alert is pending before it fires
-	KeepFiringFor time.Duration // how long it goes on after the expression has selected it for the last time
+	KeepFiringFor time.Duration // how long it keeps firing after the expression last selected it
 }
 
-// TemplateActionsMax bounds the actions in one template. Nested ones take stack in the parser.
+// TemplateActionsMax bounds the number of actions in one template. Nested actions use stack in the parser.
 const TemplateActionsMax = 10_000
 
 // RecordedMetric returns the metric that a recording rule writes, or an error if it may not write one of that name.
@@ -51,17 +51,17 @@ func (r *Rule) RecordedMetric() (metric.Metric, error) {
 	return name, name.CheckWritable()
 }
 
-// State is the state of an alert, or the worst one of a rule's alerts.
+// State is the state of an alert, or the most severe one of a rule's alerts.
 type State string
 
 // The states, as Prometheus names them.
 const (
-	Inactive State = "inactive" // of an alert: it has ended
+	Inactive State = "inactive" // of an alert: it has resolved
 	Pending  State = "pending"
 	Firing   State = "firing"
 )
 
-// Alert is one set of labels for which an alerting rule's expression has a result, or had one lately.
+// Alert is one label set for which an alerting rule's expression has a result, or recently had one.
 type Alert struct {
 	Labels          map[string]string // with alertname
 	Annotations     map[string]string
@@ -76,11 +76,11 @@ type Alert struct {
 // GroupStatus is a group as the node that evaluates it sees it.
 type GroupStatus struct {
 	Group
-	Node           string // that evaluates it; empty if none does
+	Node           string // the node that evaluates it; empty if none does
 	LastEvaluation time.Time
 	Took           time.Duration
-	Missing        int // evaluations that are due
-	LeftOut        int // evaluations that were due for too long, since the node took the group over
+	Missing        int // evaluations that are overdue
+	LeftOut        int // evaluations that were skipped since the node took the group over
 	Rules          []Status
 }
 

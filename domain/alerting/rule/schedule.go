@@ -15,12 +15,12 @@ func (k Key) String() string { return k.File + ";" + k.Name }
 // Key returns the key of g.
 func (g *Group) Key() Key { return Key{g.File, g.Name} }
 
-// Slot returns the newest time until now at which g is due. Groups are spread over their interval, in whole seconds if the interval has
-// such, since Prometheus keeps the beginnings of alerts in seconds.
+// Slot returns the latest time, up to now, at which g is due. Groups are spread over their interval, in whole seconds
+// if the interval is, because Prometheus stores activeAt in seconds.
 func (g *Group) Slot(now time.Time) time.Time {
 	grain := time.Second
 	if g.Interval%time.Second != 0 {
-		grain = time.Millisecond // the times of samples in PromQL
+		grain = time.Millisecond // the resolution of PromQL
 	}
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(g.Key().String()))
@@ -36,7 +36,7 @@ func (g *Group) Slot(now time.Time) time.Time {
 // Next returns the first time after last at which g is due.
 func (g *Group) Next(last time.Time) time.Time { return g.Slot(last).Add(g.Interval) }
 
-// Due returns how many times after last and until now g is due.
+// Due returns how many evaluations of g are due after last and up to now.
 func (g *Group) Due(last, now time.Time) int {
 	next := g.Next(last)
 	if next.After(now) {
@@ -45,8 +45,8 @@ func (g *Group) Due(last, now time.Time) int {
 	return int(now.Sub(next)/g.Interval) + 1
 }
 
-// RuleKeys returns a key for each rule of g, by which its state is known after a change of the group: its name and labels, and which of
-// those with equal ones it is.
+// RuleKeys returns a key for each rule of g that identifies its state across changes of the group. It is made of the
+// rule's name and labels, and its position among the rules for which those are equal.
 func (g *Group) RuleKeys() []string {
 	keys := make([]string, len(g.Rules))
 	seen := map[uint64]int{}
