@@ -30,7 +30,7 @@ import (
 
 // monitoring is what a node does of the work of a Prometheus server besides storing and answering.
 type monitoring struct {
-	book      *rules.Book
+	book      *rules.Registry
 	evaluator *rules.Evaluator
 	notifying *notifying
 	// unloaded is why rule files that were set over the API are missing from book, or nil.
@@ -52,10 +52,10 @@ func (m *member) buildMonitoring() error {
 			of := writev2.FromFloatHistogram(0, 0, h)
 			return payload.AppendHistogram(values, &of)
 		},
-		Surroundings: m.surroundings, TextBytesMax: int(config.MemoryBytes() / alertTextsDivisor),
+		TemplateEnv: m.surroundings, TextBytesMax: int(config.MemoryBytes() / alertTextsDivisor),
 	})
 	mon.evaluator = rules.New(rules.Config{
-		Node: m.node.self().ID().String(), Book: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
+		Node: m.node.self().ID().String(), Registry: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
 		Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.notifying.notifier, Clock: m.clock, Timer: m.node.clock,
 		Timed: func() bool { _, known := m.heartbeat.ClusterTime(); return known }, Report: m.problem,
 		Evaluated: m.countEvaluation,
@@ -84,7 +84,7 @@ func (m *member) queriesOfRules(engine *promql.Engine) template.QueryFunc {
 }
 
 // surroundings returns what templates of rules know of the cluster.
-func (m *member) surroundings() (s ruleengine.Surroundings) {
+func (m *member) surroundings() (s ruleengine.TemplateEnv) {
 	if address, err := url.Parse(m.node.externalURL()); err == nil {
 		s.ExternalURL = address
 	}

@@ -71,7 +71,7 @@ func (n *Node) buildWebhook() (err error) {
 }
 
 // buildNotifying builds what sends the alerts of the rules in a book.
-func (m *member) buildNotifying(book *rules.Book) (*notifying, error) {
+func (m *member) buildNotifying(book *rules.Registry) (*notifying, error) {
 	n := &notifying{}
 	shards := m.view.State().Blueprint().Shards
 	c := notify.Config{
@@ -137,7 +137,7 @@ func graphPath(expression string) string {
 
 // removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
 // node may not know all of its own groups.
-func (m *member) removedGroups(book *rules.Book) func(rule.Key) bool {
+func (m *member) removedGroups(book *rules.Registry) func(rule.Key) bool {
 	if len(m.node.reloader.RejectedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
 		return nil
 	}

@@ -80,7 +80,7 @@ func scrapeMemoryOf(machine, goLimit int64) scrapeMemory {
 // scrapeHistory implements scraping.History.
 type scrapeHistory struct {
 	engine *promql.Engine
-	book   *rules.Book
+	book   *rules.Registry
 }
 
 // LastScrapes waits for no leader: after a failure some shards have none yet.

@@ -217,7 +217,7 @@ func (m *member) buildAdministration() {
 		},
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat.Refresh)
-	m.ruleFiles.Keeper = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.Features}, m.view})
+	m.ruleFiles.Service = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.Features}, m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.nodes, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
 	m.monitors = rules.NewOverview(m.nodes, m.members)
@@ -286,7 +286,7 @@ func (m *member) saveRetentionTime() error {
 
 // ports returns the use cases of the HTTP API.
 func (m *member) ports() httpapi.Ports {
-	a := authz.NewAdministration(authz.Administered{
+	a := authz.NewAdministration(authz.UseCases{
 		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles},
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})

@@ -50,13 +50,13 @@ func (o *oneFile) RemoveFile(_ context.Context, name string) error {
 	return nil
 }
 
-func (o *oneFile) Evaluate(ctx context.Context, req inbound.PastRequest) (inbound.PastReply, error) {
+func (o *oneFile) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
 	_, done := req.Watch(ctx, req.From, req.To)
 	if req.Overwrite == 0 {
-		return inbound.PastReply{}, done(fault.New(fault.Conflict, "samples_of_others", "there are others").WithDetail("samples", 7))
+		return inbound.BackfillReply{}, done(fault.New(fault.Conflict, "samples_of_others", "there are others").WithDetail("samples", 7))
 	}
-	return inbound.PastReply{
-		Samples: 3, Complete: req.Group != "", Next: req.From + 1e6, Later: []inbound.PastBegin{{Group: "a", Record: "r", From: req.To}},
+	return inbound.BackfillReply{
+		Samples: 3, Complete: req.Group != "", Next: req.From + 1e6, Later: []inbound.BackfillStart{{Group: "a", Record: "r", From: req.To}},
 	}, done(nil)
 }
 

@@ -26,7 +26,7 @@ type (
 	}
 )
 
-func pastJSONOf(p inbound.PastReply) pastJSON {
+func pastJSONOf(p inbound.BackfillReply) pastJSON {
 	j := pastJSON{Samples: p.Samples, Complete: p.Complete}
 	if !p.Complete {
 		j.Next = p.Next.String()
@@ -39,7 +39,7 @@ func pastJSONOf(p inbound.PastReply) pastJSON {
 
 // postRulePast stores what recording rules would have recorded. Each part of the work is a query that others see and can end.
 func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	req := inbound.PastRequest{}
+	req := inbound.BackfillRequest{}
 	var err error
 	if req.File, err = nameIn(vars); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[st
 		return err
 	}
 	defer cancel()
-	reply, err := s.ports.Rules.Evaluate(ctx, req)
+	reply, err := s.ports.Rules.Backfill(ctx, req)
 	if err != nil {
 		return err
 	}

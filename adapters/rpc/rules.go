@@ -60,7 +60,7 @@ func encodeRules(r rule.Report) *workerpb.RulesResponse {
 	for i, g := range r.Groups {
 		m.Groups[i] = &workerpb.RuleGroup{
 			File: g.File, Name: g.Name, IntervalNanos: int64(g.Interval), QueryOffsetNanos: int64(g.QueryOffset), Limit: int64(g.Limit),
-			Node: g.Node, LastEvaluation: microsOf(g.LastEvaluation), TookNanos: int64(g.Took), Missing: int64(g.Missing), LeftOut: int64(g.LeftOut),
+			Node: g.Node, LastEvaluation: microsOf(g.LastEvaluation), TookNanos: int64(g.Took), Missing: int64(g.Missing), LeftOut: int64(g.Skipped),
 			Rules: make([]*workerpb.Rule, len(g.Rules)),
 		}
 		for k, s := range g.Rules {
@@ -94,7 +94,7 @@ func decodeRules(m *workerpb.RulesResponse) rule.Report {
 				Limit: int(g.GetLimit()),
 			},
 			Node: g.GetNode(), LastEvaluation: timeOf(g.GetLastEvaluation()), Took: time.Duration(g.GetTookNanos()), Missing: int(g.GetMissing()),
-			LeftOut: int(g.GetLeftOut()),
+			Skipped: int(g.GetLeftOut()),
 		}
 		for _, s := range g.GetRules() {
 			one := decodeRule(s)

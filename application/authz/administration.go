@@ -12,7 +12,7 @@ import (
 )
 
 // UseCases are the use cases that show or change cluster-wide state.
-type Administered struct {
+type UseCases struct {
 	Cluster       inbound.Cluster
 	Storage       inbound.Storage
 	Running       inbound.Running
@@ -24,7 +24,7 @@ type Administered struct {
 
 // Administration rejects every request of callers who may not both read and write all series. Token scopes keep most
 // such callers out earlier.
-type Administration struct{ next Administered }
+type Administration struct{ next UseCases }
 
 var (
 	_ inbound.Cluster       = (*Administration)(nil)
@@ -37,7 +37,7 @@ var (
 )
 
 // NewAdministration returns the ports that guard next.
-func NewAdministration(next Administered) *Administration { return &Administration{next: next} }
+func NewAdministration(next UseCases) *Administration { return &Administration{next: next} }
 
 // isUnrestricted reports whether the caller may read and write all series.
 func isUnrestricted(ctx context.Context) bool {
@@ -173,8 +173,8 @@ func (a *Administration) SetFile(ctx context.Context, name string, text []byte) 
 }
 
 // Backfill implements inbound.Rules.
-func (a *Administration) Evaluate(ctx context.Context, req inbound.PastRequest) (inbound.PastReply, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.PastReply, error) { return a.next.Rules.Evaluate(ctx, req) })
+func (a *Administration) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.BackfillReply, error) { return a.next.Rules.Backfill(ctx, req) })
 }
 
 // RemoveFile implements inbound.Rules.

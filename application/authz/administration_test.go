@@ -21,7 +21,7 @@ type (
 func TestAdministrationRejectsRestrictedCallers(t *testing.T) {
 	only := part(t, metric.Matcher{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}})
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: only, Writes: only})
-	nobody := authz.Administered{
+	nobody := authz.UseCases{
 		Cluster: struct{ inbound.Cluster }{}, Storage: struct{ inbound.Storage }{}, Running: struct{ inbound.Running }{}, Rules: struct{ inbound.Rules }{},
 		Dashboards: struct{ dashboards }{}, Targets: struct{ targets }{}, Notifications: struct{ inbound.Notifications }{},
 	}

@@ -17,7 +17,7 @@ func RulesBehind(groups []rule.GroupStatus) string {
 		if g.Node == "" {
 			continue
 		}
-		if leftOut += g.LeftOut; g.Missing >= behindLeast {
+		if leftOut += g.Skipped; g.Missing >= behindLeast {
 			behind, missing = append(behind, g.Name+" in "+g.File), missing+g.Missing
 		}
 	}

@@ -22,7 +22,7 @@ func TestProblemsOfMonitoring(t *testing.T) {
 		}
 	}
 	group := func(node string, missing, leftOut int, errs ...string) rule.GroupStatus {
-		g := rule.GroupStatus{Group: rule.Group{File: "f.yml", Name: "g"}, Node: node, Missing: missing, LeftOut: leftOut}
+		g := rule.GroupStatus{Group: rule.Group{File: "f.yml", Name: "g"}, Node: node, Missing: missing, Skipped: leftOut}
 		for _, text := range errs {
 			g.Rules = append(g.Rules, rule.Status{Rule: rule.Rule{Alert: "High"}, Error: text})
 		}

@@ -19,11 +19,11 @@ type early struct {
 
 // saveSent stores the alerts of an early notification, so that the next owner of the group continues with them. If they
 // cannot be stored because the disk reserve is used up, that owner may repeat the notification.
-func (f *groupRunner) saveSent(ctx context.Context, at time.Time) {
+func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 	var batch []metric.Observation
-	for key, alerts := range f.early.alerts {
+	for key, alerts := range gr.early.alerts {
 		for _, a := range alerts {
-			state, err := stateSample(a, time.Time{}, earlyTagsOf(f.key), key)
+			state, err := stateSample(a, time.Time{}, earlyTagsOf(gr.key), key)
 			if err != nil {
 				continue // its labels cannot be stored, see evaluation.apply
 			}
@@ -36,7 +36,7 @@ func (f *groupRunner) saveSent(ctx context.Context, at time.Time) {
 	}
 	for len(batch) > 0 {
 		n := min(len(batch), metric.BatchSamplesMax)
-		_, err := f.config.Recorder.Record(ctx, inbound.RecordRequest{
+		_, err := gr.config.Recorder.Record(ctx, inbound.RecordRequest{
 			Observations: batch[:n], Replace: true, Rejections: &inbound.Rejections{}, UseReserve: true,
 		})
 		if err != nil {
@@ -48,15 +48,15 @@ func (f *groupRunner) saveSent(ctx context.Context, at time.Time) {
 
 // restoreSent reconciles the stored state with the early notifications that another node may have sent before it had
 // evaluated their alerts.
-func (f *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time) (*State, error) {
-	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - f.plan.group.Interval).UnixMicro()) // earlier notifications are in the state
-	newest, err := f.latest(ctx, earlyTagsOf(f.key), rule.StateName, from, now)
+func (gr *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time) (*State, error) {
+	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - gr.plan.group.Interval).UnixMicro()) // earlier notifications are in the state
+	newest, err := gr.latest(ctx, earlyTagsOf(gr.key), rule.StateName, from, now)
 	if err != nil || newest == from {
 		return s, err
 	}
 	sent := newest.Time().Truncate(time.Millisecond)
 	e := early{sent: true}
-	if e.alerts, _, err = f.alertsAt(ctx, earlyTagsOf(f.key), metric.Timestamp(sent.UnixMicro())); err != nil {
+	if e.alerts, _, err = gr.alertsAt(ctx, earlyTagsOf(gr.key), metric.Timestamp(sent.UnixMicro())); err != nil {
 		return nil, err
 	}
 	if !sent.After(s.last) {
@@ -64,12 +64,12 @@ func (f *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
-	for i, key := range f.plan.keys {
-		if err := f.restoreAnnotations(ctx, f.plan, i, e.alerts[key], sent); err != nil {
+	for i, key := range gr.plan.keys {
+		if err := gr.restoreAnnotations(ctx, gr.plan, i, e.alerts[key], sent); err != nil {
 			return nil, err
 		}
 	}
-	f.early = e
+	gr.early = e
 	return s, nil
 }
 

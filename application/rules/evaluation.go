@@ -83,7 +83,7 @@ func (v *evaluation) run(ctx context.Context) error {
 
 // outcome is the result of evaluating one rule.
 type outcome struct {
-	samples []rule.Reading
+	samples []rule.Sample
 	alerts  rule.Alerts
 	noInput time.Time
 	streak  time.Time
@@ -181,7 +181,7 @@ func (v *evaluation) evalAlert(ctx context.Context, i int, holder *holder, o *ou
 	if o.noInput, err = v.holdAlerts(ctx, i, found, hold.Alerts); err != nil {
 		return err
 	}
-	o.alerts, err = r.FollowExcept(hold, o.alerts, found, at, g.Limit)
+	o.alerts, err = r.AdvanceExcept(hold, o.alerts, found, at, g.Limit)
 	return err
 }
 
@@ -212,7 +212,7 @@ func (v *evaluation) holdAlerts(ctx context.Context, i int, found, held rule.Ale
 		return noInput, nil
 	}
 	if g.Due(at, v.config.Clock.Now()) > 0 {
-		empty, err := v.config.Engine.Blind(ctx, g, &g.Rules[i], at)
+		empty, err := v.config.Engine.HasNoInput(ctx, g, &g.Rules[i], at)
 		if err != nil {
 			return noInput, err
 		}

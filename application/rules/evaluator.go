@@ -39,7 +39,7 @@ const (
 // Config holds the dependencies of an Evaluator.
 type Config struct {
 	Node      string // the ID of this node
-	Book      *Book
+	Registry  *Registry
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
 	Ownership outbound.Ownership // may be nil unless Run is called
@@ -79,11 +79,11 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for {
-		groups, changed := e.config.Book.Groups()
+		groups, changed := e.config.Registry.Groups()
 		added := e.sync(groups)
 		e.offer(groups)
-		for _, f := range added {
-			wg.Go(func() { f.run(ctx) })
+		for _, gr := range added {
+			wg.Go(func() { gr.run(ctx) })
 		}
 		select {
 		case <-ctx.Done():
@@ -101,41 +101,41 @@ func (e *Evaluator) sync(groups []rule.Group) (added []*groupRunner) {
 	present := map[string]bool{}
 	for _, g := range groups {
 		key := g.Key().String()
-		f, known := e.mu.runners[key]
+		gr, known := e.mu.runners[key]
 		if present[key] {
 			continue
 		}
 		if !known {
 			var err error
-			if f, err = newGroupRunner(e, g.Key()); err != nil {
+			if gr, err = newGroupRunner(e, g.Key()); err != nil {
 				e.config.Report("evaluate the rule group "+key+", whose name cannot be stored", err)
 				continue
 			}
-			e.mu.runners[key] = f
-			added = append(added, f)
+			e.mu.runners[key] = gr
+			added = append(added, gr)
 		}
 		present[key] = true
 		e.mu.order = append(e.mu.order, key)
-		f.update(g, false)
+		gr.update(g, false)
 	}
-	for key, f := range e.mu.runners {
+	for key, gr := range e.mu.runners {
 		if !present[key] {
-			f.update(rule.Group{}, true)
+			gr.update(rule.Group{}, true)
 		}
 	}
 	return added
 }
 
 // retire removes a runner, unless its group has been added again.
-func (e *Evaluator) retire(f *groupRunner) bool {
+func (e *Evaluator) retire(gr *groupRunner) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.mu.plan != nil {
+	gr.mu.Lock()
+	defer gr.mu.Unlock()
+	if gr.mu.plan != nil {
 		return false
 	}
-	delete(e.mu.runners, f.key.String())
+	delete(e.mu.runners, gr.key.String())
 	return true
 }
 
@@ -145,8 +145,8 @@ func (e *Evaluator) Local() []rule.GroupStatus {
 	defer e.mu.Unlock()
 	list := make([]rule.GroupStatus, 0, len(e.mu.order))
 	for _, key := range e.mu.order {
-		if f, ok := e.mu.runners[key]; ok {
-			list = append(list, f.status())
+		if gr, ok := e.mu.runners[key]; ok {
+			list = append(list, gr.status())
 		}
 	}
 	return list

@@ -77,7 +77,7 @@ func (h *holder) held(
 // inputs returns the inputs of r, and those of the recording rules whose results it reads.
 func (h *holder) inputs(r *rule.Rule) []rule.Input {
 	inputs := h.config.Engine.Inputs(r)
-	groups, _ := h.config.Book.Groups()
+	groups, _ := h.config.Registry.Groups()
 	expanded := map[*rule.Rule]bool{}
 	for i := 0; i < len(inputs) && len(inputs) < inputsMax; i++ {
 		outer := inputs[i]

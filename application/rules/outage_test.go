@@ -30,8 +30,8 @@ func (s scraped) Alert(_ context.Context, _ *rule.Group, r *rule.Rule, at time.T
 	return rule.Alerts{rule.LabelsKey(labels): {Labels: labels, Annotations: map[string]string{"summary": "text"}}}, nil
 }
 
-// Blind implements outbound.RuleEngine.
-func (s scraped) Blind(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (bool, error) {
+// HasNoInput implements outbound.RuleEngine.
+func (s scraped) HasNoInput(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (bool, error) {
 	return s.missing(at), nil
 }
 
@@ -52,7 +52,7 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 			time.Sleep(time.Until(begin))
 			n := &node{world: w, began: begin}
 			e := rules.New(rules.Config{
-				Node: "n", Book: rules.NewBook(), Engine: scraped{engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends)},
+				Node: "n", Registry: rules.NewRegistry(), Engine: scraped{engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends)},
 				Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			})
 			var state *rules.State

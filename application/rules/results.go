@@ -34,7 +34,7 @@ func (v *evaluation) apply(i int, o outcome) {
 	}
 	for _, a := range o.alerts {
 		state, err := stateSample(a, o.noInput, tagsOf(v.plan.group.Key()), key)
-		var visible []rule.Reading
+		var visible []rule.Sample
 		if err == nil && a.State != rule.Inactive && o.err == nil {
 			visible, err = alertSamples(a)
 		}
@@ -71,7 +71,7 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 	}
 	return v.selectSeries(ctx, selectors, func(i int, s rawdata.Series) {
 		samples := outcomes[of[i]].samples
-		k := slices.IndexFunc(samples, func(r rule.Reading) bool { return r.Series.Key() == s.Series.Key() })
+		k := slices.IndexFunc(samples, func(r rule.Sample) bool { return r.Series.Key() == s.Series.Key() })
 		if values := valuesOf(s); k >= 0 && !metric.IsStale(values[0]) {
 			samples[k].Values = values
 		}
@@ -79,7 +79,7 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 }
 
 // add adds a sample of a user-visible series, which is marked stale when the rule stops writing it.
-func (v *evaluation) add(i int, r rule.Reading, at time.Time) {
+func (v *evaluation) add(i int, r rule.Sample, at time.Time) {
 	key := r.Series.Key()
 	if known, ok := v.before.series[v.plan.keys[i]][key]; ok {
 		r.Series = known // reuse the recorder's memo
@@ -90,7 +90,7 @@ func (v *evaluation) add(i int, r rule.Reading, at time.Time) {
 	v.observe(i, r, at)
 }
 
-func (v *evaluation) observe(i int, r rule.Reading, at time.Time) {
+func (v *evaluation) observe(i int, r rule.Sample, at time.Time) {
 	for k, value := range r.Values {
 		o, err := metric.NewReadingAt(r.Series, metric.Timestamp(at.UnixMicro()+int64(k)), value)
 		if err != nil {
@@ -108,7 +108,7 @@ func (v *evaluation) markEnded(i int) {
 	for name, series := range v.before.series[key] {
 		_, continues := v.after.series[key][name]
 		if _, again := v.written[name]; !again && !continues {
-			v.observe(i, rule.Reading{Series: series, Values: []float64{metric.StaleMarker}}, at)
+			v.observe(i, rule.Sample{Series: series, Values: []float64{metric.StaleMarker}}, at)
 		}
 	}
 }

@@ -191,13 +191,13 @@ func (n *node) Reads(r *rule.Rule) ([]string, bool) { return []string{"steps"}, 
 // Inputs implements outbound.RuleEngine.
 func (engine) Inputs(*rule.Rule) []rule.Input { return nil }
 
-// Blind implements outbound.RuleEngine.
-func (e engine) Blind(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
+// HasNoInput implements outbound.RuleEngine.
+func (e engine) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
 	return false, e.request(func() {})
 }
 
 // Record implements outbound.RuleEngine.
-func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time) (samples []rule.Reading, err error) {
+func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time) (samples []rule.Sample, err error) {
 	name, _ := metric.New(r.Record)
 	steps, _ := metric.New("steps")
 	series, _ := metric.NewSeries(name, metric.Tags{})
@@ -211,7 +211,7 @@ func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.T
 		if value++; r.Record == "twice" {
 			value = 2 * (value - 1)
 		}
-		samples = []rule.Reading{{Series: series, Values: []float64{value}}}
+		samples = []rule.Sample{{Series: series, Values: []float64{value}}}
 	})
 	return samples, err
 }
@@ -255,7 +255,7 @@ func (w *world) run(t *testing.T) error {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	book := rules.NewBook()
+	book := rules.NewRegistry()
 	book.Set("files", []rule.Group{{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{
 		{Record: "steps"}, {Record: "twice"}, {Alert: "Odd", For: pending},
 	}}})
@@ -263,7 +263,7 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+			Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			Timed: func() bool { return true }, Report: func(string, error) {},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })

@@ -65,7 +65,7 @@ func journalOf(k rule.Key) (metric.Series, error) {
 }
 
 // alertSamples returns the samples of ALERTS and ALERTS_FOR_STATE for an active alert.
-func alertSamples(a rule.Alert) ([]rule.Reading, error) {
+func alertSamples(a rule.Alert) ([]rule.Sample, error) {
 	labels := maps.Clone(a.Labels)
 	delete(labels, stateTag) // present in alerts on ALERTS
 	shown, err := newSeries(alertsName, labels, metric.Tag{Key: stateTag, Value: string(a.State)})
@@ -73,13 +73,13 @@ func alertSamples(a rule.Alert) ([]rule.Reading, error) {
 		return nil, err
 	}
 	since, err := newSeries(forStateName, a.Labels)
-	return []rule.Reading{{Series: shown, Values: []float64{1}}, {Series: since, Values: []float64{float64(a.ActiveAt.Unix())}}}, err
+	return []rule.Sample{{Series: shown, Values: []float64{1}}, {Series: since, Values: []float64{float64(a.ActiveAt.Unix())}}}, err
 }
 
 // stateSample encodes what another node needs to continue an alert: its timestamps, and that of State.noInput.
-func stateSample(a rule.Alert, noInput time.Time, group []metric.Tag, key string) (rule.Reading, error) {
+func stateSample(a rule.Alert, noInput time.Time, group []metric.Tag, key string) (rule.Sample, error) {
 	series, err := newSeries(rule.StateName, a.Labels, append(group, metric.Tag{Key: ruleTag, Value: key})...)
-	return rule.Reading{Series: series, Values: timesOf(a, noInput)}, err
+	return rule.Sample{Series: series, Values: timesOf(a, noInput)}, err
 }
 
 // alertTimes is the number of samples that the timestamps of an alert take.

@@ -22,7 +22,7 @@ import (
 type site struct {
 	*world
 	t          *testing.T
-	book       *rules.Book
+	book       *rules.Registry
 	group      rule.Group
 	evaluators []*rules.Evaluator
 	took       atomic.Int64 // nanoseconds of an evaluation
@@ -53,7 +53,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &site{world: w, t: t, book: rules.NewBook(), group: rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}}}}
+		s := &site{world: w, t: t, book: rules.NewRegistry(), group: rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}}}}
 		s.mu.labels = []map[string]string{{"alertname": "A"}}
 		s.mu.begins = time.Now().Add(30 * time.Second)
 		s.book.Set("files", []rule.Group{s.group})
@@ -65,7 +65,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			n := &node{world: w, began: time.Now()}
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
-				Node: name, Book: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
+				Node: name, Registry: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Timed: func() bool { return true }, Report: func(string, error) {},
 			})
 			s.evaluators = append(s.evaluators, e)
@@ -143,13 +143,13 @@ func (s switched) Reads(*rule.Rule) ([]string, bool) { return nil, true }
 // Inputs implements outbound.RuleEngine.
 func (s switched) Inputs(*rule.Rule) []rule.Input { return nil }
 
-// Blind implements outbound.RuleEngine.
-func (s switched) Blind(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
+// HasNoInput implements outbound.RuleEngine.
+func (s switched) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
 	return false, nil
 }
 
 // Record implements outbound.RuleEngine.
-func (s switched) Record(context.Context, *rule.Group, *rule.Rule, time.Time) ([]rule.Reading, error) {
+func (s switched) Record(context.Context, *rule.Group, *rule.Rule, time.Time) ([]rule.Sample, error) {
 	return nil, fault.New(fault.Unprocessable, "record", "there are only alerts")
 }
 

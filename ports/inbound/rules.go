@@ -20,8 +20,8 @@ type RuleFile struct {
 	Groups []rule.Group // in their order
 }
 
-// PastRequest asks for what recording rules would have recorded.
-type PastRequest struct {
+// BackfillRequest asks for what recording rules would have recorded.
+type BackfillRequest struct {
 	File     string // the name of a file that was set over the API, or the File of groups
 	Group    string // of the file; empty: all
 	From, To metric.Timestamp
@@ -32,16 +32,16 @@ type PastRequest struct {
 	Watch func(ctx context.Context, from, to metric.Timestamp) (part context.Context, done func(error) error)
 }
 
-// PastReply says what was recorded.
-type PastReply struct {
+// BackfillReply says what was recorded.
+type BackfillReply struct {
 	Samples  int
 	Complete bool
 	Next     metric.Timestamp // if it is not complete: everything before is there, so ask again from here
-	Later    []PastBegin      // rules that begin later than asked for
+	Later    []BackfillStart  // rules that begin later than asked for
 }
 
-// PastBegin is a rule whose past begins later, because earlier samples that it reads have expired.
-type PastBegin struct {
+// BackfillStart is a rule whose past begins later, because earlier samples that it reads have expired.
+type BackfillStart struct {
 	Group, Record string
 	From          metric.Timestamp
 }
@@ -62,9 +62,9 @@ type Rules interface {
 	// RemoveFile removes a file, or returns NotFound (document_unknown).
 	RemoveFile(ctx context.Context, name string) error
 
-	// Evaluate stores what recording rules would have recorded, at the times at which they would have been evaluated, but never for times
+	// Backfill stores what recording rules would have recorded, at the times at which they would have been evaluated, but never for times
 	// whose samples have partly expired. It replaces what has the same series and time. At ctx's deadline it returns how far it came. A
 	// call that failed may be repeated. It returns NotFound (no_recording_rules), Conflict (samples_of_others, with the detail samples)
 	// if there are more samples that no rule has written than Overwrite, and Exhausted (past_running) while this node has other such work.
-	Evaluate(ctx context.Context, req PastRequest) (PastReply, error)
+	Backfill(ctx context.Context, req BackfillRequest) (BackfillReply, error)
 }

@@ -22,12 +22,12 @@ type RuleEngine interface {
 	// Record returns the results of r, a recording rule of g, as of a time, with its labels. Each series is there once.
 	//
 	// An error that may pass is of a kind that says so (see fault.Kind.Lasting); others are the rule's.
-	Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Reading, error)
+	Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error)
 	// Alert returns what r, an alerting rule of g, finds: with labels, annotations and values, but without states and times.
 	// Errors are as those of Record.
 	Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error)
-	// Blind reports whether none of what r selects has a sample as of a time, so that it could find nothing.
-	Blind(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error)
+	// HasNoInput reports whether none of what r selects has a sample as of a time, so that it could find nothing.
+	HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error)
 	// Inputs returns the selectors of r's expression. It omits those with the modifier @, and those that cannot be
 	// evaluated.
 	Inputs(r *rule.Rule) []rule.Input
@@ -35,14 +35,14 @@ type RuleEngine interface {
 	Reads(r *rule.Rule) (metrics []string, known bool)
 }
 
-// PastRules computes what recording rules would have recorded. It is safe for concurrent use.
-type PastRules interface {
+// BackfillEngine computes what recording rules would have recorded. It is safe for concurrent use.
+type BackfillEngine interface {
 	// Reads is that of RuleEngine.
 	Reads(r *rule.Rule) (metrics []string, known bool)
-	// Behind returns how old the samples may be that r reads. It returns Unprocessable if the past of r cannot be computed.
-	Behind(r *rule.Rule) (time.Duration, error)
-	// Recorded calls use with each series that r, a recording rule of g, would have recorded at from and at every interval of g after it
+	// Lookback returns how old the samples may be that r reads. It returns Unprocessable if the past of r cannot be computed.
+	Lookback(r *rule.Rule) (time.Duration, error)
+	// RecordRange calls use with each series that r, a recording rule of g, would have recorded at from and at every interval of g after it
 	// until to: each series once. use keeps nothing of the course. The errors are those of RuleEngine.Record, and Unprocessable
 	// (too_many_samples, question_too_large) or Timeout for too much at once.
-	Recorded(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.Course) error) error
+	RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error
 }

@@ -212,11 +212,11 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 	}
 	query := vectors(prometheus, s)
 	evaluator := rules.New(rules.Config{
-		Book: rules.NewBook(),
+		Registry: rules.NewRegistry(),
 		Engine: ruleengine.New(ruleengine.Config{
 			Query: query, Histogram: encode,
-			Surroundings: func() ruleengine.Surroundings {
-				return ruleengine.Surroundings{ExternalURL: external, ExternalLabels: rt.External}
+			TemplateEnv: func() ruleengine.TemplateEnv {
+				return ruleengine.TemplateEnv{ExternalURL: external, ExternalLabels: rt.External}
 			},
 		}),
 		Recorder: recorder{to: s}, Queries: s, Clock: system.NewClock(),

@@ -26,7 +26,7 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		return nil, err
 	}
 	alerts := make(rule.Alerts, len(found))
-	t := &templates{engine: e, rule: r, at: at, around: e.config.Surroundings(), instrumented: map[string]string{}}
+	t := &templates{engine: e, rule: r, at: at, around: e.config.TemplateEnv(), instrumented: map[string]string{}}
 	end := e.texts.begin(r, g.Interval)
 	defer end()
 	for _, f := range found {
@@ -54,8 +54,8 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 	return alerts, nil
 }
 
-// Blind implements outbound.RuleEngine.
-func (e *Engine) Blind(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error) {
+// HasNoInput implements outbound.RuleEngine.
+func (e *Engine) HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error) {
 	expression, err := e.parser.ParseExpr(r.Expression)
 	if err != nil {
 		return false, err

@@ -27,7 +27,7 @@ func TestAlertEndsInTime(t *testing.T) {
 			cancel(late)
 			return nil, context.Cause(ctx)
 		},
-		Surroundings: func() ruleengine.Surroundings { return ruleengine.Surroundings{} },
+		TemplateEnv: func() ruleengine.TemplateEnv { return ruleengine.TemplateEnv{} },
 	})
 	r := &rule.Rule{Alert: "Down", Expression: "up", Annotations: map[string]string{"load": `{{ query "load" }}`}}
 	if found, err := e.Alert(ctx, &rule.Group{}, r, time.Now()); !errors.Is(err, late) || asked != 1 {

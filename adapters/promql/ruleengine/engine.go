@@ -32,12 +32,12 @@ type Config struct {
 	Histogram func(values []float64, h *histogram.FloatHistogram) ([]float64, error)
 	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
 	TextBytesMax int
-	// Surroundings returns what templates know of the cluster. It may change.
-	Surroundings func() Surroundings
+	// TemplateEnv returns what templates know of the cluster. It may change.
+	TemplateEnv func() TemplateEnv
 }
 
-// Surroundings are what templates know of the cluster.
-type Surroundings struct {
+// TemplateEnv are what templates know of the cluster.
+type TemplateEnv struct {
 	ExternalURL    *url.URL // nil: none
 	ExternalLabels map[string]string
 }
@@ -61,7 +61,7 @@ func New(c Config) *Engine {
 var errTwice = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")
 
 // Record implements outbound.RuleEngine.
-func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Reading, error) {
+func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error) {
 	found, err := e.config.Query(ctx, r.Expression, at.Add(-g.QueryOffset))
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 	if err != nil {
 		return nil, err
 	}
-	readings := make([]rule.Reading, len(found))
+	readings := make([]rule.Sample, len(found))
 	seen := make(map[string]struct{}, len(found))
 	b := labels.NewBuilder(labels.EmptyLabels())
 	var tags []metric.Tag
@@ -100,7 +100,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 				return nil, err
 			}
 		}
-		readings[i] = rule.Reading{Series: series, Values: values}
+		readings[i] = rule.Sample{Series: series, Values: values}
 	}
 	return readings, nil
 }

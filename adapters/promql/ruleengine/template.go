@@ -36,7 +36,7 @@ type templates struct {
 	engine       *Engine
 	rule         *rule.Rule
 	at           time.Time
-	around       Surroundings
+	around       TemplateEnv
 	instrumented map[string]string // by the template
 }
 

@@ -24,7 +24,7 @@ func twoSeries(context.Context, string, time.Time) (promql.Vector, error) {
 
 func newEngine(query template.QueryFunc) *ruleengine.Engine {
 	return ruleengine.New(ruleengine.Config{
-		Query: query, Surroundings: func() ruleengine.Surroundings { return ruleengine.Surroundings{} },
+		Query: query, TemplateEnv: func() ruleengine.TemplateEnv { return ruleengine.TemplateEnv{} },
 	})
 }
 

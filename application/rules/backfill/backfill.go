@@ -40,7 +40,7 @@ type Config struct {
 	Files func(ctx context.Context, name string) (inbound.RuleFile, error)
 	// Groups returns all groups that are evaluated.
 	Groups    func() []rule.Group
-	Engine    outbound.PastRules
+	Engine    outbound.BackfillEngine
 	Recorder  inbound.Recorder
 	Queries   inbound.Queries
 	Retention func() metric.RetentionPolicy
@@ -49,47 +49,47 @@ type Config struct {
 }
 
 // Backfiller backfills recording rules. It is safe for concurrent use, and runs one backfill at a time.
-type Historian struct {
+type Backfiller struct {
 	config Config
 	busy   chan struct{}
 }
 
 // New returns a backfiller.
-func New(c Config) *Historian { return &Historian{config: c, busy: make(chan struct{}, 1)} }
+func New(c Config) *Backfiller { return &Backfiller{config: c, busy: make(chan struct{}, 1)} }
 
 // Backfill implements the method of inbound.Rules.
-func (b *Historian) Evaluate(ctx context.Context, req inbound.PastRequest) (inbound.PastReply, error) {
+func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
 	select {
 	case b.busy <- struct{}{}:
 		defer func() { <-b.busy }()
 	default:
-		return inbound.PastReply{}, ErrBusy
+		return inbound.BackfillReply{}, ErrBusy
 	}
 	rules, err := b.find(ctx, req)
 	if err != nil {
-		return inbound.PastReply{}, err
+		return inbound.BackfillReply{}, err
 	}
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
-	r := &run{Historian: b, rules: rules, from: req.From, to: to}
+	r := &run{Backfiller: b, jobs: rules, from: req.From, to: to}
 	if err := r.rejectForeign(ctx, req.Overwrite); err != nil {
-		return inbound.PastReply{}, err
+		return inbound.BackfillReply{}, err
 	}
 	return r.all(ctx, req.Watch)
 }
 
 // run is one backfill.
 type run struct {
-	*Historian
-	rules    []*job
+	*Backfiller
+	jobs     []*job
 	from, to metric.Timestamp
 	samples  int
 }
 
 // all processes slices until the range is complete or ctx reaches its deadline.
-func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timestamp, metric.Timestamp) (context.Context, func(error) error)) (inbound.PastReply, error) {
-	shortest := r.rules[0].group.Interval
-	for _, p := range r.rules {
-		shortest = min(shortest, p.group.Interval)
+func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timestamp, metric.Timestamp) (context.Context, func(error) error)) (inbound.BackfillReply, error) {
+	shortest := r.jobs[0].group.Interval
+	for _, j := range r.jobs {
+		shortest = min(shortest, j.group.Interval)
 	}
 	step := metric.Timestamp(max(shortest, time.Millisecond).Microseconds())
 	length, at := stepsFirst*step, r.from
@@ -112,11 +112,11 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 		case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 			return r.reply(at), nil
 		case ctx.Err() != nil || outbound.FaultOf(err).Kind() == fault.Canceled || fault.From(err).Code() == "query_ended":
-			return inbound.PastReply{}, err
+			return inbound.BackfillReply{}, err
 		case isTooLarge(err) && length > step:
 			length = max(length/4, step)
 		case !fault.IsTransient(err) && !errors.Is(err, context.DeadlineExceeded):
-			return inbound.PastReply{}, err
+			return inbound.BackfillReply{}, err
 		default:
 			select {
 			case <-ctx.Done():
@@ -128,11 +128,11 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 }
 
 // reply reports that the range is backfilled up to, but excluding, next.
-func (r *run) reply(next metric.Timestamp) inbound.PastReply {
-	reply := inbound.PastReply{Samples: r.samples, Next: next, Complete: next > r.to}
-	for _, p := range r.rules {
-		if p.from > r.from {
-			reply.Later = append(reply.Later, inbound.PastBegin{Group: p.group.Name, Record: p.rule.Record, From: p.from})
+func (r *run) reply(next metric.Timestamp) inbound.BackfillReply {
+	reply := inbound.BackfillReply{Samples: r.samples, Next: next, Complete: next > r.to}
+	for _, j := range r.jobs {
+		if j.from > r.from {
+			reply.Later = append(reply.Later, inbound.BackfillStart{Group: j.group.Name, Record: j.rule.Record, From: j.from})
 		}
 	}
 	return reply
@@ -147,18 +147,18 @@ func isTooLarge(err error) bool {
 // slice computes and stores the results of all rules in [at, end).
 func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
 	stored := 0
-	for _, p := range r.rules {
-		if err := r.refreshStart(p); err != nil {
+	for _, j := range r.jobs {
+		if err := r.refreshStart(j); err != nil {
 			return err
 		}
-		n, err := p.record(ctx, r.Historian, max(at, p.from), end)
+		n, err := j.record(ctx, r.Backfiller, max(at, j.from), end)
 		if err != nil {
 			return err
 		}
 		stored += n
 	}
-	for _, p := range r.rules { // only now, so that a failed slice is retried from the previous state
-		p.open = p.next
+	for _, j := range r.jobs { // only now, so that a failed slice is retried from the previous state
+		j.open = j.next
 	}
 	r.samples += stored
 	return nil

@@ -29,9 +29,9 @@ type engine struct {
 
 func (*engine) Reads(r *rule.Rule) ([]string, bool) { return []string{r.Expression}, true }
 
-func (*engine) Behind(*rule.Rule) (time.Duration, error) { return 10 * time.Minute, nil }
+func (*engine) Lookback(*rule.Rule) (time.Duration, error) { return 10 * time.Minute, nil }
 
-func (e *engine) Recorded(_ context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.Course) error) error {
+func (e *engine) RecordRange(_ context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
 	switch e.calls++; {
 	case e.calls == 5:
 		return fault.New(fault.Unavailable, "no_leader", "an election")
@@ -49,7 +49,7 @@ func (e *engine) Recorded(_ context.Context, g *rule.Group, r *rule.Rule, from, 
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	c := rule.Course{Series: series}
+	c := rule.SeriesResult{Series: series}
 	for at := from; !at.After(to); at = at.Add(g.Interval) {
 		c.Points = append(c.Points, rule.Point{At: metric.Timestamp(at.UnixMicro()), Value: 1})
 	}
@@ -96,7 +96,7 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 			},
 		})
 		now := time.Now()
-		reply, err := b.Evaluate(t.Context(), inbound.PastRequest{
+		reply, err := b.Backfill(t.Context(), inbound.BackfillRequest{
 			File: "f", From: metric.Timestamp(now.Add(-48 * time.Hour).UnixMicro()), To: metric.Timestamp(now.UnixMicro()),
 			Watch: func(ctx context.Context, _, _ metric.Timestamp) (context.Context, func(error) error) {
 				return ctx, func(err error) error { return err }

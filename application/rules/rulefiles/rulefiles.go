@@ -26,16 +26,16 @@ type Parser interface {
 }
 
 // Service implements the methods of inbound.Rules that concern rule files.
-type Keeper struct {
+type Service struct {
 	documents outbound.Documents
 	parser    Parser
 }
 
 // New returns a service that stores rule files in documents.
-func New(documents outbound.Documents, parser Parser) *Keeper { return &Keeper{documents, parser} }
+func New(documents outbound.Documents, parser Parser) *Service { return &Service{documents, parser} }
 
 // Files returns all files, sorted by name.
-func (s *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
+func (s *Service) Files(ctx context.Context) ([]inbound.RuleFile, error) {
 	if err := s.documents.Fence(ctx); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (s *Keeper) Files(ctx context.Context) ([]inbound.RuleFile, error) {
 }
 
 // File returns a file.
-func (s *Keeper) File(ctx context.Context, name string) (inbound.RuleFile, error) {
+func (s *Service) File(ctx context.Context, name string) (inbound.RuleFile, error) {
 	if err := s.documents.Fence(ctx); err != nil {
 		return inbound.RuleFile{}, err
 	}
@@ -64,7 +64,7 @@ func (s *Keeper) File(ctx context.Context, name string) (inbound.RuleFile, error
 	return s.fileOf(d)
 }
 
-func (s *Keeper) fileOf(d outbound.Document) (inbound.RuleFile, error) {
+func (s *Service) fileOf(d outbound.Document) (inbound.RuleFile, error) {
 	groups, err := s.parser.Parse(rule.FileOfAPI(d.Name), d.Content)
 	return inbound.RuleFile{Name: d.Name, Text: d.Content, Groups: groups}, err
 }
@@ -73,7 +73,7 @@ func (s *Keeper) fileOf(d outbound.Document) (inbound.RuleFile, error) {
 var errNoGroups = fault.New(fault.Invalid, "invalid_rules", "the file has no rule groups; to stop evaluating its rules, remove the file")
 
 // SetFile adds or replaces a file.
-func (s *Keeper) SetFile(ctx context.Context, name string, content []byte) (f inbound.RuleFile, added bool, err error) {
+func (s *Service) SetFile(ctx context.Context, name string, content []byte) (f inbound.RuleFile, added bool, err error) {
 	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
 		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
 	}
@@ -93,19 +93,19 @@ func (s *Keeper) SetFile(ctx context.Context, name string, content []byte) (f in
 }
 
 // RemoveFile removes a file.
-func (s *Keeper) RemoveFile(ctx context.Context, name string) error {
+func (s *Service) RemoveFile(ctx context.Context, name string) error {
 	return s.documents.Delete(ctx, kind, name, outbound.AnyRevision)
 }
 
 // Reader parses the stored files again whenever they change. It is not safe for concurrent use.
 type Reader struct {
-	service *Keeper
+	service *Service
 	known   []outbound.Document
 	invalid error // why some of known do not parse
 }
 
 // Reader returns a reader that has read nothing yet.
-func (s *Keeper) Reader() *Reader { return &Reader{service: s} }
+func (s *Service) Reader() *Reader { return &Reader{service: s} }
 
 // Read returns the groups of all files as this node knows them, and whether they have changed since the last call. It
 // skips files that do not parse, which another version may have written; every call returns their errors.

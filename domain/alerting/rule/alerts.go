@@ -32,7 +32,7 @@ func LabelsKey(labels map[string]string) string {
 // Advance returns the alerts of r after an evaluation whose result is found, with labels, annotations and values. It
 // does not modify before, the alerts of the previous evaluation. With more than limit active alerts it returns an error
 // and before, since it is unknown whether those have resolved.
-func (r *Rule) Follow(before, found Alerts, at time.Time, limit int) (Alerts, error) {
+func (r *Rule) Advance(before, found Alerts, at time.Time, limit int) (Alerts, error) {
 	after := make(Alerts, len(found))
 	active := 0
 	for key, a := range found {
@@ -97,11 +97,11 @@ type Hold struct {
 
 // AdvanceExcept is Advance for all alerts but the held ones. Those neither start nor resolve, and the elapsed time does
 // not count towards For and KeepFiringFor.
-func (r *Rule) FollowExcept(hold Hold, before, found Alerts, at time.Time, limit int) (Alerts, error) {
+func (r *Rule) AdvanceExcept(hold Hold, before, found Alerts, at time.Time, limit int) (Alerts, error) {
 	if len(hold.Alerts) == 0 {
-		return r.Follow(before, found, at, limit)
+		return r.Advance(before, found, at, limit)
 	}
-	after, err := r.Follow(before.Without(hold.Alerts), found.Without(hold.Alerts), at, limit)
+	after, err := r.Advance(before.Without(hold.Alerts), found.Without(hold.Alerts), at, limit)
 	if err != nil {
 		return before, err
 	}

@@ -80,7 +80,7 @@ type GroupStatus struct {
 	LastEvaluation time.Time
 	Took           time.Duration
 	Missing        int // evaluations that are overdue
-	LeftOut        int // evaluations that were skipped since the node took the group over
+	Skipped        int // evaluations that were skipped since the node took the group over
 	Rules          []Status
 }
 

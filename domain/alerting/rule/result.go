@@ -7,7 +7,7 @@ import (
 )
 
 // SeriesResult holds the results of a recording rule for one series over consecutive evaluations.
-type Course struct {
+type SeriesResult struct {
 	Series metric.Series
 	Points []Point // ascending
 }
@@ -20,7 +20,7 @@ type Point struct {
 }
 
 // WritesAt reports whether g writes results at a timestamp. Histograms also take the microseconds after it.
-func (g *Group) Wrote(at metric.Timestamp) bool {
+func (g *Group) WritesAt(at metric.Timestamp) bool {
 	evaluated := at.Time().Add(g.QueryOffset)
 	return evaluated.Sub(g.Slot(evaluated)) < time.Millisecond
 }

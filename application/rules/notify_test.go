@@ -47,8 +47,8 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 					}
 				}
 				for _, e := range s.evaluators {
-					if status := e.Local()[0]; status.Node != "" && (status.Missing > 0 || status.LeftOut > 0) {
-						t.Errorf("%d evaluations are missing", status.Missing+status.LeftOut)
+					if status := e.Local()[0]; status.Node != "" && (status.Missing > 0 || status.Skipped > 0) {
+						t.Errorf("%d evaluations are missing", status.Missing+status.Skipped)
 					}
 				}
 			})

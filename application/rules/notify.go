@@ -14,32 +14,32 @@ const quietMax = time.Minute
 
 // notify sends the alerts of the latest evaluation to the notifier, unless it is superseded: by one that is due, or by
 // that of another node which took over while this one was stalled. After an error it must be called again.
-func (f *groupRunner) notify(ctx context.Context) error {
-	done := f.unnotified
-	now := f.config.Clock.Now()
+func (gr *groupRunner) notify(ctx context.Context) error {
+	done := gr.unnotified
+	now := gr.config.Clock.Now()
 	inFuture := done.after.last.After(now.Add(aheadMax)) // the clock was wrong; takeOver evaluates the group again
-	if inFuture || !hasAlerts(&done.plan.group) || done.plan.group.Due(done.after.last, now) > 0 && !f.isSlow() {
-		f.unnotified = nil
+	if inFuture || !hasAlerts(&done.plan.group) || done.plan.group.Due(done.after.last, now) > 0 && !gr.isSlow() {
+		gr.unnotified = nil
 		return nil
 	}
-	newest, err := f.lastEvaluation(ctx, f.key, now)
+	newest, err := gr.lastEvaluation(ctx, gr.key, now)
 	if err != nil {
 		return err
 	}
-	f.unnotified = nil
+	gr.unnotified = nil
 	if newest.After(done.after.last) {
 		return nil
 	}
-	if f.early.sent {
-		f.state = f.early.reconcile(f.state, now)
+	if gr.early.sent {
+		gr.state = gr.early.reconcile(gr.state, now)
 	}
-	f.early = early{}
-	f.send(f.state.alerts, done.plan, done.after.last)
+	gr.early = early{}
+	gr.send(gr.state.alerts, done.plan, done.after.last)
 	return nil
 }
 
 // send passes all alerts that are not pending to the notifier.
-func (f *groupRunner) send(alerts map[string]rule.Alerts, p *plan, at time.Time) {
+func (gr *groupRunner) send(alerts map[string]rule.Alerts, p *plan, at time.Time) {
 	var list []rule.Alert
 	for _, key := range p.keys {
 		for _, a := range alerts[key].Sorted() {
@@ -48,7 +48,7 @@ func (f *groupRunner) send(alerts map[string]rule.Alerts, p *plan, at time.Time)
 			}
 		}
 	}
-	f.config.Notifier.Notify(p.group, at, list)
+	gr.config.Notifier.Notify(p.group, at, list)
 }
 
 func hasAlerts(g *rule.Group) bool {
@@ -62,56 +62,56 @@ func hasAlerts(g *rule.Group) bool {
 
 // notifyEarly notifies of alerts that fire now although earlier evaluations are not stored yet, because there are many
 // to catch up or a disk is full. It resolves no alert, since samples may still be missing after an outage.
-func (f *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
-	g, clock := &f.plan.group, f.config.Clock.Monotonic()
-	if !hasAlerts(g) || g.Due(f.state.last, now) == 0 {
-		f.early.quietSince = 0
+func (gr *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
+	g, clock := &gr.plan.group, gr.config.Clock.Monotonic()
+	if !hasAlerts(g) || g.Due(gr.state.last, now) == 0 {
+		gr.early.quietSince = 0
 		return
 	}
-	if f.early.quietSince == 0 {
-		f.early.quietSince = clock
-		if !f.early.sent {
-			f.early.alerts = f.state.alerts
+	if gr.early.quietSince == 0 {
+		gr.early.quietSince = clock
+		if !gr.early.sent {
+			gr.early.alerts = gr.state.alerts
 		}
 	}
-	if clock-f.early.quietSince < quietMax {
+	if clock-gr.early.quietSince < quietMax {
 		return
 	}
-	f.early.quietSince = clock
+	gr.early.quietSince = clock
 	own, cancel := context.WithTimeout(ctx, stepMax/2) // leaves time for the overdue evaluations
 	defer cancel()
 	at := g.Slot(now)
 	alerts := make([]rule.Alerts, len(g.Rules))
-	for i, key := range f.plan.keys {
-		alerts[i] = maps.Clone(f.early.alerts[key])
-		if !f.early.sent { // it is unknown whether they have been active throughout
+	for i, key := range gr.plan.keys {
+		alerts[i] = maps.Clone(gr.early.alerts[key])
+		if !gr.early.sent { // it is unknown whether they have been active throughout
 			maps.DeleteFunc(alerts[i], func(_ string, a rule.Alert) bool { return a.State == rule.Pending })
 		}
 	}
-	holder := f.newHolder(g, at, downtime{from: f.state.last, until: now})
-	f.forEach(own, len(g.Rules), func(i int) {
+	holder := gr.newHolder(g, at, downtime{from: gr.state.last, until: now})
+	gr.forEach(own, len(g.Rules), func(i int) {
 		if g.Rules[i].Alert != "" {
-			alerts[i] = f.evalNow(own, &g.Rules[i], alerts[i], at, holder)
+			alerts[i] = gr.evalNow(own, &g.Rules[i], alerts[i], at, holder)
 		}
 	})
-	if newest, err := f.lastEvaluation(ctx, f.key, now); err != nil || newest.After(f.state.last) {
+	if newest, err := gr.lastEvaluation(ctx, gr.key, now); err != nil || newest.After(gr.state.last) {
 		return // another node may own the group by now
 	}
-	f.early.alerts, f.early.sent = map[string]rule.Alerts{}, true
-	for i, key := range f.plan.keys {
-		f.early.alerts[key] = alerts[i]
+	gr.early.alerts, gr.early.sent = map[string]rule.Alerts{}, true
+	for i, key := range gr.plan.keys {
+		gr.early.alerts[key] = alerts[i]
 	}
-	f.saveSent(ctx, at)
-	f.send(f.early.alerts, f.plan, at)
+	gr.saveSent(ctx, at)
+	gr.send(gr.early.alerts, gr.plan, at)
 }
 
 // evalNow returns the alerts of a rule at a timestamp. Alerts that were firing keep firing.
-func (f *groupRunner) evalNow(
+func (gr *groupRunner) evalNow(
 	ctx context.Context, r *rule.Rule, before rule.Alerts, at time.Time, holder *holder,
 ) rule.Alerts {
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
-	found, err := f.config.Engine.Alert(ctx, &f.plan.group, r, at)
+	found, err := gr.config.Engine.Alert(ctx, &gr.plan.group, r, at)
 	if err != nil {
 		return before // the regular evaluation will report the error
 	}
@@ -124,7 +124,7 @@ func (f *groupRunner) evalNow(
 	if err != nil {
 		return before
 	}
-	after, err := r.FollowExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, f.plan.group.Limit)
+	after, err := r.AdvanceExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, gr.plan.group.Limit)
 	if err != nil {
 		return before
 	}

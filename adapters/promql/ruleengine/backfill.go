@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ outbound.PastRules = (*Engine)(nil)
+var _ outbound.BackfillEngine = (*Engine)(nil)
 
 // lookback is how old a value may be that a selector takes, as in the engine for PromQL.
 const lookback = 5 * time.Minute
@@ -24,8 +24,8 @@ const lookback = 5 * time.Minute
 // errAnchored refuses expressions whose results depend on the ends of the range.
 var errAnchored = fault.New(fault.Unprocessable, "rule_anchored", "its expression has the modifier @, so its past cannot be computed")
 
-// Behind implements outbound.PastRules.
-func (e *Engine) Behind(r *rule.Rule) (time.Duration, error) {
+// Lookback implements outbound.BackfillEngine.
+func (e *Engine) Lookback(r *rule.Rule) (time.Duration, error) {
 	expression, err := e.parser.ParseExpr(r.Expression)
 	if err != nil {
 		return 0, fault.Wrap(err, fault.Unprocessable, "rule_expression", err.Error())
@@ -53,8 +53,8 @@ func (e *Engine) Behind(r *rule.Rule) (time.Duration, error) {
 	return max(0, time.Duration(at-earliest)*time.Millisecond), nil
 }
 
-// Recorded implements outbound.PastRules.
-func (e *Engine) Recorded(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.Course) error) error {
+// RecordRange implements outbound.BackfillEngine.
+func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
 	name, err := r.RecordedMetric()
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (e *Engine) Recorded(ctx context.Context, g *rule.Group, r *rule.Rule, from
 			if sources[0] != i {
 				continue
 			}
-			c := rule.Course{Series: series}
+			c := rule.SeriesResult{Series: series}
 			for _, source := range sources {
 				if c.Points, err = e.appendPoints(c.Points, &found[source]); err != nil {
 					return err

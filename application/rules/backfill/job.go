@@ -24,17 +24,17 @@ type job struct {
 
 // record stores the results of the rule in [at, end), with stale markers for series that end, and returns the number of
 // samples.
-func (p *job) record(ctx context.Context, b *Historian, at, end metric.Timestamp) (stored int, err error) {
-	p.next = p.open
-	first, last := p.group.Next((at - 1).Time()), p.group.Slot((end - 1).Time())
+func (j *job) record(ctx context.Context, b *Backfiller, at, end metric.Timestamp) (stored int, err error) {
+	j.next = j.open
+	first, last := j.group.Next((at - 1).Time()), j.group.Slot((end - 1).Time())
 	if last.Before(first) {
 		return 0, nil
 	}
-	p.next = map[string]metric.Series{}
+	j.next = map[string]metric.Series{}
 	w := &writer{ctx: ctx, recorder: b.config.Recorder}
-	began, ended := p.sampleTime(first), p.sampleTime(last)
+	began, ended := j.sampleTime(first), j.sampleTime(last)
 	continued := map[string]bool{} // series that continue from the previous slice
-	err = b.config.Engine.Recorded(ctx, p.group, p.rule, first, last, func(c rule.Course) error {
+	err = b.config.Engine.RecordRange(ctx, j.group, j.rule, first, last, func(c rule.SeriesResult) error {
 		if len(c.Points) == 0 {
 			return nil
 		}
@@ -42,14 +42,14 @@ func (p *job) record(ctx context.Context, b *Historian, at, end metric.Timestamp
 		c.Series = c.Series.Attach(&inbound.SeriesMemo{})
 		continued[key] = c.Points[0].At == began
 		if c.Points[len(c.Points)-1].At == ended {
-			p.next[key] = c.Series
+			j.next[key] = c.Series
 		}
-		return p.write(w, c, ended)
+		return j.write(w, c, ended)
 	})
 	if err != nil {
 		return 0, err
 	}
-	for key, series := range p.open {
+	for key, series := range j.open {
 		if !continued[key] {
 			if err := w.add(series, began, metric.StaleMarker); err != nil {
 				return 0, err
@@ -60,13 +60,13 @@ func (p *job) record(ctx context.Context, b *Historian, at, end metric.Timestamp
 }
 
 // sampleTime returns the timestamp of the results of an evaluation.
-func (p *job) sampleTime(at time.Time) metric.Timestamp {
-	return metric.Timestamp(at.Add(-p.group.QueryOffset).UnixMicro())
+func (j *job) sampleTime(at time.Time) metric.Timestamp {
+	return metric.Timestamp(at.Add(-j.group.QueryOffset).UnixMicro())
 }
 
 // write writes a series, with a stale marker wherever it ends.
-func (p *job) write(w *writer, c rule.Course, ended metric.Timestamp) error {
-	interval := metric.Timestamp(p.group.Interval.Microseconds())
+func (j *job) write(w *writer, c rule.SeriesResult, ended metric.Timestamp) error {
+	interval := metric.Timestamp(j.group.Interval.Microseconds())
 	for i, point := range c.Points {
 		if err := w.add(c.Series, point.At, point.Value); err != nil {
 			return err

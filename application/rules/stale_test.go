@@ -31,10 +31,10 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 				t.Fatal(err)
 			}
 			n := &node{world: w, began: time.Now(), leads: true}
-			book := rules.NewBook()
+			book := rules.NewRegistry()
 			book.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
-				Node: "n", Book: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+				Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 				Timed: func() bool { return true }, Report: func(action string, err error) { t.Error(action, err) },
 			})
 			ctx, stop := context.WithCancel(t.Context())

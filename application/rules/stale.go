@@ -21,45 +21,45 @@ type staleBatch struct {
 }
 
 // scheduleStale queues stale markers for the series of the rules that next does not have.
-func (f *groupRunner) scheduleStale(next *plan) {
+func (gr *groupRunner) scheduleStale(next *plan) {
 	kept := map[string]bool{}
 	if next != nil {
 		for _, key := range next.keys {
 			kept[key] = true
 		}
 	}
-	g := &f.plan.group
-	sampleTime := f.state.last.Add(-g.QueryOffset)
-	p := staleBatch{last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: f.state.last.Add(3 * g.Interval)}
-	after := &State{last: f.state.last, alerts: f.state.alerts, series: map[string]seriesSet{}, noInput: f.state.noInput}
-	for key, set := range f.state.series {
+	g := &gr.plan.group
+	sampleTime := gr.state.last.Add(-g.QueryOffset)
+	p := staleBatch{last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: gr.state.last.Add(3 * g.Interval)}
+	after := &State{last: gr.state.last, alerts: gr.state.alerts, series: map[string]seriesSet{}, noInput: gr.state.noInput}
+	for key, set := range gr.state.series {
 		if kept[key] {
 			after.series[key] = set
 			continue
 		}
 		maps.Copy(p.series, set)
 	}
-	f.state = after
+	gr.state = after
 	if len(p.series) > 0 {
-		f.stale = append(f.stale, p)
+		gr.stale = append(gr.stale, p)
 	}
 }
 
 // markStale writes the stale markers that are due. The state of a removed group is dropped after the last of them.
-func (f *groupRunner) markStale(ctx context.Context, now time.Time) error {
-	for len(f.stale) > 0 && !now.Before(f.stale[0].due) {
-		if err := f.writeStale(ctx, f.stale[0], now); err != nil {
+func (gr *groupRunner) markStale(ctx context.Context, now time.Time) error {
+	for len(gr.stale) > 0 && !now.Before(gr.stale[0].due) {
+		if err := gr.writeStale(ctx, gr.stale[0], now); err != nil {
 			return err
 		}
-		f.stale = f.stale[1:]
+		gr.stale = gr.stale[1:]
 	}
-	if f.plan == nil && len(f.stale) == 0 {
-		f.state = nil
+	if gr.plan == nil && len(gr.stale) == 0 {
+		gr.state = nil
 	}
 	return nil
 }
 
-func (f *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Time) error {
+func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Time) error {
 	names := map[metric.Metric]bool{}
 	var selectors []rawdata.Selector
 	from, to := metric.Timestamp(p.last.UnixMicro()+1), metric.Timestamp(now.UnixMicro())
@@ -73,7 +73,7 @@ func (f *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Tim
 			selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: true})
 		}
 	}
-	if err := f.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) { delete(p.series, s.Series.Key()) }); err != nil {
+	if err := gr.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) { delete(p.series, s.Series.Key()) }); err != nil {
 		return err
 	}
 	var batch []metric.Observation
@@ -89,7 +89,7 @@ func (f *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Tim
 	if len(batch) == 0 {
 		return nil
 	}
-	_, err = f.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
+	_, err = gr.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
 	if isFormatLevel(err) {
 		return nil // they expire with the lookback
 	}

@@ -36,10 +36,10 @@ func (e *Evaluator) offer(groups []rule.Group) {
 
 // owns reports whether this node is responsible for the group. The last owner of a removed group writes its stale
 // markers even if another node still has the group: markers are omitted for series that have newer samples.
-func (f *groupRunner) owns() bool {
-	if f.plan == nil {
+func (gr *groupRunner) owns() bool {
+	if gr.plan == nil {
 		return true
 	}
-	task := ownership.Task{Kind: kindOf(&f.plan.group), ID: ownership.ID(f.key.String()), Shard: f.shard}
-	return f.config.Ownership.Owns(task)
+	task := ownership.Task{Kind: kindOf(&gr.plan.group), ID: ownership.ID(gr.key.String()), Shard: gr.shard}
+	return gr.config.Ownership.Owns(task)
 }

@@ -3,7 +3,7 @@ package rule
 import "github.com/raftmetrics/raftmetrics/domain/metric"
 
 // Sample is the result of a recording rule for one series.
-type Reading struct {
+type Sample struct {
 	Series metric.Series
 	Values []float64 // as stored: one microsecond apart, starting at the timestamp of the evaluation
 }

@@ -17,7 +17,7 @@ import (
 const expiryAhead = 2 * time.Minute
 
 // find returns the requested recording rules in order.
-func (b *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []*job, err error) {
+func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (rules []*job, err error) {
 	f, err := b.config.Files(ctx, req.File)
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return nil, err
@@ -38,12 +38,12 @@ func (b *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []
 			if g.Rules[i].Record == "" {
 				continue
 			}
-			p := &job{group: &g, rule: &g.Rules[i], from: req.From}
-			if p.lookback, err = b.config.Engine.Behind(p.rule); err != nil {
-				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(), "rule "+p.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
+			j := &job{group: &g, rule: &g.Rules[i], from: req.From}
+			if j.lookback, err = b.config.Engine.Lookback(j.rule); err != nil {
+				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(), "rule "+j.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
 			}
-			p.reads, p.known = b.config.Engine.Reads(p.rule)
-			rules = append(rules, p)
+			j.reads, j.known = b.config.Engine.Reads(j.rule)
+			rules = append(rules, j)
 		}
 	}
 	if len(rules) == 0 {
@@ -52,32 +52,32 @@ func (b *Historian) find(ctx context.Context, req inbound.PastRequest) (rules []
 	return rules, nil
 }
 
-// refreshStart moves the start of p past the samples that have expired meanwhile, and past the start of the rules that
+// refreshStart moves the start of j past the samples that have expired meanwhile, and past the start of the rules that
 // it reads.
-func (r *run) refreshStart(p *job) error {
+func (r *run) refreshStart(j *job) error {
 	now := metric.Timestamp(r.config.Clock.Now().Add(expiryAhead).UnixMicro())
 	cutoffs := r.config.Retention().Cutoffs(now)
-	complete := metric.TimestampMin // from when on all inputs of p exist
-	if !p.known {
+	complete := metric.TimestampMin // from when on all inputs of j exist
+	if !j.known {
 		complete = cutoffs.Newest()
 	}
-	for _, name := range p.reads {
+	for _, name := range j.reads {
 		of, err := metric.New(name)
 		if err != nil {
 			return err
 		}
 		complete = max(complete, cutoffs.Of(of))
 	}
-	for _, before := range r.rules {
-		if before == p {
+	for _, before := range r.jobs {
+		if before == j {
 			break
 		}
-		if before.from > r.from && (!p.known || slices.Contains(p.reads, before.rule.Record)) {
+		if before.from > r.from && (!j.known || slices.Contains(j.reads, before.rule.Record)) {
 			complete = max(complete, before.from)
 		}
 	}
 	if complete != metric.TimestampMin {
-		p.from = max(p.from, complete+metric.Timestamp((p.lookback+p.group.QueryOffset).Microseconds()))
+		j.from = max(j.from, complete+metric.Timestamp((j.lookback+j.group.QueryOffset).Microseconds()))
 	}
 	return nil
 }
@@ -86,17 +86,17 @@ func (r *run) refreshStart(p *job) error {
 func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 	foreign, first := int64(0), ""
 	counted := map[string]bool{}
-	for _, p := range r.rules {
-		if counted[p.rule.Record] {
+	for _, j := range r.jobs {
+		if counted[j.rule.Record] {
 			continue
 		}
-		counted[p.rule.Record] = true
-		n, err := r.countForeign(ctx, p.rule.Record)
+		counted[j.rule.Record] = true
+		n, err := r.countForeign(ctx, j.rule.Record)
 		if err != nil {
 			return err
 		}
 		if foreign += n; n > 0 && first == "" {
-			first = p.rule.Record
+			first = j.rule.Record
 		}
 	}
 	if foreign <= confirmed {
@@ -117,9 +117,9 @@ func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err
 		return 0, err
 	}
 	var groups []*rule.Group
-	for _, p := range r.rules {
-		if p.rule.Record == name {
-			groups = append(groups, p.group)
+	for _, j := range r.jobs {
+		if j.rule.Record == name {
+			groups = append(groups, j.group)
 		}
 	}
 	for _, g := range r.config.Groups() {
@@ -143,7 +143,7 @@ func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err
 			for _, c := range page.Series[i].Columns {
 				for k := range c.Len() {
 					at := metric.Timestamp(c.At(k))
-					if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.Wrote(at) }) {
+					if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.WritesAt(at) }) {
 						foreign++
 					}
 				}

@@ -1,0 +1,266 @@
+package rules
+
+import (
+	"context"
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// groupRunner evaluates one group whenever this node owns it.
+type groupRunner struct {
+	*Evaluator
+	key rule.Key
+
+	mu struct { // shared with other goroutines
+		sync.Mutex
+		plan    *plan // nil: the group was removed
+		changed chan struct{}
+		status  rule.GroupStatus
+	}
+
+	shard shard.ID // the shard of the journal series
+
+	// The remaining fields belong to the goroutine of run.
+	plan       *plan
+	state      *State      // nil: another node evaluates the group
+	current    *evaluation // the evaluation in progress
+	unnotified *evaluation // finished, but its alerts are not notified yet
+	early      early
+	stale      []staleBatch
+	skipped    int
+	// failures counts consecutive failed steps.
+	failures int
+	retried  bool          // the current evaluation has needed a retry
+	pace     time.Duration // average duration of the evaluations that needed no retry
+}
+
+func newGroupRunner(e *Evaluator, key rule.Key) (*groupRunner, error) {
+	journal, err := journalOf(key)
+	if err != nil {
+		return nil, err
+	}
+	gr := &groupRunner{Evaluator: e, key: key, shard: e.config.Shards.Of(journal)}
+	gr.mu.changed = make(chan struct{}, 1)
+	return gr, nil
+}
+
+// update sets the definition of the group. A nil g removes the group.
+func (gr *groupRunner) update(g rule.Group, removed bool) {
+	gr.mu.Lock()
+	known := gr.mu.plan
+	gr.mu.Unlock()
+	if known != nil && !removed && reflect.DeepEqual(known.group, g) {
+		return
+	}
+	var p *plan
+	if !removed {
+		p = newPlan(g, gr.config.Engine)
+	}
+	gr.mu.Lock()
+	gr.mu.plan = p
+	gr.mu.Unlock()
+	select {
+	case gr.mu.changed <- struct{}{}:
+	default:
+	}
+}
+
+// run evaluates the group until ctx ends, or until the group is removed and its series are marked stale.
+func (gr *groupRunner) run(ctx context.Context) {
+	for {
+		gr.mu.Lock()
+		next := gr.mu.plan
+		gr.mu.Unlock()
+		gr.switchPlan(next)
+		wait, err := gr.step(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if wait = gr.backoff(wait, err); gr.failures == 1 {
+			gr.config.Report("evaluate the rule group "+gr.key.String(), err)
+		}
+		if gr.plan == nil && gr.state == nil && gr.retire(gr) {
+			return
+		}
+		if wait <= 0 {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-gr.mu.changed:
+		case <-gr.config.Timer.After(wait):
+		}
+	}
+}
+
+// backoff returns how long to wait after a step. The wait grows with consecutive failures.
+func (gr *groupRunner) backoff(wait time.Duration, err error) time.Duration {
+	if err == nil {
+		gr.failures = 0
+		return wait
+	}
+	gr.failures++
+	return min(pollInterval<<min(gr.failures-1, 10), retryMax)
+}
+
+// switchPlan continues with another definition of the group.
+func (gr *groupRunner) switchPlan(next *plan) {
+	if next == gr.plan {
+		return
+	}
+	gr.current = nil // restart it with the new rules
+	if gr.state != nil {
+		gr.scheduleStale(next)
+	}
+	gr.plan = next
+	gr.publish(nil)
+}
+
+// step does the work that is due, and returns the time until the next step.
+func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error) {
+	if !gr.owns() {
+		if gr.state != nil || gr.current != nil {
+			gr.state, gr.current, gr.unnotified, gr.early, gr.stale, gr.skipped = nil, nil, nil, early{}, nil, 0
+			gr.publish(nil)
+		}
+		return pollInterval, nil
+	}
+	if !gr.config.Timed() {
+		return pollInterval, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepMax)
+	defer cancel()
+	now := gr.config.Clock.Now()
+	if err := gr.markStale(ctx, now); err != nil || gr.plan == nil {
+		return pollInterval, err
+	}
+	if gr.state == nil || gr.state.last.After(now.Add(aheadMax)) { // the latter after the clocks were set back
+		failover := gr.state == nil
+		gr.state, err = gr.takeOver(ctx, now)
+		gr.publish(nil)
+		if err != nil {
+			return 0, err
+		}
+		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
+		if failover && len(gr.state.alerts) > 0 {
+			gr.unnotified = &evaluation{plan: gr.plan, after: gr.state}
+		}
+	}
+	if gr.unnotified != nil {
+		if err := gr.notify(ctx); err != nil {
+			return 0, err
+		}
+	}
+	gr.notifyEarly(ctx, now)
+	if gr.current == nil {
+		due := gr.due(now)
+		if due.After(now) {
+			return min(pollInterval, due.Sub(now)), nil
+		}
+		gr.current, gr.retried = gr.newEvaluation(gr.plan, gr.state, due), false
+	}
+	if err := gr.current.run(ctx); err != nil {
+		gr.retried = true
+		return 0, err
+	}
+	done := gr.current
+	gr.state, gr.current, gr.unnotified = done.after, nil, done
+	if !gr.retried {
+		gr.pace += (min(gr.config.Clock.Monotonic()-done.began, 2*done.plan.group.Interval) - gr.pace) / paceLength
+	}
+	gr.publish(done)
+	if gr.config.Evaluated != nil {
+		gr.config.Evaluated(gr.status())
+	}
+	return 0, gr.notify(ctx)
+}
+
+// takeOver returns the state with which this node takes the group over.
+func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) (*State, error) {
+	gr.current, gr.unnotified, gr.early, gr.skipped, gr.pace = nil, nil, early{}, 0, 0
+	if err := gr.deleteFuture(ctx, now); err != nil {
+		return nil, err
+	}
+	last, err := gr.lastEvaluation(ctx, gr.key, now)
+	if err != nil {
+		return nil, err
+	}
+	if last.IsZero() { // a new group starts immediately
+		return &State{last: gr.plan.group.Slot(now).Add(-gr.plan.group.Interval)}, nil
+	}
+	state, err := gr.resume(ctx, gr.plan, last)
+	if err != nil || !hasAlerts(&gr.plan.group) {
+		return state, err
+	}
+	return gr.restoreSent(ctx, state, now)
+}
+
+// due returns the timestamp of the next evaluation. It skips evaluations that are too old to catch up, and the backlog
+// of a group that is consistently slower than its interval.
+func (gr *groupRunner) due(now time.Time) time.Time {
+	g := &gr.plan.group
+	next := g.Next(gr.state.last)
+	first := g.Next(now.Add(-catchUpMax))
+	if gr.isSlow() && now.Sub(next) > slowMax {
+		first = g.Slot(now)
+	}
+	if first.After(next) {
+		gr.skipped += int(first.Sub(next) / g.Interval)
+		return first
+	}
+	return next
+}
+
+// isSlow reports whether the group's evaluations take longer than its interval on average.
+func (gr *groupRunner) isSlow() bool { return gr.pace > gr.plan.group.Interval }
+
+// publish updates what status returns. done is the latest evaluation, or nil if this node has done none since it took
+// the group over or since the group changed. In that case the alerts come from the stored state.
+func (gr *groupRunner) publish(done *evaluation) {
+	gr.mu.Lock()
+	defer gr.mu.Unlock()
+	if gr.plan == nil {
+		return
+	}
+	s := rule.GroupStatus{Group: gr.plan.group, Skipped: gr.skipped}
+	if gr.state != nil {
+		s.Node = gr.config.Node
+	}
+	if done != nil {
+		s.LastEvaluation, s.Rules = done.after.last, done.rules
+		s.Took = gr.config.Clock.Monotonic() - done.began
+		gr.mu.status = s
+		return
+	}
+	if gr.state != nil && gr.state.alerts != nil { // the group is not new
+		s.LastEvaluation = gr.state.last
+	}
+	for i, r := range gr.plan.group.Rules {
+		status := rule.Status{Rule: r, State: rule.Inactive}
+		if gr.state != nil {
+			alerts := gr.state.alerts[gr.plan.keys[i]]
+			status.State, status.Alerts = alerts.State(), alerts.Sorted()
+			if _, known := gr.state.series[gr.plan.keys[i]]; known {
+				status.LastEvaluation = gr.state.last
+			}
+		}
+		s.Rules = append(s.Rules, status)
+	}
+	gr.mu.status = s
+}
+
+// status returns the status of the group for the API.
+func (gr *groupRunner) status() rule.GroupStatus {
+	gr.mu.Lock()
+	defer gr.mu.Unlock()
+	s := gr.mu.status
+	if !s.LastEvaluation.IsZero() {
+		s.Missing = s.Group.Due(s.LastEvaluation, gr.config.Clock.Now())
+	}
+	return s
+}
