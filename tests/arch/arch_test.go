@@ -30,6 +30,7 @@ type goPackage struct {
 	TestGoFiles  []string
 	XTestGoFiles []string
 	Imports      []string
+	ImportMap    map[string]string
 }
 
 // rel returns the package's path inside the module, "." for its root.

@@ -58,10 +58,10 @@ func (l *Listener) Accept() (net.Conn, error) {
 
 // passingErrors are those that accept(2) returns for a moment without memory and for a single connection that failed. The
 // server would end for them.
-var passingErrors = []error{
+var passingErrors = append([]error{
 	syscall.ENOMEM, syscall.ENOBUFS, syscall.EPERM, syscall.EPROTO, syscall.ENOPROTOOPT, syscall.EOPNOTSUPP,
-	syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENONET,
-}
+	syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EHOSTUNREACH,
+}, platformAcceptErrors...)
 
 // passingError makes net/http wait a moment, and accept again.
 type passingError struct{ error }

@@ -35,14 +35,9 @@ func (f FileSystem) FreeBytes() (int64, error) {
 	return available(stat), nil
 }
 
-// available returns the bytes that users without privileges can still write. Blocks are counted in fragments; Bsize, the size
-// for efficient transfers, is much larger on FUSE.
+// available returns the bytes that unprivileged users can still write.
 func available(stat unix.Statfs_t) int64 {
-	unit := uint64(stat.Frsize)
-	if unit == 0 { // old kernels leave it out
-		unit = uint64(stat.Bsize)
-	}
-	high, low := bits.Mul64(stat.Bavail, unit)
+	high, low := bits.Mul64(stat.Bavail, blockBytes(stat))
 	if high != 0 || low > math.MaxInt64 { // network file systems without a limit
 		return math.MaxInt64
 	}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package admission
+
+var platformAcceptErrors []error
