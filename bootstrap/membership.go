@@ -80,7 +80,6 @@ func (n *Node) runMember(ctx context.Context) error {
 	err := n.server.SetPorts(m.ports())
 	if err == nil {
 		err = m.run(ctx, func() {
-			system.ReleaseProgram()
 			n.health.Joined(m.heartbeat)
 			n.health.Opened()
 			n.welcome.ordinary(n.logger).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")

@@ -63,13 +63,13 @@ func (e *encoded) each(connection int, send func(body string) error) error {
 
 // loaded says what a load took. Bytes are per sample and copy, times of processors over all nodes.
 type loaded struct { //nolint:recvcheck // one method fills it
-	samples           int
-	wall, settling    time.Duration // until the last acknowledgement, and from there until settled
-	acked, settled    time.Duration // processor time until then
-	data, all         int64         // bytes on disk when settled, without and with the logs
-	resident, highest int64
-	logMost           int64 // bytes of one node's log while the load was sent; only of shapes
-	copies            int   // of each sample
+	samples        int
+	wall, settling time.Duration // until the last acknowledgement, and from there until settled
+	acked, settled time.Duration // processor time until then
+	data, all      int64         // bytes on disk when settled, without and with the logs
+	memory         node.Memory
+	logMost        int64 // bytes of one node's log while the load was sent; only of shapes
+	copies         int   // of each sample
 }
 
 func (l loaded) rate() float64           { return float64(l.samples) / l.wall.Seconds() }
@@ -156,6 +156,6 @@ func (l *loaded) settle(ctx context.Context, s *system, cpu time.Duration) (err 
 	if l.data, l.all, err = s.disk(); err != nil {
 		return err
 	}
-	l.resident, l.highest, err = s.memory()
+	l.memory, err = node.MemoryOf(s.pids...)
 	return err
 }

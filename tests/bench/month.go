@@ -107,7 +107,7 @@ func (t *monthTrial) fill(ctx context.Context, all []starter) error {
 	}
 	for i, s := range t.systems {
 		progress("%s: %.2f CPU s a million settled, %d MiB at most, %.2f B a sample",
-			s.name, took[i].cpuSettled(), took[i].highest/mebi, took[i].bytesASample())
+			s.name, took[i].cpuSettled(), took[i].memory.Peak/mebi, took[i].bytesASample())
 	}
 	if err := t.stopSystems(); err != nil {
 		return err

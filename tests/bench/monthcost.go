@@ -93,8 +93,8 @@ func (s *system) cpuWithChildren() (total time.Duration) {
 
 func (s *system) residentWithChildren() (total int64) {
 	for _, pid := range node.WithChildren(s.pids) {
-		now, _, _ := node.MemoryOf(pid) // A child may have ended.
-		total += now
+		memory, _ := node.MemoryOf(pid) // A child may have ended.
+		total += memory.Resident
 	}
 	return total
 }

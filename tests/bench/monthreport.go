@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // monthReport has what the queries of the shape month took.
@@ -40,11 +41,13 @@ func (r monthReport) print(out io.Writer) (err error) {
 	}
 	_, _ = fmt.Fprintln(out)
 	for i, s := range r.systems {
-		_, peak, failed := s.memory()
+		memory, failed := node.MemoryOf(s.pids...)
+		peak := memory.Peak
 		for _, row := range r.rows {
 			peak = max(peak, row.costs[i].memory)
 		}
-		_, _ = fmt.Fprintf(out, "%s: %d MiB at most during the queries\n", s.name, peak/mebi)
+		_, _ = fmt.Fprintf(out, "%s: %d MiB at most during the queries; after them %d, of which %d anonymous\n",
+			s.name, peak/mebi, memory.Resident/mebi, memory.Anon/mebi)
 		err = errors.Join(err, failed)
 	}
 	return err

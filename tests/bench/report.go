@@ -87,12 +87,12 @@ func reportBefore(out io.Writer, queries []workload.Query, all []*measured) {
 }
 
 func reportLoads(out io.Writer, all []*measured) {
-	_, _ = fmt.Fprintln(out, "load\tsamples/s\tCPU s/million acked\tsettled\tsettling s\tB/sample\twith logs\tRSS MiB\tpeak\tlone write ms\tvisible after\t")
+	_, _ = fmt.Fprintln(out, "load\tsamples/s\tCPU s/million acked\tsettled\tsettling s\tB/sample\twith logs\tRSS MiB\tanonymous\tpeak\tlone write ms\tvisible after\t")
 	for _, m := range all {
-		_, _ = fmt.Fprintf(out, "%s\t%.0f\t%.3f\t%.3f\t%.1f\t%.2f\t%.2f\t%d\t%d\t%.2f\t%v\t\n", m.system.name,
+		_, _ = fmt.Fprintf(out, "%s\t%.0f\t%.3f\t%.3f\t%.1f\t%.2f\t%.2f\t%d\t%d\t%d\t%.2f\t%v\t\n", m.system.name,
 			of(m.loads, loaded.rate), of(m.loads, loaded.cpuAcked), of(m.loads, loaded.cpuSettled),
 			of(m.loads, func(l loaded) float64 { return l.settling.Seconds() }), of(m.loads, loaded.bytesASample), of(m.loads, loaded.withLogASample),
-			m.loads[0].resident/mebi, m.loads[0].highest/mebi, float64(m.lone.write)/milliseconds, m.lone.visible)
+			m.loads[0].memory.Resident/mebi, m.loads[0].memory.Anon/mebi, m.loads[0].memory.Peak/mebi, float64(m.lone.write)/milliseconds, m.lone.visible)
 	}
 	_, _ = fmt.Fprintln(out)
 }

@@ -69,7 +69,7 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 
 // measureScraped is measureShapes for the shapes of package scrape.
 func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folder string, out io.Writer) error {
-	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| bytes a sample and copy \t| with the log \t|")
+	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| of which anonymous \t| bytes a sample and copy \t| with the log \t|")
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	var responses []func() // print what questions took, behind the first table
 	for _, shape := range shapes {
@@ -212,7 +212,7 @@ func (t *trial) print(out io.Writer, took []loaded) {
 	peer := t.peer()
 	for i, s := range t.systems {
 		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample, a log of %d MiB at most",
-			t.shape.Says, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].highest/mebi, took[i].bytesASample(), took[i].logMost/mebi)
+			t.shape.Says, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].memory.Peak/mebi, took[i].bytesASample(), took[i].logMost/mebi)
 		if planned := time.Duration(float64(t.shape.Span()) / t.shape.Speed); took[i].wall > planned*5/4 {
 			progress("%s took %v instead of %v: it flushed more often than in life, so its processor time is too high", s.name, took[i].wall.Round(time.Second), planned)
 		}
@@ -221,7 +221,10 @@ func (t *trial) print(out io.Writer, took []loaded) {
 		}
 		_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %.1f \t", t.shape.Says, s.name, float64(took[i].samples)/1e6)
 		for _, figure := range []func(loaded) float64{
-			loaded.cpuSettled, func(l loaded) float64 { return float64(l.highest / mebi) }, func(l loaded) float64 { return float64(l.resident / mebi) },
+			loaded.cpuSettled,
+			func(l loaded) float64 { return float64(l.memory.Peak / mebi) },
+			func(l loaded) float64 { return float64(l.memory.Resident / mebi) },
+			func(l loaded) float64 { return float64(l.memory.Anon / mebi) },
 			loaded.bytesASample, loaded.withLogASample,
 		} {
 			_, _ = fmt.Fprintf(out, "| %s \t", compared(took, i, peer, figure))

@@ -56,15 +56,6 @@ func (s *system) cpu() (total time.Duration) {
 	return total
 }
 
-// memory returns the resident memory of all of its processes, now and at most.
-func (s *system) memory() (now, peak int64, err error) {
-	for _, pid := range s.pids {
-		n, p, failed := node.MemoryOf(pid)
-		now, peak, err = now+n, peak+p, errors.Join(err, failed)
-	}
-	return now, peak, err
-}
-
 // disk returns what the system's files take, without and with its logs.
 func (s *system) disk() (data, all int64, err error) {
 	if all, err = diskBytes(s.folder); err != nil {

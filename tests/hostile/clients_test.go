@@ -73,7 +73,7 @@ func TestWorstQueries(t *testing.T) {
 		return fmt.Sprintf(`{"metric_name":"m","value":%d.5,"timestamp":%q,"tags":{"i":"%d"}}`,
 			i, begin.Add(time.Duration(i%minutes)*time.Minute).Format(time.RFC3339), i%hosts)
 	}))
-	before, _, err := node.MemoryOf(p.PID())
+	before, err := node.MemoryOf(p.PID())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,11 +93,12 @@ func TestWorstQueries(t *testing.T) {
 		})
 	}
 	asking.Wait()
-	_, peak, err := node.MemoryOf(p.PID())
+	after, err := node.MemoryOf(p.PID())
+	peak := after.Peak
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("answers by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before>>20, peak>>20)
+	t.Logf("answers by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before.Resident>>20, peak>>20)
 	if peak > queriesMemoryMax || responses[http.StatusOK] == 0 {
 		t.Errorf("the questions took %d MiB, want at most %d, and some answers", peak>>20, queriesMemoryMax>>20)
 	}

@@ -36,7 +36,8 @@ func TestPromQLMemory(t *testing.T) {
 		asked := time.Now()
 		form := fmt.Sprintf("start=%d&end=%d&step=1&query=%s", begin.Unix(), begin.Unix()+5000, url.QueryEscape(query))
 		a, err := c.Do(t.Context(), "POST", "/api/v1/query_range", form, "Content-Type", "application/x-www-form-urlencoded")
-		_, peak, memoryErr := node.MemoryOf(p.PID())
+		memory, memoryErr := node.MemoryOf(p.PID())
+		peak := memory.Peak
 		want := 4
 		if strings.HasPrefix(query, "count_values") {
 			want = 2 // Its result is small, and slices of time bound what the engine allocates for it.

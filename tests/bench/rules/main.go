@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/golang/snappy"
+	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
@@ -108,9 +108,9 @@ func run(ctx context.Context, o options) error {
 		}
 		for name, with := range used {
 			if rules {
-				fmt.Printf("%-12s %6.2f CPU-seconds a minute for %d rules (%.2f with them, %.2f without); %d MiB of memory, %d without\n",
+				fmt.Printf("%-12s %6.2f CPU-seconds a minute for %d rules (%.2f with them, %.2f without); %d MiB of memory (%d anonymous), %d without\n",
 					name, o.aMinute(with.cpu-without[name].cpu), o.rules, o.aMinute(with.cpu), o.aMinute(without[name].cpu),
-					with.memory>>20, without[name].memory>>20)
+					with.memory.Resident>>20, with.memory.Anon>>20, without[name].memory.Resident>>20)
 			}
 		}
 		without = used
@@ -123,7 +123,7 @@ func (o options) aMinute(cpu time.Duration) float64 { return cpu.Seconds() / o.l
 // usage is what a system has needed.
 type usage struct {
 	cpu    time.Duration
-	memory int64 // at the end, in bytes
+	memory node.Memory // at the end
 }
 
 // measure returns what each system needs, with the rules or without.
@@ -166,7 +166,7 @@ func (o options) measure(ctx context.Context, folder string, rules bool) (map[st
 	}
 	for _, s := range servers {
 		cpu := node.CPUOf(s.process.PID()) - before[s.name]
-		memory, _, err := node.MemoryOf(s.process.PID())
+		memory, err := node.MemoryOf(s.process.PID())
 		if err != nil {
 			return nil, err
 		}

@@ -152,11 +152,11 @@ func run(ctx context.Context, o options) error {
 		}
 		var memory []string
 		for _, p := range s.processes {
-			now, peak, err := node.MemoryOf(p.PID())
+			m, err := node.MemoryOf(p.PID())
 			if err != nil {
 				return err
 			}
-			memory = append(memory, fmt.Sprintf("%d (at most %d)", now>>20, peak>>20))
+			memory = append(memory, fmt.Sprintf("%d (%d anonymous, peak %d)", m.Resident>>20, m.Anon>>20, m.Peak>>20))
 		}
 		each := func(d time.Duration) float64 { return d.Seconds() / float64(count) * 1e5 }
 		fmt.Printf("%-22s %.3f CPU-seconds for 100,000 samples, %.3f of them to write the last files, of %d; %s MiB\n",

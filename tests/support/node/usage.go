@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,28 +23,31 @@ func CPUOf(pid int) time.Duration {
 	return time.Duration(used.Nano())
 }
 
-// MemoryOf returns the resident memory of a running process, now and at its most, in bytes (Linux only).
-func MemoryOf(pid int) (now, peak int64, err error) {
-	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, 0, err
-	}
-	for line := range strings.Lines(string(content)) {
-		name, rest, _ := strings.Cut(line, ":")
-		into := map[string]*int64{"VmRSS": &now, "VmHWM": &peak}[name]
-		if into == nil {
-			continue
-		}
-		kib, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")), 10, 64)
+// Memory is the resident memory of processes, in bytes.
+type Memory struct {
+	Resident int64 // with the pages of mapped files, which the kernel can reclaim
+	Anon     int64 // the part of Resident that no file backs
+	Peak     int64 // the highest Resident so far
+}
+
+// MemoryOf returns the sum of the memory of running processes (Linux only).
+func MemoryOf(pids ...int) (m Memory, err error) {
+	fields := map[string]*int64{"VmRSS": &m.Resident, "RssAnon": &m.Anon, "VmHWM": &m.Peak}
+	for _, pid := range pids {
+		content, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		if err != nil {
-			return 0, 0, err
+			return Memory{}, err
 		}
-		*into = kib << 10
+		for name, sum := range fields {
+			_, rest, _ := strings.Cut(string(content), "\n"+name+":")
+			var kib int64
+			if _, err := fmt.Sscan(rest, &kib); err != nil {
+				return Memory{}, fmt.Errorf("read %s of process %d: %w", name, pid, err)
+			}
+			*sum += kib << 10
+		}
 	}
-	if peak == 0 {
-		return 0, 0, errors.New("no VmHWM in the process's status")
-	}
-	return now, peak, nil
+	return m, nil
 }
 
 // CPUOfEndedChildren returns the CPU time of the children that a running process has waited for, in steps of 10 ms

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package system
-
-// ReleaseProgram does nothing here.
-func ReleaseProgram() {}
