@@ -179,8 +179,8 @@ func (x *span) encode(b []byte) []byte {
 func (x *span) decode(r *stateReader) {
 	x.blocks = map[blockID]*block{}
 	for range r.count() {
-		id := blockID{home: r.home(), at: r.uvarint()}
-		listed := r.uvarint()
+		id := blockID{home: r.home(), at: r.Uvarint()}
+		listed := r.Uvarint()
 		if x.blocks[id] != nil || listed == 0 || id.at > 1<<52 {
 			r.fail("blocks out of order")
 			return
@@ -199,7 +199,7 @@ func (x *span) decode(r *stateReader) {
 		}
 		n := uint64(0)
 		for i := range listed {
-			step := r.uvarint()
+			step := r.Uvarint()
 			n += step
 			if i > 0 && step == 0 || n >= blockNumbers || step >= blockNumbers {
 				r.fail("numbers out of order")

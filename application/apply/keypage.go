@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -63,12 +64,12 @@ func openKeyPage(data []byte) (keyPage, error) {
 	if len(data) == 0 || data[0] != keyPageVersion {
 		return keyPage{}, errState.WithCause(errPage)
 	}
-	r := stateReader{rest: data[1:]}
-	n := int(min(r.uvarint(), uint64(len(data))))
-	p := keyPage{ids: r.take(n * idBytes), digests: r.take(n * digestBytes)}
-	p.rest = r.rest
-	if r.err != nil {
-		return keyPage{}, errState.WithCause(r.err)
+	r := stateReader{Reader: decbuf.Reader{Rest: data[1:]}}
+	n := int(min(r.Uvarint(), uint64(len(data))))
+	p := keyPage{ids: r.Take(n * idBytes), digests: r.Take(n * digestBytes)}
+	p.rest = r.Rest
+	if r.Err() != nil {
+		return keyPage{}, errState.WithCause(r.Err())
 	}
 	return p, nil
 }
@@ -82,15 +83,15 @@ func (p keyPage) find(id command.KeyID) (k key, touched time.Duration, ok bool, 
 	if at == len(p.ids) {
 		return key{}, 0, false, nil
 	}
-	r := stateReader{rest: p.rest}
+	r := stateReader{Reader: decbuf.Reader{Rest: p.rest}}
 	for range at/idBytes + 1 {
-		touched += time.Duration(r.uvarint())
-		k.number += uint64(r.varint())
-		k.received += metric.Timestamp(r.varint())
-		k = k.withStored(r.uvarint())
+		touched += time.Duration(r.Uvarint())
+		k.number += uint64(r.Varint())
+		k.received += metric.Timestamp(r.Varint())
+		k = k.withStored(r.Uvarint())
 	}
-	if r.err != nil {
-		return key{}, 0, false, errState.WithCause(r.err)
+	if r.Err() != nil {
+		return key{}, 0, false, errState.WithCause(r.Err())
 	}
 	copy(k.digest[:], p.digests[at/idBytes*digestBytes:])
 	return k, touched, true, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -135,17 +136,17 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	if data[0] < 1 || data[0] > stateVersion {
 		return nil, errState.WithCause(fmt.Errorf("version %d, want up to %d", data[0], stateVersion))
 	}
-	r := stateReader{version: data[0], rest: data[1:], now: l.now, pages: state.Pages}
-	l.sessionLast, l.numberLast = r.uvarint(), r.uvarint()
+	r := stateReader{version: data[0], Reader: decbuf.Reader{Rest: data[1:]}, now: l.now, pages: state.Pages}
+	l.sessionLast, l.numberLast = r.Uvarint(), r.Uvarint()
 	if r.version > 1 {
-		l.pageLast = r.uvarint()
+		l.pageLast = r.Uvarint()
 	}
 	for range r.count() {
-		id := r.uvarint()
+		id := r.Uvarint()
 		addOnce(&r, &l.unused, id, struct{}{}, r.touched())
 	}
 	for range r.count() {
-		id, touched := r.uvarint(), r.touched()
+		id, touched := r.Uvarint(), r.touched()
 		addOnce(&r, &l.sessions, id, r.window(), touched)
 	}
 	for range r.count() {
@@ -161,13 +162,13 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	}
 	for range r.count() {
 		home := r.home()
-		l.forgotten[home] = r.uvarint()
+		l.forgotten[home] = r.Uvarint()
 	}
-	if r.err == nil && len(r.rest) != 0 {
+	if r.Err() == nil && len(r.Rest) != 0 {
 		r.fail("bytes behind the end")
 	}
-	if r.err != nil {
-		return nil, errState.WithCause(r.err)
+	if r.Err() != nil {
+		return nil, errState.WithCause(r.Err())
 	}
 	return l, nil
 }
@@ -175,9 +176,9 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 // decodePages reads the pages of keys and the spans of identities.
 func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 	for range r.count() {
-		p := r.page(r.uvarint())
-		if r.err != nil {
-			return errState.WithCause(r.err)
+		p := r.page(r.Uvarint())
+		if r.Err() != nil {
+			return errState.WithCause(r.Err())
 		}
 		data, err := l.pages.data(ctx, &p)
 		if err == nil {
@@ -190,20 +191,20 @@ func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 	for range r.count() {
 		x := &span{begun: r.touched(), newest: r.touched()}
 		content := r
-		if number := r.uvarint(); number > 0 {
+		if number := r.Uvarint(); number > 0 {
 			x.page = r.page(number)
-			if r.err != nil {
-				return errState.WithCause(r.err)
+			if r.Err() != nil {
+				return errState.WithCause(r.Err())
 			}
 			data, err := l.pages.data(ctx, &x.page)
 			if err != nil {
 				return err
 			}
-			content = &stateReader{rest: data}
+			content = &stateReader{Reader: decbuf.Reader{Rest: data}}
 		}
 		x.decode(content)
-		if content.err != nil {
-			return errState.WithCause(content.err)
+		if content.Err() != nil {
+			return errState.WithCause(content.Err())
 		}
 		l.identities.spans = append(l.identities.spans, x)
 		l.identities.count += x.count
@@ -215,12 +216,12 @@ func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 func (r *stateReader) identitiesOfVersion1(l *ledger) {
 	before := time.Duration(0)
 	for range r.count() {
-		i := command.Identity{Home: r.home(), Number: r.uvarint()}
+		i := command.Identity{Home: r.home(), Number: r.Uvarint()}
 		touched := r.touched()
 		if touched < before || l.identities.has(i) {
 			r.fail("identities out of order")
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		l.identities.add(i, touched, l.spanWidth())
@@ -233,7 +234,7 @@ func addOnce[K comparable, V any](r *stateReader, a *aging[K, V], key K, value V
 	if a.get(key) != nil || a.newest != nil && a.newest.touched > touched {
 		r.fail("entries out of order")
 	}
-	if r.err == nil {
+	if r.Err() == nil {
 		a.add(key, value, touched)
 	}
 }

@@ -9,64 +9,28 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// stateReader consumes a ledger's bytes; after the first failure it returns zeros.
+// stateReader decodes a ledger.
 type stateReader struct {
+	decbuf.Reader
 	version byte
-	rest    []byte
 	now     time.Duration
 	pages   []outbound.Page
-	err     error
 }
 
-func (r *stateReader) fail(what string) {
-	if r.err == nil {
-		r.err = errors.New(what)
-	}
-	r.rest = nil
-}
+func (r *stateReader) fail(reason string) { r.Fail(errors.New(reason)) }
 
-func (r *stateReader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 {
-		r.fail("number cut short")
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-func (r *stateReader) varint() int64 {
-	v, n := binary.Varint(r.rest)
-	if n <= 0 {
-		r.fail("number cut short")
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-// take returns the next n bytes, which stay the state's, or nil.
-func (r *stateReader) take(n int) []byte {
-	if len(r.rest) < n {
-		r.fail("bytes cut short")
-		return nil
-	}
-	taken := r.rest[:n:n]
-	r.rest = r.rest[n:]
-	return taken
-}
-
-func (r *stateReader) bytes(into []byte) { copy(into, r.take(len(into))) }
+func (r *stateReader) bytes(into []byte) { copy(into, r.Take(len(into))) }
 
 // count reads how many entries follow, each of at least a byte.
 func (r *stateReader) count() uint64 {
-	n := r.uvarint()
-	if n > uint64(len(r.rest)) {
+	n := r.Uvarint()
+	if n > uint64(len(r.Rest)) {
 		r.fail("count too great")
 		return 0
 	}
@@ -74,7 +38,7 @@ func (r *stateReader) count() uint64 {
 }
 
 func (r *stateReader) touched() time.Duration {
-	t := r.uvarint()
+	t := r.Uvarint()
 	if t > uint64(max(r.now, 0)) {
 		r.fail("time after the log's")
 	}
@@ -82,7 +46,7 @@ func (r *stateReader) touched() time.Duration {
 }
 
 func (r *stateReader) home() shard.ID {
-	h := r.uvarint()
+	h := r.Uvarint()
 	if h >= shard.CountMax {
 		r.fail("unknown shard")
 	}
@@ -93,11 +57,11 @@ func (r *stateReader) key() (time.Duration, key) {
 	var k key
 	r.bytes(k.digest[:])
 	if r.version == 1 {
-		r.take(32 - digestBytes)
+		r.Take(32 - digestBytes)
 	}
 	touched := r.touched()
-	k.number, k.received = r.uvarint(), metric.Timestamp(r.varint())
-	return touched, k.withStored(r.uvarint())
+	k.number, k.received = r.Uvarint(), metric.Timestamp(r.Varint())
+	return touched, k.withStored(r.Uvarint())
 }
 
 // page reads what page.encode wrote behind the number, and looks up the data that came with the state.
@@ -114,7 +78,7 @@ func (r *stateReader) page(number uint64) page {
 
 // count32 reads a number of up to 32 bits.
 func (r *stateReader) count32() uint32 {
-	n := r.uvarint()
+	n := r.Uvarint()
 	if n > math.MaxUint32 {
 		r.fail("number too great")
 	}
@@ -123,8 +87,8 @@ func (r *stateReader) count32() uint32 {
 
 func (r *stateReader) window() *window {
 	w := newWindow()
-	w.floor = r.uvarint()
-	words := r.uvarint()
+	w.floor = r.Uvarint()
+	words := r.Uvarint()
 	if words > uint64(len(w.taken)) {
 		r.fail("window too large")
 		return w
@@ -140,7 +104,7 @@ func (r *stateReader) window() *window {
 		}
 	}
 	for range r.count() {
-		sequence := w.floor + r.uvarint()
+		sequence := w.floor + r.Uvarint()
 		var verdict [1]byte
 		r.bytes(verdict[:])
 		w.others = append(w.others, verdictAt{sequence: sequence, verdict: command.Verdict(verdict[0])})

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -15,17 +16,17 @@ func DecodeHeader(data []byte) (Header, []byte, error) {
 	if len(data) < 2 || len(data) > BytesMax || data[0] < versionLeast || data[0] > Version {
 		return Header{}, nil, ErrMalformed
 	}
-	r := reader{rest: data[2:]}
-	h := Header{Version: data[0], Kind: Kind(data[1]), Session: r.uvarint(), Sequence: r.uvarint()}
-	gap := r.uvarint()
-	if r.bad {
+	r := newReader(data[2:])
+	h := Header{Version: data[0], Kind: Kind(data[1]), Session: r.Uvarint(), Sequence: r.Uvarint()}
+	gap := r.Uvarint()
+	if r.failed() {
 		return Header{}, nil, ErrMalformed
 	}
 	h.Lowest = h.Sequence - gap
-	if !h.makesSense(gap, len(r.rest)) {
+	if !h.makesSense(gap, len(r.Rest)) {
 		return Header{}, nil, ErrMalformed
 	}
-	return h, r.rest, nil
+	return h, r.Rest, nil
 }
 
 func (h Header) makesSense(gap uint64, bodyBytes int) bool {
@@ -54,13 +55,13 @@ func DecodeMark(body []byte) uint64 { return binary.LittleEndian.Uint64(body) }
 
 // DecodeClaim reads a claim.
 func DecodeClaim(data []byte) (c Claim, err error) {
-	r := reader{rest: data}
-	copy(c.Key[:], r.take(len(c.Key)))
-	copy(c.Digest[:], r.take(len(c.Digest)))
-	if len(r.rest) > 0 {
-		copy(c.Also[:], r.take(len(c.Also)))
+	r := newReader(data)
+	copy(c.Key[:], r.Take(len(c.Key)))
+	copy(c.Digest[:], r.Take(len(c.Digest)))
+	if len(r.Rest) > 0 {
+		copy(c.Also[:], r.Take(len(c.Also)))
 	}
-	if r.bad || len(r.rest) != 0 {
+	if r.failed() || len(r.Rest) != 0 {
 		return Claim{}, ErrMalformed
 	}
 	return c, nil
@@ -68,12 +69,12 @@ func DecodeClaim(data []byte) (c Claim, err error) {
 
 // DecodeBegin reads a Begin's body.
 func DecodeBegin(body []byte) (BeginBody, error) {
-	r := reader{rest: body}
+	r := newReader(body)
 	var b BeginBody
-	copy(b.Key[:], r.take(len(b.Key)))
-	copy(b.Digest[:], r.take(len(b.Digest)))
-	b.Received = metric.Timestamp(r.varint())
-	if r.bad || len(r.rest) != 0 || !validTimestamp(int64(b.Received), 1) {
+	copy(b.Key[:], r.Take(len(b.Key)))
+	copy(b.Digest[:], r.Take(len(b.Digest)))
+	b.Received = metric.Timestamp(r.Varint())
+	if r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(b.Received), 1) {
 		return BeginBody{}, ErrMalformed
 	}
 	return b, nil
@@ -81,11 +82,11 @@ func DecodeBegin(body []byte) (BeginBody, error) {
 
 // DecodeFinish reads a Finish's body.
 func DecodeFinish(body []byte) (FinishBody, error) {
-	r := reader{rest: body}
+	r := newReader(body)
 	var b FinishBody
-	copy(b.Key[:], r.take(len(b.Key)))
-	b.Number, b.Stored = r.uvarint(), r.uvarint()
-	if r.bad || len(r.rest) != 0 || b.Number == 0 {
+	copy(b.Key[:], r.Take(len(b.Key)))
+	b.Number, b.Stored = r.Uvarint(), r.Uvarint()
+	if r.failed() || len(r.Rest) != 0 || b.Number == 0 {
 		return FinishBody{}, ErrMalformed
 	}
 	return b, nil
@@ -98,52 +99,14 @@ func resize[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// reader reads numbers and bytes. After the first failure bad is set and every method returns zero.
-type reader struct {
-	rest []byte
-	bad  bool
-}
+// reader decodes the fields of commands and outcomes.
+type reader struct{ decbuf.Reader }
 
-func (r *reader) byte() byte {
-	if r.bad || len(r.rest) == 0 {
-		r.bad = true
-		return 0
-	}
-	b := r.rest[0]
-	r.rest = r.rest[1:]
-	return b
-}
+func newReader(data []byte) reader { return reader{decbuf.Reader{Rest: data}} }
 
-func (r *reader) take(n int) []byte {
-	if r.bad || len(r.rest) < n {
-		r.bad = true
-		return nil
-	}
-	b := r.rest[:n]
-	r.rest = r.rest[n:]
-	return b
-}
+// errField marks a field whose value the format forbids.
+var errField = errors.New("invalid field")
 
-func (r *reader) uvarint() uint64 {
-	if len(r.rest) > 0 && r.rest[0] < 0x80 && !r.bad {
-		v := uint64(r.rest[0])
-		r.rest = r.rest[1:]
-		return v
-	}
-	return r.uvarintLong()
-}
+func (r *reader) fail() { r.Fail(errField) }
 
-func (r *reader) uvarintLong() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if r.bad || n <= 0 {
-		r.bad = true
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-func (r *reader) varint() int64 {
-	z := r.uvarint()
-	return int64(z>>1) ^ -int64(z&1)
-}
+func (r *reader) failed() bool { return r.Err() != nil }

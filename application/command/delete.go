@@ -22,10 +22,10 @@ func (f *Frame) EncodeDelete(d outbound.Deletion) {
 
 // DecodeDelete reads a Delete's body. The result does not share its memory.
 func DecodeDelete(body []byte) (outbound.Deletion, error) {
-	r := reader{rest: body}
+	r := newReader(body)
 	text := r.text(metric.NameBytesMax)
-	from, to := metric.Timestamp(r.varint()), metric.Timestamp(r.varint())
-	if r.bad || len(r.rest) != 0 || !validTimestamp(int64(from), 1) || !validTimestamp(int64(to), 1) {
+	from, to := metric.Timestamp(r.Varint()), metric.Timestamp(r.Varint())
+	if r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(from), 1) || !validTimestamp(int64(to), 1) {
 		return outbound.Deletion{}, ErrMalformed
 	}
 	name, err := metric.New(text)
@@ -61,24 +61,24 @@ func EncodeRetain(c metric.Cutoffs) []byte {
 
 // DecodeRetain reads the body of a Retain with header h; it keeps nothing of its memory.
 func DecodeRetain(h Header, body []byte) (metric.Cutoffs, error) {
-	r := reader{rest: body}
+	r := newReader(body)
 	var c metric.Cutoffs
 	if h.Version > 2 {
-		c.Epoch = r.uvarint()
+		c.Epoch = r.Uvarint()
 	}
-	c.Default = metric.Timestamp(r.varint())
-	rules := r.uvarint()
-	if r.bad || rules > metric.RetentionRulesMax || !validTimestamp(int64(c.Default), 1) {
+	c.Default = metric.Timestamp(r.Varint())
+	rules := r.Uvarint()
+	if r.failed() || rules > metric.RetentionRulesMax || !validTimestamp(int64(c.Default), 1) {
 		return metric.Cutoffs{}, ErrMalformed
 	}
 	for range rules {
-		rule := metric.CutoffRule{Pattern: r.text(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.varint())}
+		rule := metric.CutoffRule{Pattern: r.text(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.Varint())}
 		if !validTimestamp(int64(rule.Before), 1) {
-			r.bad = true
+			r.fail()
 		}
 		c.Rules = append(c.Rules, rule)
 	}
-	if r.bad || len(r.rest) != 0 {
+	if r.failed() || len(r.Rest) != 0 {
 		return metric.Cutoffs{}, ErrMalformed
 	}
 	return c, nil
@@ -91,10 +91,10 @@ func appendText(d []byte, text string) []byte {
 
 // text reads and copies a text of 1 to bytesMax bytes.
 func (r *reader) text(bytesMax uint64) string {
-	n := r.uvarint()
+	n := r.Uvarint()
 	if n == 0 || n > bytesMax {
-		r.bad = true
+		r.fail()
 		return ""
 	}
-	return string(r.take(int(n)))
+	return string(r.Take(int(n)))
 }

@@ -21,11 +21,11 @@ func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, number
 	if err != nil || h.Kind != Write {
 		return data
 	}
-	r := reader{rest: body}
+	r := newReader(body)
 	r.origin(&outbound.Columns{})
-	tableAt := len(data) - len(r.rest)
+	tableAt := len(data) - len(r.Rest)
 	c.decoder.table(&r)
-	if r.bad {
+	if r.failed() {
 		return data
 	}
 	keys, numbered := c.decoder.columns.Keys, c.decoder.columns.Numbers
@@ -46,5 +46,5 @@ func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, number
 	compact := make([]byte, 0, len(data)+binary.MaxVarintLen32*len(keys))
 	compact = append(compact, data[:tableAt]...)
 	compact = appendTable(compact, keys, c.numbers)
-	return append(compact, r.rest...)
+	return append(compact, r.Rest...)
 }

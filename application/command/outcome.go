@@ -177,15 +177,15 @@ func appendMissing(dst []byte, missing []uint32) []byte {
 }
 
 func (r *reader) missing() (missing []uint32) {
-	count, last := r.uvarint(), uint64(0)
-	if count > uint64(len(r.rest)) {
-		r.bad = true
+	count, last := r.Uvarint(), uint64(0)
+	if count > uint64(len(r.Rest)) {
+		r.fail()
 		return nil
 	}
 	for i := range count {
-		step := r.uvarint()
+		step := r.Uvarint()
 		if last += step; i > 0 && step == 0 || last >= metric.BatchSamplesMax {
-			r.bad = true
+			r.fail()
 			return nil
 		}
 		missing = append(missing, uint32(last))
@@ -204,31 +204,37 @@ func DecodeOutcome(data []byte) (Outcome, error) {
 		return Outcome{}, ErrMalformed
 	}
 	o := Outcome{Verdict: Verdict(data[1])}
-	r := reader{rest: data[2:]}
+	r := newReader(data[2:])
 	switch o.Verdict {
 	case Registered:
-		o.Session = r.uvarint()
-		r.bad = r.bad || o.Session == 0
+		o.Session = r.Uvarint()
+		if o.Session == 0 {
+			r.fail()
+		}
 	case Deleted:
-		o.Samples = r.uvarint()
+		o.Samples = r.Uvarint()
 	case KeyKnown, KeyHeld:
-		o.Key.Number = r.uvarint()
-		o.Key.Received = metric.Timestamp(r.varint())
-		if stored := r.uvarint(); stored > 0 {
+		o.Key.Number = r.Uvarint()
+		o.Key.Received = metric.Timestamp(r.Varint())
+		if stored := r.Uvarint(); stored > 0 {
 			o.Key.Finished, o.Key.Stored = true, stored-1
 		}
 		if o.Verdict == KeyHeld {
-			home := r.uvarint()
-			r.bad = r.bad || home >= shard.CountMax
+			home := r.Uvarint()
+			if home >= shard.CountMax {
+				r.fail()
+			}
 			o.Home = shard.ID(home)
 		}
-		r.bad = r.bad || o.Key.Number == 0 || !validTimestamp(int64(o.Key.Received), 1)
+		if o.Key.Number == 0 || !validTimestamp(int64(o.Key.Received), 1) {
+			r.fail()
+		}
 	default:
 	}
 	if o.Verdict.namesSeries() {
 		o.Missing = r.missing()
 	}
-	if r.bad || len(r.rest) != 0 {
+	if r.failed() || len(r.Rest) != 0 {
 		return Outcome{}, ErrMalformed
 	}
 	return o, nil

@@ -99,31 +99,31 @@ func appendTimes(d []byte, times []int64, base int64) []byte {
 
 // times reads what appendTimes wrote. There must be at least one time.
 func (r *reader) times(times []int64, base int64) {
-	head := r.byte()
+	head := r.Byte()
 	u := unit(head & timesUnit)
 	micros := u.micros()
-	if r.bad || head&^timesKnown != 0 || micros == 0 {
-		r.bad = true
+	if r.failed() || head&^timesKnown != 0 || micros == 0 {
+		r.fail()
 		return
 	}
-	at := u.in(base) + r.varint()
+	at := u.in(base) + r.Varint()
 	if !validTimestamp(at, micros) {
-		r.bad = true
+		r.fail()
 		return
 	}
 	times[0] = at * micros
 	steady := head&timesSteady != 0
 	step := int64(0)
 	if steady && len(times) > 1 {
-		step = r.varint()
+		step = r.Varint()
 	}
 	for i := 1; i < len(times); i++ {
 		if !steady {
-			step += r.varint()
+			step += r.Varint()
 		}
 		at += step
 		if !validTimestamp(at, micros) {
-			r.bad = true
+			r.fail()
 			return
 		}
 		times[i] = at * micros

@@ -89,13 +89,13 @@ func (r *reader) values(values []float64, coding byte) {
 	case coding <= decimalsMax:
 		r.decimals(values, scales[coding])
 	default:
-		r.bad = true
+		r.fail()
 	}
 }
 
 func (r *reader) raw(values []float64) {
-	block := r.take(8 * len(values))
-	if r.bad {
+	block := r.Take(8 * len(values))
+	if r.failed() {
 		return
 	}
 	for i := range values {
@@ -104,10 +104,10 @@ func (r *reader) raw(values []float64) {
 }
 
 func (r *reader) decimals(values []float64, scale float64) {
-	if r.bad {
+	if r.failed() {
 		return
 	}
-	rest, last := r.rest, int64(0)
+	rest, last := r.Rest, int64(0)
 	for i := range values {
 		var z uint64
 		switch {
@@ -120,7 +120,7 @@ func (r *reader) decimals(values []float64, scale float64) {
 		default:
 			v, n := binary.Uvarint(rest)
 			if n <= 0 {
-				r.bad = true
+				r.fail()
 				return
 			}
 			z, rest = v, rest[n:]
@@ -128,5 +128,5 @@ func (r *reader) decimals(values []float64, scale float64) {
 		last += int64(z>>1) ^ -int64(z&1)
 		values[i] = float64(last) / scale
 	}
-	r.rest = rest
+	r.Rest = rest
 }

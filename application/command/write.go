@@ -197,17 +197,17 @@ type Decoder struct {
 // Write reads the body of a Write. The columns are valid until the next call; their keys
 // are not copied but share body's memory, which must not change while they are in use.
 func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, error) {
-	r := reader{rest: body}
+	r := newReader(body)
 	var identity Identity
 	identity, _ = r.origin(&d.columns)
 	d.table(&r)
-	count := r.uvarint()
+	count := r.Uvarint()
 	// A sample takes at least one byte, so this bounds the allocation.
-	if r.bad || count == 0 || count > uint64(len(r.rest)) || count > metric.BatchSamplesMax {
+	if r.failed() || count == 0 || count > uint64(len(r.Rest)) || count > metric.BatchSamplesMax {
 		return Identity{}, outbound.Columns{}, ErrMalformed
 	}
 	d.runs(&r, int(count))
-	if r.bad || len(r.rest) != 0 {
+	if r.failed() || len(r.Rest) != 0 {
 		return Identity{}, outbound.Columns{}, ErrMalformed
 	}
 	return identity, d.columns, nil
@@ -218,40 +218,40 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	if h.Kind != Write || h.Version < 4 || len(body) == 0 || body[0]&flagOpening == 0 {
 		return Opening{}, false
 	}
-	r := reader{rest: body}
+	r := newReader(body)
 	_, opening := r.origin(&outbound.Columns{})
-	return opening, !r.bad
+	return opening, !r.failed()
 }
 
 // origin reads what stands before the series of a Write, and sets Replace, KeepValues, Slot and Limits of c.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
-	flags := r.byte()
+	flags := r.Byte()
 	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace
 	if c.KeepValues {
 		flags &^= flagKeepValues
 	}
 	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace || flags&flagIdentity != 0 && flags&flagOpening != 0 ||
 		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
-		r.bad = true
+		r.fail()
 	}
 	if flags&flagIdentity != 0 {
-		home, number := r.uvarint(), r.uvarint()
+		home, number := r.Uvarint(), r.Uvarint()
 		if home >= shard.CountMax || number == 0 {
-			r.bad = true
+			r.fail()
 		}
 		identity = Identity{Home: shard.ID(home), Number: number}
 	}
 	if flags&flagOpening != 0 {
 		opening.Whole, opening.OnlyKnown = flags&flagWhole != 0, flags&flagOnlyKnown != 0
-		copy(opening.Key[:], r.take(len(opening.Key)))
-		copy(opening.Digest[:], r.take(len(opening.Digest)))
-		opening.Received = metric.Timestamp(r.varint())
+		copy(opening.Key[:], r.Take(len(opening.Key)))
+		copy(opening.Digest[:], r.Take(len(opening.Digest)))
+		opening.Received = metric.Timestamp(r.Varint())
 		if !validTimestamp(int64(opening.Received), 1) {
-			r.bad = true
+			r.fail()
 		}
 	}
 	if flags&flagAlso != 0 {
-		copy(opening.Also[:], r.take(len(opening.Also)))
+		copy(opening.Also[:], r.Take(len(opening.Also)))
 	}
 	c.Replace, c.Slot, c.Limits = flags&flagReplace != 0, target.Slot{}, outbound.SeriesLimits{}
 	if flags&flagSlot != 0 {
@@ -265,37 +265,37 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 
 // slot reads the slot of a scrape.
 func (r *reader) slot() (s target.Slot) {
-	s.From = metric.Timestamp(r.varint())
-	s.At = s.From + metric.Timestamp(r.uvarint())
-	s.Until = s.From + metric.Timestamp(r.uvarint())
-	succeeded := r.byte()
+	s.From = metric.Timestamp(r.Varint())
+	s.At = s.From + metric.Timestamp(r.Uvarint())
+	s.Until = s.From + metric.Timestamp(r.Uvarint())
+	succeeded := r.Byte()
 	if s.Succeeded = succeeded == 1; succeeded > 1 || !s.IsValid() {
-		r.bad = true
+		r.fail()
 	}
 	return s
 }
 
 // limit reads a limit of series.
 func (r *reader) limit() int {
-	n := r.uvarint()
+	n := r.Uvarint()
 	if n > numberMax {
-		r.bad = true
+		r.fail()
 	}
 	return int(n)
 }
 
 // table reads the series into Keys and Numbers.
 func (d *Decoder) table(r *reader) {
-	count := r.uvarint()
-	if r.bad || count == 0 || count > uint64(len(r.rest)) {
-		r.bad = true
+	count := r.Uvarint()
+	if r.failed() || count == 0 || count > uint64(len(r.Rest)) {
+		r.fail()
 		return
 	}
 	d.columns.Keys = resize(d.columns.Keys, int(count))
 	d.numbers = resize(d.numbers, int(count))
 	last, told := int64(0), 0
 	for i := range d.numbers {
-		z := r.uvarint()
+		z := r.Uvarint()
 		if z == 0 {
 			d.numbers[i] = 0
 			continue
@@ -303,7 +303,7 @@ func (d *Decoder) table(r *reader) {
 		z--
 		last += int64(z>>1) ^ -int64(z&1)
 		if last < 0 || last > numberMax {
-			r.bad = true
+			r.fail()
 			return
 		}
 		d.numbers[i] = uint32(last) + 1
@@ -331,19 +331,19 @@ func (d *Decoder) keys(r *reader, numbers []uint32) {
 		if numbers != nil && numbers[i] > 0 {
 			continue
 		}
-		n := r.uvarint()
+		n := r.Uvarint()
 		if n == 0 || n > metric.SeriesKeyBytesMax {
-			r.bad = true
+			r.fail()
 			return
 		}
 		total += n
 	}
-	if total > uint64(len(r.rest)) {
-		r.bad = true
+	if total > uint64(len(r.Rest)) {
+		r.fail()
 		return
 	}
-	block := r.take(int(total))
-	if r.bad {
+	block := r.Take(int(total))
+	if r.failed() {
 		return
 	}
 	text := string(block) // one copy for all keys
@@ -352,7 +352,7 @@ func (d *Decoder) keys(r *reader, numbers []uint32) {
 			d.columns.Keys[i] = ""
 			continue
 		}
-		n := lengths.uvarint()
+		n := lengths.Uvarint()
 		d.columns.Keys[i] = text[:n]
 		text = text[n:]
 	}
@@ -364,16 +364,16 @@ func (d *Decoder) runs(r *reader, count int) {
 	var before []int64
 	next := uint64(0)
 	for at := 0; at < count; {
-		head := r.byte()
+		head := r.Byte()
 		series, samples := next, uint64(len(before))
 		if head&headNext == 0 {
-			series = r.uvarint()
+			series = r.Uvarint()
 		}
 		if head&headSameCount == 0 {
-			samples = r.uvarint()
+			samples = r.Uvarint()
 		}
-		if r.bad || head&^headKnown != 0 || series >= uint64(len(c.Keys)) || samples == 0 || samples > uint64(count-at) {
-			r.bad = true
+		if r.failed() || head&^headKnown != 0 || series >= uint64(len(c.Keys)) || samples == 0 || samples > uint64(count-at) {
+			r.fail()
 			return
 		}
 		end := at + int(samples)
@@ -384,10 +384,10 @@ func (d *Decoder) runs(r *reader, count int) {
 		case len(before) == len(times):
 			copy(times, before)
 		default:
-			r.bad = true
+			r.fail()
 		}
 		r.values(c.Values[at:end], head&headCoding)
-		if r.bad {
+		if r.failed() {
 			return
 		}
 		run := c.Series[at:end]

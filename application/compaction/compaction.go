@@ -15,6 +15,7 @@ package compaction
 import (
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -45,10 +46,11 @@ const (
 	// after which Kubernetes and our docker-compose.yml kill a process.
 	StopTimeoutDefault = 15 * time.Second
 
-	tickEvery    = time.Second // between looks at ages and due retries
-	backoffFirst = time.Second
-	backoffMost  = time.Minute
+	tickEvery = time.Second // between looks at ages and due retries
 )
+
+// retryBackoff is the delay after a failed flush or compaction of a shard.
+var retryBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 
 // Options are what a Maintainer works with.
 type Options struct {

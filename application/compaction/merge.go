@@ -106,7 +106,7 @@ func (r *run) merged(done mergeResult) {
 	switch {
 	case done.err != nil:
 		r.options.MergeFailed(done.id, done.err)
-		p.retryAfter = r.options.Clock.Monotonic() + min(backoffMost, backoffFirst<<min(p.failures, 10))
+		p.retryAfter = r.options.Clock.Monotonic() + retryBackoff.Delay(p.failures+1)
 		p.failures++
 		p.all = false
 		r.settleMerge(done)

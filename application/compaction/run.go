@@ -234,9 +234,9 @@ func (r *run) finished(done result) {
 	p.again = false
 	if done.err != nil {
 		r.options.Failed(done.id, done.err)
-		pause := min(backoffMost, backoffFirst<<min(p.failures, 10))
+		pause := retryBackoff.Delay(p.failures + 1)
 		if p.broken = fault.KindOf(done.err) == fault.Corrupt; p.broken {
-			pause = backoffMost
+			pause = retryBackoff.Max
 		}
 		p.retryAfter = r.options.Clock.Monotonic() + pause
 		p.failures++

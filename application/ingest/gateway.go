@@ -67,7 +67,7 @@ func (s *stepper) pause(t *Task) {
 	t.state = waiting
 	t.attempts++
 	s.effects = append(s.effects, Effect{
-		Kind: Wait, Write: t.write, Task: t, Wait: backoff(t.attempts, s.entropy.Uint64()),
+		Kind: Wait, Write: t.write, Task: t, Wait: retryBackoff.Jittered(t.attempts, s.entropy.Uint64()),
 	})
 }
 

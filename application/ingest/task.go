@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -65,19 +66,8 @@ func (t *Task) reset(w *Write, id shard.ID, samples int) {
 	*t = Task{write: w, shard: id, samples: samples, frame: t.frame}
 }
 
-// The pause before a retry doubles from backoffFirst to backoffMost. Up to a half of it is subtracted at random.
-const (
-	backoffFirst = 2 * time.Millisecond
-	backoffMost  = 250 * time.Millisecond
-)
-
-func backoff(attempts int, random uint64) time.Duration {
-	pause := backoffMost
-	if shift := attempts - 1; shift < 8 {
-		pause = min(backoffMost, backoffFirst<<max(shift, 0))
-	}
-	return pause - time.Duration(random%uint64(pause/2))
-}
+// retryBackoff is the delay before a command is proposed again.
+var retryBackoff = backoff.Exponential{First: 2 * time.Millisecond, Max: 250 * time.Millisecond}
 
 // proposalFate classifies proposals that ended without an outcome.
 type proposalFate uint8

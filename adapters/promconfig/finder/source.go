@@ -12,15 +12,15 @@ import (
 	"github.com/prometheus/prometheus/discovery"
 	"github.com/prometheus/prometheus/discovery/file"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
+
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 )
 
-const (
-	// The pause before a failed discovery is restarted doubles from retryFirst to retryMax.
-	retryFirst = time.Second
-	retryMax   = 30 * time.Second
-	// recoveredAfter is how long a restarted discovery must stay without an error after its first result.
-	recoveredAfter = time.Second
-)
+// restartBackoff is the delay before a failed discovery is restarted.
+var restartBackoff = backoff.Exponential{First: time.Second, Max: 30 * time.Second}
+
+// recoveredAfter is how long a restarted discovery must stay without an error after its first result.
+const recoveredAfter = time.Second
 
 // source is a running discovery. Sets with equal configurations share one.
 //
@@ -40,14 +40,14 @@ type source struct {
 
 // run discovers targets until ctx ends.
 func (s *source) run(ctx context.Context) {
-	for pause := retryFirst; ctx.Err() == nil; {
-		pause = min(2*s.attempt(ctx, pause), retryMax)
+	for failures := 0; ctx.Err() == nil; {
+		failures = s.attempt(ctx, failures)
 	}
 }
 
-// attempt runs one discoverer until ctx ends, or for a pause beyond its first error. It returns that pause, which is
-// retryFirst if the discoverer had worked before.
-func (s *source) attempt(ctx context.Context, pause time.Duration) time.Duration {
+// attempt runs one discoverer until ctx ends, or until the backoff after its first error is over. It takes and returns
+// the number of consecutive failures.
+func (s *source) attempt(ctx context.Context, failures int) int {
 	ctx, stop := context.WithCancel(ctx)
 	errs := make(errorSink, 1)
 	updates, ended := s.start(ctx, errs)
@@ -63,16 +63,17 @@ func (s *source) attempt(ctx context.Context, pause time.Duration) time.Duration
 	for {
 		select {
 		case <-ctx.Done():
-			return pause
+			return failures
 		case <-retry:
-			return pause
+			return failures
 		case err := <-errs:
 			if retry == nil {
-				recovered, retry = nil, time.After(pause)
+				failures++
+				recovered, retry = nil, time.After(restartBackoff.Delay(failures))
 				s.finder.update(func() { s.failure = err })
 			}
 		case <-recovered:
-			pause = retryFirst
+			failures = 0
 			s.recover(delivered)
 		case groups, open := <-updates:
 			if !open {

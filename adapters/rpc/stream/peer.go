@@ -145,7 +145,7 @@ func (p *peer) lose(lost []queued) {
 // run keeps a connection to the peer open while there is something to send.
 func (p *peer) run(ctx context.Context) {
 	defer p.setDown(true)
-	backoff := backoffFirst
+	failures := 0
 	for {
 		select {
 		case <-ctx.Done():
@@ -161,17 +161,16 @@ func (p *peer) run(ctx context.Context) {
 		p.t.config.Observer.Disconnected(p.node, err)
 		p.logFailure(err)
 		if time.Since(began) > streamStable {
-			backoff = backoffFirst
+			failures = 0
 		}
-		half := uint64(backoff / 2)
-		pause := time.NewTimer(time.Duration(half + p.t.config.Entropy.Uint64()%(half+1)))
+		failures++
+		pause := time.NewTimer(reconnectBackoff.Jittered(failures, p.t.config.Entropy.Uint64()))
 		select {
 		case <-ctx.Done():
 			pause.Stop()
 			return
 		case <-pause.C:
 		}
-		backoff = min(2*backoff, backoffMax)
 		p.setDown(false) // the message that causes the next attempt waits for it
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -33,13 +34,12 @@ const (
 	pongMax      = 4 * time.Second
 	// dialMax bounds one attempt to connect, whatever the dialer's own bounds.
 	dialMax = 10 * time.Second
-	// After a failed attempt the next waits between half and all of a delay that doubles from
-	// backoffFirst to backoffMax.
-	backoffFirst = 50 * time.Millisecond
-	backoffMax   = 2 * time.Second
-	// streamStable is how long a connection must have lasted for the next failure to start at backoffFirst.
+	// streamStable is how long a connection must have lasted to reset the backoff.
 	streamStable = 5 * time.Second
 )
+
+// reconnectBackoff is the delay after a failed attempt to connect.
+var reconnectBackoff = backoff.Exponential{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
 // Limits bound what waits for one peer. The zero value of a field means its default.
 type Limits struct {

@@ -1,0 +1,39 @@
+package decbuf
+
+import (
+	"encoding/binary"
+	"errors"
+	"math/rand/v2"
+	"testing"
+)
+
+// TestRoundTripAndTruncation reads random fields back, and every proper prefix of them.
+func TestRoundTripAndTruncation(t *testing.T) {
+	const seed = 1
+	t.Log("seed", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
+	for range 500 {
+		u, v := random.Uint64()>>random.IntN(64), int64(random.Uint64())>>random.IntN(64)
+		data := append(binary.AppendVarint(binary.AppendUvarint([]byte{7}, u), v), "abc"...)
+		for n := range len(data) + 1 {
+			r := Reader{Rest: data[:n]}
+			equal := r.Byte() == 7 && r.Uvarint() == u && r.Varint() == v && string(r.Take(3)) == "abc"
+			if whole := n == len(data); equal != whole || errors.Is(r.Err(), ErrTruncated) == whole {
+				t.Fatalf("%d bytes of %x: equal=%v, Err=%v", n, data, equal, r.Err())
+			}
+		}
+	}
+}
+
+func TestFirstFailureSticks(t *testing.T) {
+	first := errors.New("first")
+	r := Reader{Rest: []byte{1, 2, 3}}
+	r.Fail(first)
+	if b := r.Byte(); b != 0 || !errors.Is(r.Err(), first) {
+		t.Errorf("Byte=%d, Err=%v, want 0 and %v", b, r.Err(), first)
+	}
+	r = Reader{Rest: []byte{1}}
+	if got := r.Take(-1); got != nil || r.Err() == nil {
+		t.Errorf("Take(-1)=%v, Err=%v, want a failure", got, r.Err())
+	}
+}
