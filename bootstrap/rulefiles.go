@@ -57,7 +57,7 @@ func (p ruleFileParser) checkAtLevel(level cluster.FormatLevel, name string, tex
 	if err := p.Check(name, text); err != nil {
 		return err
 	}
-	if level >= meta.LevelExperimentalRules || !p.features.ExperimentalFunctions {
+	if level.Enabled(cluster.ExperimentalRules) || !p.features.ExperimentalFunctions {
 		return nil
 	}
 	if err := (ruleFileParser{}).Check(name, text); err != nil {

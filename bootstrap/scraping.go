@@ -16,7 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -41,7 +40,7 @@ func (m *member) buildScraper() error {
 		Nodes: nodeMetrics{m}, SeriesBytesMax: memory.series, Logger: n.slogger(),
 		Ownership: m.owners,
 		Alone:     func() bool { return len(m.view.State().Nodes()) == 1 },
-		Slots:     func() bool { return m.view.State().FormatLevel() >= meta.LevelSlots },
+		Features:  m.view,
 		Now:       func() (time.Time, bool) { _, known := m.heartbeat.ClusterTime(); return m.clock.Now(), known },
 		History:   scrapeHistory{engine: promql.New(m.queries, promql.Options{}), book: n.ruleBook},
 		Room: func(cut func()) (scrape.Share, bool) {

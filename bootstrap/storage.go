@@ -82,7 +82,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		OnlyCopy:         c.Role() == cluster.Embedded,
 		Shrunk:           system.ReleaseForeignBytes,
 		OnCorrupt:        corrupt,
-		Chunks:           func() bool { return view.State().FormatLevel() >= meta.LevelChunks },
+		Features:         view,
 	})
 	if err != nil {
 		return nil, err

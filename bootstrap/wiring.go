@@ -53,11 +53,11 @@ func (m *member) buildReplication() (err error) {
 	n := m.node
 	m.machine = apply.New(apply.Options{
 		Writer: m.storage.shards, Keeper: m.storage.shards, Reader: m.storage.shards, Timer: n.clock,
-		CountsDeleted: func() bool { return m.view.State().FormatLevel() >= meta.LevelDeletedCount },
+		Features: m.view,
 	})
 	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring},
 		func(id cluster.NodeID) (string, bool) { return m.locator.Address(id) }, func(id cluster.NodeID) { m.locator.Suspect(id) },
-		func() bool { return m.view.State().FormatLevel() >= meta.LevelClaims })
+		m.view)
 	m.transport, err = stream.New(stream.Config{
 		Locate: func(group, replica uint64) (cluster.NodeID, bool) { return m.locate(multiraft.GroupID(group), replica) },
 		Dial: func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
@@ -143,17 +143,11 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
 		Limits: outbound.SeriesLimits{Shard: n.config.SeriesPerShard, Metric: n.config.SeriesPerMetric},
-		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, View: m.view,
-		Special: func() bool { return m.view.State().FormatLevel() >= meta.LevelSpecialValues },
-		OwnKeys: func() bool { return m.view.State().FormatLevel() >= meta.LevelOwnKeys },
-		Heard:   func() bool { return m.heartbeat.HasLeader() },
+		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
+		Leader: leaderContact{m},
 	})
-	m.queries = query.New(placement, route.NewQuerier(where, m.members, n.clock, n.clock), room)
-	m.queries.OldNodes = func() bool {
-		state := m.view.State()
-		return state.FormatLevel() < meta.LevelLead && len(state.Nodes()) > 1
-	}
-	m.questions = authz.NewQueries(n.metrics.Queries(m.queries), func() bool { return m.view.State().FormatLevel() >= meta.LevelListedNames })
+	m.queries = query.New(placement, route.NewQuerier(where, m.members, n.clock, n.clock), room, m.view)
+	m.questions = authz.NewQueries(n.metrics.Queries(m.queries), m.view)
 	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
@@ -328,3 +322,7 @@ func (n *Node) warnOfRetention(state *cluster.State) {
 			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
 	}
 }
+
+type leaderContact struct{ m *member }
+
+func (l leaderContact) HasLeader() bool { return l.m.heartbeat.HasLeader() }

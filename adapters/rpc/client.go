@@ -36,14 +36,14 @@ type Client struct {
 	proposals *conn[*stream.Proposals]
 	rpc       workerpb.WorkerClient
 	dial      func(context.Context, link.Purpose) (net.Conn, error)
-	newClaims func() bool   // see NewPeers
+	features  outbound.Features
 	calls     chan struct{} // one value for each call in flight
 }
 
 // NewClient returns a client of node; dial opens an authenticated connection to it for link.RPC,
-// link.Proposals or link.Snapshot. newClaims is that of NewPeers.
-func NewClient(node cluster.NodeID, dial func(context.Context, link.Purpose) (net.Conn, error), newClaims func() bool) *Client {
-	c := &Client{node: node, dial: dial, newClaims: newClaims, calls: make(chan struct{}, CallsMax)}
+// link.Proposals or link.Snapshot.
+func NewClient(node cluster.NodeID, dial func(context.Context, link.Purpose) (net.Conn, error), features outbound.Features) *Client {
+	c := &Client{node: node, dial: dial, features: features, calls: make(chan struct{}, CallsMax)}
 	c.conn = newHTTPConn(func(ctx context.Context) (net.Conn, error) { return dial(ctx, link.RPC) })
 	c.proposals = newConn(func(ctx context.Context) (*stream.Proposals, error) {
 		conn, err := dial(ctx, link.Proposals)
@@ -134,7 +134,7 @@ func (c *Client) ProposeEach(ctx context.Context, commands []outbound.ShardComma
 // Claim implements outbound.Proposer at the node, which must lead the shard.
 func (c *Client) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
 	kind := frame.Claim
-	if !c.newClaims() {
+	if !c.features.Enabled(cluster.Claims) {
 		kind, claim = stream.OldClaim(claim)
 	}
 	return c.ask(ctx, kind, id, claim)

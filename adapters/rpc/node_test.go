@@ -146,7 +146,7 @@ func TestFlushOutlivesItsConnection(t *testing.T) {
 				conns <- conn
 			}
 			return conn, err
-		}, func() bool { return true })
+		}, cluster.Claims.Level())
 		calls := 0
 		r.EXPECT().Flush(gomock.Any()).Times(c.calls).DoAndReturn(func(ctx context.Context) error {
 			conn := <-conns

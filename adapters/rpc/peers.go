@@ -19,23 +19,22 @@ var (
 
 // Peers has a client for each other node of the cluster. It is safe for concurrent use.
 type Peers struct {
-	dialer    *link.Dialer
-	address   func(cluster.NodeID) (string, bool)
-	failed    func(cluster.NodeID)
-	newClaims func() bool
-	mu        struct {
+	dialer   *link.Dialer
+	address  func(cluster.NodeID) (string, bool)
+	failed   func(cluster.NodeID)
+	features outbound.Features
+	mu       struct {
 		sync.Mutex
 		clients map[cluster.NodeID]*Client
 	}
 }
 
 // NewPeers returns the clients of all other nodes; each connects when it is first used. address returns a node's present
-// address. failed is called after a link to a node could not be opened. newClaims reports whether all members know frames of
-// kind frame.Claim, which release 03c388b does not. None of them may block.
+// address. failed is called after a link to a node could not be opened. Neither may block.
 func NewPeers(
-	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID), newClaims func() bool,
+	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID), features outbound.Features,
 ) *Peers {
-	p := &Peers{dialer: dialer, address: address, failed: failed, newClaims: newClaims}
+	p := &Peers{dialer: dialer, address: address, failed: failed, features: features}
 	p.mu.clients = map[cluster.NodeID]*Client{}
 	return p
 }
@@ -73,7 +72,7 @@ func (p *Peers) Client(node cluster.NodeID) *Client {
 	defer p.mu.Unlock()
 	c := p.mu.clients[node]
 	if c == nil {
-		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) { return p.Dial(ctx, node, purpose) }, p.newClaims)
+		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) { return p.Dial(ctx, node, purpose) }, p.features)
 		p.mu.clients[node] = c
 	}
 	return c

@@ -18,8 +18,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestAStoppedPeerLeavesProposalsInDoubt proposes at a node whose kernel accepts the bytes and whose process is stopped.
@@ -125,7 +127,7 @@ func TestGoldenClaims(t *testing.T) {
 		t.Helper()
 		near, far := net.Pipe()
 		client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) { return near, nil },
-			func() bool { return newClaims })
+			states.Gate(cluster.Claims, func() bool { return newClaims }))
 		defer client.Close()
 		got := make(chan string, 1)
 		go func() {

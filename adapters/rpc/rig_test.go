@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -147,7 +148,7 @@ func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 		near, far = net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, far) }()
 		return near, nil
-	}, func() bool { return true })
+	}, cluster.Claims.Level())
 	return c, func() {
 		c.Close()
 		_ = far.Close()
@@ -160,7 +161,7 @@ func (r *remote) peers(tb testing.TB) *rpc.Peers {
 	tb.Helper()
 	p := rpc.NewPeers(&link.Dialer{Keyring: newRing(tb, "local")}, func(id cluster.NodeID) (string, bool) {
 		return r.address, id == r.id
-	}, func(cluster.NodeID) {}, r.newClaims.Load)
+	}, func(cluster.NodeID) {}, states.Gate(cluster.Claims, r.newClaims.Load))
 	tb.Cleanup(p.Close)
 	return p
 }

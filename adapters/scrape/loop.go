@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -142,7 +143,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 // stamp returns the time of a scrape that began now, in milliseconds, and what returns appenders for it. While the cluster cannot
 // store slots, a scrape always has the time at which it was due, so that another one replaces it.
 func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appender func(succeeded bool) storage.AppenderV2) {
-	if !l.s.c.Slots() {
+	if !l.s.c.Features.Enabled(cluster.Slots) {
 		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Appender(store, target.Slot{}) }
 	}
 	if now.Sub(due) < lateAfter {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -57,8 +58,8 @@ type Config struct {
 	Appender func(context.Context, target.Slot) storage.AppenderV2
 	// Commit commits some of those, and returns the error of each. nil: one after the other.
 	Commit func([]storage.AppenderV2) []error
-	// Slots reports, at once, whether all nodes read writes with slots. nil: they do.
-	Slots func() bool
+	// Features says whether writes may name their slot. nil: they may.
+	Features outbound.Features
 	// Nodes answers for the targets that are nodes of the cluster. nil: no target is.
 	Nodes Nodes
 	// SeriesBytesMax is the memory for the series of all targets, see budget. 0: no limit.
@@ -113,8 +114,8 @@ func New(c Config) *Scraper {
 	if c.Commit == nil {
 		c.Commit = commitEach
 	}
-	if c.Slots == nil {
-		c.Slots = func() bool { return true }
+	if c.Features == nil {
+		c.Features = cluster.Slots.Level()
 	}
 	return &Scraper{
 		c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{},

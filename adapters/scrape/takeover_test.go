@@ -18,7 +18,9 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // history is what was stored before a test.
@@ -78,7 +80,7 @@ func TestTakeover(t *testing.T) {
 			s := scrape.New(scrape.Config{
 				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return room{}, true },
 				Now:   func() (time.Time, bool) { return now, true },
-				Alone: func() bool { return c.alone }, Slots: func() bool { return !c.noSlots },
+				Alone: func() bool { return c.alone }, Features: states.Gate(cluster.Slots, func() bool { return !c.noSlots }),
 				Appender: func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot
 					return to.AppenderV2(ctx)

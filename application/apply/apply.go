@@ -28,12 +28,12 @@ import (
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
-	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions while CountsDeleted
+	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions while cluster.DeletedCount
 	// reports that all members read such outcomes. Without those it may be nil: then marks are ignored and nothing is counted.
-	Reader        outbound.ShardReader
-	CountsDeleted func() bool    // nil: never
-	Timer         outbound.Timer // nil: a read of a slot that fails is not tried again
-	Limits        Limits         // zero fields take defaults; equal on all replicas
+	Reader   outbound.ShardReader
+	Features outbound.Features // nil: none
+	Timer    outbound.Timer    // nil: a read of a slot that fails is not tried again
+	Limits   Limits            // zero fields take defaults; equal on all replicas
 }
 
 // StateMachine has the state machines of a node's shards. It is safe for concurrent use. Calls for one shard are

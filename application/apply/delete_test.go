@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -87,7 +88,7 @@ func TestWritesWaitLittleForACount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, apply.Limits{})
 		counter := outboundmock.NewMockShardReader(gomock.NewController(t))
-		r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Reader: counter, CountsDeleted: func() bool { return true }})
+		r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Reader: counter, Features: cluster.DeletedCount.Level()})
 		if err := r.machine.Restore(t.Context(), 0, outbound.AppliedState{}); err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -27,14 +28,14 @@ var (
 
 // machine is one shard's state machine.
 type machine struct {
-	id     shard.ID
-	writer outbound.ShardWriter
-	keeper outbound.ShardKeeper
-	reader outbound.ShardReader
-	counts func() bool // see Options.CountsDeleted
-	timer  outbound.Timer
-	marks  marks
-	ledger *ledger // changed with mu
+	id       shard.ID
+	writer   outbound.ShardWriter
+	keeper   outbound.ShardKeeper
+	reader   outbound.ShardReader
+	features outbound.Features // nil: none
+	timer    outbound.Timer
+	marks    marks
+	ledger   *ledger // changed with mu
 	// keysUsed has the bits of a float64, see StateMachine.KeysUsed.
 	keysUsed atomic.Uint64
 
@@ -52,7 +53,7 @@ func newMachine(ctx context.Context, id shard.ID, o Options, state outbound.Appl
 	if err != nil {
 		return nil, fmt.Errorf("restore shard %v: %w", id, err)
 	}
-	m := &machine{id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, counts: o.CountsDeleted, timer: o.Timer, ledger: l}
+	m := &machine{id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, features: o.Features, timer: o.Timer, ledger: l}
 	m.marks.init(id, o.Reader)
 	m.mu.applied, m.mu.cut = state, state.Index
 	m.mu.applied.Machine, m.mu.applied.Pages = nil, nil
@@ -307,7 +308,7 @@ const countMax = 250 * time.Millisecond
 
 // count returns how many finite samples d selects, unless that takes too long.
 func (m *machine) count(ctx context.Context, d outbound.Deletion) (samples uint64, counted bool) {
-	if m.reader == nil || m.counts == nil || !m.counts() {
+	if m.reader == nil || m.features == nil || !m.features.Enabled(cluster.DeletedCount) {
 		return 0, false
 	}
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: d.Metric, Range: d.Range})

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/authz"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // catalog lists series as storage does.
@@ -64,7 +66,7 @@ func part(t *testing.T, list ...metric.Matcher) metric.Part {
 func TestListingsByName(t *testing.T) {
 	stored := &counted{catalog: catalog{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}}
 	upgraded := true
-	q := authz.NewQueries(stored, func() bool { return upgraded })
+	q := authz.NewQueries(stored, states.Gate(cluster.ListedNames, func() bool { return upgraded }))
 	reads := part(t, metric.Matcher{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}})
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: reads})
 	f := func(kind metric.ListingKind, limit int, truncated bool, want ...string) {

@@ -6,11 +6,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 var _ inbound.Queries = (*Queries)(nil)
@@ -26,13 +28,12 @@ var errNameFilter = fault.New(fault.Unavailable, "format_level",
 // Queries narrows queries to the series that the caller may read. Other series appear not to exist.
 type Queries struct {
 	inbound.Queries
-	listsNames func() bool
+	features outbound.Features
 }
 
-// NewQueries returns the port in front of next. listsNames reports whether all members read listings that choose metrics by their
-// names.
-func NewQueries(next inbound.Queries, listsNames func() bool) *Queries {
-	return &Queries{Queries: next, listsNames: listsNames}
+// NewQueries returns the port in front of next.
+func NewQueries(next inbound.Queries, features outbound.Features) *Queries {
+	return &Queries{Queries: next, features: features}
 }
 
 // Aggregate implements inbound.Queries.
@@ -114,7 +115,7 @@ func (q *Queries) ListSeries(ctx context.Context, req inbound.ListRequest) (none
 		return q.Queries.ListSeries(ctx, req)
 	case listing.IsRanking():
 		return none, errRestricted
-	case listing.Metric().IsZero() && part.ChoosesNames() && !q.listsNames():
+	case listing.Metric().IsZero() && part.ChoosesNames() && !q.features.Enabled(cluster.ListedNames):
 		return none, errNameFilter
 	}
 	if req.Listing, err = listing.Within(part, listing.Metric()); err != nil {

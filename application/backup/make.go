@@ -74,7 +74,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		b.Shards = append(b.Shards, s)
 	}
 	state = m.c.State() // The cluster may have been upgraded meanwhile.
-	b.Retention, b.Documents, b.Chunks = state.Retention(), state.Documents(), state.FormatLevel() >= meta.LevelChunks
+	b.Retention, b.Documents, b.Chunks = state.Retention(), state.Documents(), state.Enabled(cluster.Chunks)
 	return archive.Finish(b)
 }
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/backup"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -94,7 +93,7 @@ func TestABackupHasAllShards(t *testing.T) {
 
 // TestABackupHasTheNewestForm upgrades the cluster while a backup is made: its data may have the new form.
 func TestABackupHasTheNewestForm(t *testing.T) {
-	for level := meta.LevelChunks - 1; level <= meta.LevelChunks; level++ {
+	for level := cluster.Chunks.Level() - 1; level <= cluster.Chunks.Level(); level++ {
 		state := states.New(t, "a")
 		m, to := newMaker(t, &nodes{}, func(c *backup.Config) {
 			c.State = func() *cluster.State { return state }
@@ -109,7 +108,7 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := to.finished.Chunks; got != (level >= meta.LevelChunks) {
+		if got := to.finished.Chunks; got != (level.Enabled(cluster.Chunks)) {
 			t.Errorf("at level %d packs=%v", level, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -46,30 +47,29 @@ const hearWait = 50 * time.Millisecond
 
 // keyForms knows which form to use. It is safe for concurrent use.
 type keyForms struct {
-	own   func() bool // nil: yes, from the beginning
-	heard func() bool // see Options.Heard
-	clock outbound.Clock
-	timer outbound.Timer
-	until atomic.Int64 // the monotonic time at which JoinedKeys end, plus one; 0: not known yet
+	features outbound.Features      // nil: OwnKeys from the beginning
+	leader   outbound.LeaderContact // nil: features are always up to date
+	clock    outbound.Clock
+	timer    outbound.Timer
+	until    atomic.Int64 // the monotonic time at which JoinedKeys end, plus one; 0: not known yet
 }
 
 func newKeyForms(o Options) *keyForms {
-	if o.OwnKeys == nil || o.OwnKeys() { // the level was switched on before this node started
+	if o.Features == nil || o.Features.Enabled(cluster.OwnKeys) { // the level was switched on before this node started
 		return &keyForms{}
 	}
-	if o.Heard == nil {
-		o.Heard = func() bool { return true }
-	}
-	return &keyForms{own: o.OwnKeys, heard: o.Heard, clock: o.Clock, timer: o.Timer}
+	return &keyForms{features: o.Features, leader: o.Leader, clock: o.Clock, timer: o.Timer}
 }
+
+func (f *keyForms) isCurrent() bool { return f.leader == nil || f.leader.HasLeader() }
 
 // now returns the form for a write that begins now. While the leader does not reply to this node, others may use OwnKeys and
 // would not be found: then it waits, and returns an error when ctx ends.
 func (f *keyForms) now(ctx context.Context) (KeyForm, error) {
-	if f.own == nil {
+	if f.features == nil {
 		return OwnKeys, nil
 	}
-	for heard := f.heard(); !f.own(); heard = f.heard() {
+	for heard := f.isCurrent(); !f.features.Enabled(cluster.OwnKeys); heard = f.isCurrent() {
 		if heard {
 			return SharedKeys, nil
 		}

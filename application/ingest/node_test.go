@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -65,7 +66,7 @@ func newNode(tb testing.TB, shards int) *node {
 	n.mu.deletes = map[shard.ID][]outbound.Deletion{}
 	n.mu.cutoffs = map[shard.ID]metric.Cutoffs{}
 	n.mu.holds = map[shard.ID]bool{}
-	n.machine = apply.New(apply.Options{Writer: n, Keeper: n, Reader: n, CountsDeleted: func() bool { return true }})
+	n.machine = apply.New(apply.Options{Writer: n, Keeper: n, Reader: n, Features: cluster.DeletedCount.Level()})
 	for _, id := range n.shards.All() {
 		if err := n.machine.Restore(context.Background(), id, outbound.AppliedState{}); err != nil {
 			tb.Fatal(err)

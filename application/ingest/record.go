@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -47,16 +47,10 @@ type Options struct {
 	Clock     outbound.Clock
 	Timer     outbound.Timer
 	Entropy   outbound.Entropy
-	// View has the format level, from 4 on which stale markers replace no value. With nil they do.
-	View *meta.View
-	// Special reports whether all members read logs with special values; nil: yes.
-	Special func() bool
-	// OwnKeys reports whether all members read logs in which callers have keys of their own; nil: yes.
-	OwnKeys func() bool
-	// Heard reports whether OwnKeys is up to date, because the cluster's leader has replied to this node lately; nil: yes.
-	Heard     func() bool
-	Timeout   time.Duration // 0: TimeoutDefault
-	WritesMax int           // 0: WritesMaxDefault
+	Features  outbound.Features      // nil: all but cluster.KeepValues
+	Leader    outbound.LeaderContact // nil: Features are always up to date
+	Timeout   time.Duration          // 0: TimeoutDefault
+	WritesMax int                    // 0: WritesMaxDefault
 }
 
 // Recorder drives a Gateway with the node's clock and replication. It is safe for concurrent use.
@@ -94,7 +88,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	if err := check(req); err != nil {
 		return inbound.RecordReply{}, err
 	}
-	if req.Special && r.options.Special != nil && !r.options.Special() {
+	if req.Special && r.options.Features != nil && !r.options.Features.Enabled(cluster.SpecialValues) {
 		return inbound.RecordReply{}, errLevel
 	}
 	if err := r.enter(); err != nil {
@@ -121,7 +115,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	c.write.reset(req, received, keys)
 	c.write.limits = r.options.Limits
 	c.write.keepValues = req.Special && req.Replace && req.Idempotency == nil &&
-		r.options.View != nil && r.options.View.State().FormatLevel() >= meta.LevelKeepValues
+		r.options.Features != nil && r.options.Features.Enabled(cluster.KeepValues)
 	if req.UseReserve {
 		c.write.limits.Shard = withReserve(c.write.limits.Shard)
 		c.write.limits.Metric = withReserve(c.write.limits.Metric)

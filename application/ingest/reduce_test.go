@@ -10,12 +10,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // rejectHosts makes the storage of n refuse new series of some hosts.
@@ -160,7 +162,7 @@ func hostsOf(batch []metric.Observation) (hosts []string) {
 func TestSpecialValuesNeedTheirLevel(t *testing.T) {
 	n := newNode(t, 1)
 	options, all := n.options(), false
-	options.Special = func() bool { return all }
+	options.Features = states.Gate(cluster.SpecialValues, func() bool { return all })
 	n.recorder = ingest.New(options)
 	req := inbound.RecordRequest{Observations: observations(t, 1), Special: true}
 	_, err := n.recorder.Record(t.Context(), req)

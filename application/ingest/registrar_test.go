@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func keyed(key string, digest byte, batch ...metric.Observation) inbound.RecordRequest {
@@ -161,6 +163,10 @@ func TestCallersHaveTheirOwnKeys(t *testing.T) {
 	n.wantSamples(t, []metric.Observation{a, a, b}, 1)
 }
 
+type leaderContact struct{ heard *atomic.Bool }
+
+func (l leaderContact) HasLeader() bool { return l.heard.Load() }
+
 // TestKeysWaitForTheLeader sends keys to a node that does not know whether callers have keys of their own by now.
 func TestKeysWaitForTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -168,7 +174,7 @@ func TestKeysWaitForTheLeader(t *testing.T) {
 		a, b := n.apart(t)
 		var own, heard atomic.Bool
 		o := n.options()
-		o.OwnKeys, o.Heard = own.Load, heard.Load
+		o.Features, o.Leader = states.Gate(cluster.OwnKeys, own.Load), leaderContact{&heard}
 		recorder := ingest.New(o)
 		if _, err := recorder.Record(t.Context(), keyed("1", 1, a)); fault.From(err).Code() != "no_leader" {
 			t.Errorf("with a key: %v, want no_leader", err)
@@ -193,7 +199,7 @@ func TestKeysSurviveTheFormatLevel(t *testing.T) {
 	n := newNode(t, 8)
 	own := false
 	o := n.options()
-	o.OwnKeys = func() bool { return own }
+	o.Features = states.Gate(cluster.OwnKeys, func() bool { return own })
 	recorder := ingest.New(o)
 	timed := slices.DeleteFunc(observations(t, 6), func(o metric.Observation) bool { return !o.Timed() })
 	record := func(caller, key string, o metric.Observation) {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -56,7 +57,7 @@ func newPagedStore(tb testing.TB) *pagedStore {
 	replicas := hosting(ctrl, placement)
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
 	pool := query.NewResultMemory(poolBytes)
-	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool)
+	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool, cluster.LeadSteps.Level())
 	return s
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -57,16 +58,13 @@ type Service struct {
 	shards    outbound.ShardQuerier
 	pool      *ResultMemory
 	inFlight  chan struct{}
-
-	// OldNodes reports whether nodes of 03c388b may answer, which do not know aggregate.DetailLead and calendars; nil: none. Then
-	// steps that lead into a range are left out on all nodes, as that version does.
-	OldNodes func() bool
+	features  outbound.Features
 }
 
 // New returns a service over the shards of placement. shards reads them on whatever node they are. Answers take their
 // memory from pool.
-func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory) *Service {
-	return &Service{placement: placement, shards: shards, pool: pool, inFlight: make(chan struct{}, InFlightMax)}
+func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory, features outbound.Features) *Service {
+	return &Service{placement: placement, shards: shards, pool: pool, features: features, inFlight: make(chan struct{}, InFlightMax)}
 }
 
 // Aggregate implements inbound.Queries. In addition to the errors of outbound.ShardQuerier it returns
@@ -92,7 +90,9 @@ func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
 	query := req.Request
 	query.Query = query.Query.Within(memory)
-	if query.WithoutLead = s.OldNodes != nil && s.OldNodes(); query.WithoutLead {
+	// Nodes of release 03c388b know neither lead steps nor calendars, so all nodes omit the steps while one of them may run.
+	query.WithoutLead = !s.features.Enabled(cluster.LeadSteps)
+	if query.WithoutLead {
 		if _, _, _, is := query.Query.Window().Calendar(); is {
 			return aggregate.Result{}, errCalendar
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -26,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,6 +35,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // rig is a service that reads this node's replicas over mocks, of eight shards of which a metric uses
 // two.
 type rig struct {
+	upgraded *bool
 	*query.Service
 	local    *query.Local
 	replicas *outboundmock.MockReplication
@@ -65,10 +68,11 @@ func newRig(t *testing.T) rig {
 		store:    outboundmock.NewMockShardReader(ctrl),
 		shards:   placement.OfMetric(cpu(t)),
 		query:    q,
+		upgraded: new(true),
 	}
 	pool := query.NewResultMemory(poolBytes)
 	r.local = query.NewLocal(r.replicas, r.store, pool)
-	r.Service = query.New(placement, r.local, pool)
+	r.Service = query.New(placement, r.local, pool, states.Gate(cluster.LeadSteps, func() bool { return *r.upgraded }))
 	return r
 }
 
@@ -299,7 +303,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 
 // TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
 func TestTooLargeNextToOtherQueries(t *testing.T) {
-	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20))
+	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20), cluster.LeadSteps.Level())
 	var memory aggregate.Allowance
 	for range 2 {
 		account, release, err := service.Reserve(t.Context())
@@ -516,7 +520,7 @@ func TestDeadlineElsewhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes))
+		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes), cluster.LeadSteps.Level())
 		_, err = r.aggregate(t.Context(), none)
 		wantFault(t, err, kind, code)
 	}
@@ -558,7 +562,7 @@ func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
 func TestOldNodesAreNotAskedForLeads(t *testing.T) {
 	for _, old := range []bool{true, false} {
 		r := newRig(t)
-		r.OldNodes = func() bool { return old }
+		*r.upgraded = !old
 		want := aggregate.DetailSteps
 		if !old {
 			want |= aggregate.DetailLead

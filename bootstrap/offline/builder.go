@@ -121,7 +121,7 @@ func (b *nodeBuilder) storageOptions(directory, clusterID string) duckdb.Options
 	return duckdb.Options{
 		Directory: directory, Cluster: clusterID, Threads: b.settings.Threads, CacheBytesMax: -1,
 		MemtableBytesMax: b.settings.MemtableBytesMax, MemoryBytesMax: b.settings.MemoryBytesMax / 2,
-		Chunks: func() bool { return b.state.FormatLevel() >= meta.LevelChunks },
+		Features: b.state,
 	}
 }
 

@@ -3,18 +3,18 @@ package offline
 import (
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest form that its cluster has.
 func TestFilesHaveTheFormatOfTheirCluster(t *testing.T) {
 	b := &nodeBuilder{state: states.New(t, "a")}
-	for level := meta.LevelChunks - 1; level <= meta.LevelChunks; level++ {
+	for level := cluster.Chunks.Level() - 1; level <= cluster.Chunks.Level(); level++ {
 		if err := b.state.SetFormatLevel(level); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.storageOptions(t.TempDir(), "c").Chunks; got == nil || got() != (level >= meta.LevelChunks) {
+		if got := b.storageOptions(t.TempDir(), "c").Features; got == nil || got.Enabled(cluster.Chunks) != (level.Enabled(cluster.Chunks)) {
 			t.Errorf("at level %d the files are written in the other form", level)
 		}
 	}

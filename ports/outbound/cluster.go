@@ -91,3 +91,15 @@ type Recruiter interface {
 	// only means that the node may not have received the reason.
 	Reject(ctx context.Context, address, reason string) error
 }
+
+// Features says which formats the cluster's format level allows.
+type Features interface {
+	// Enabled reports, at once, whether every node can read the feature. It may lag behind an upgrade.
+	Enabled(f cluster.Feature) bool
+}
+
+// LeaderContact says whether this node's view of the cluster is up to date.
+type LeaderContact interface {
+	// HasLeader reports, at once, whether the leader of the meta group has replied to this node lately.
+	HasLeader() bool
+}

@@ -15,6 +15,7 @@ import (
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -54,7 +55,7 @@ func openStore(tb testing.TB) *store {
 func openCaching(tb testing.TB, cacheBytes int64) *store {
 	tb.Helper()
 	files, err := duckdb.New(duckdb.Options{
-		Directory: tb.TempDir(), Cluster: "c", Chunks: func() bool { return true }, CacheBytesMax: cacheBytes,
+		Directory: tb.TempDir(), Cluster: "c", Features: cluster.Chunks.Level(), CacheBytesMax: cacheBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)

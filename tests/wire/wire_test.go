@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -124,7 +125,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 			}
 		}
 		return "", false
-	}, func(cluster.NodeID) {}, func() bool { return true })
+	}, func(cluster.NodeID) {}, states.Gate(cluster.Claims, func() bool { return true }))
 	log := zerolog.New(zerolog.NewTestWriter(t))
 	h.transport, err = stream.New(stream.Config{
 		Locate: func(_, replica uint64) (cluster.NodeID, bool) {

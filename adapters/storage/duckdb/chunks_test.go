@@ -9,10 +9,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestLongSeriesInBothForms has series of many packs, whose equal times reach from one into the next, in a file that has runs of
@@ -21,7 +23,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 2))
 	round := 0
-	p := newPairOf(t, duckdb.Options{Chunks: func() bool { return round > 8 }})
+	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, func() bool { return round > 8 })})
 	for round = range 28 {
 		c := randomColumns(r, 1+r.IntN(6000))
 		if r.IntN(3) == 0 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/contract"
 )
@@ -25,19 +26,14 @@ func newNode(tb testing.TB, options duckdb.Options) *node {
 	n := &node{root: tb.TempDir(), options: options}
 	n.options.Directory = filepath.Join(n.root, "0")
 	n.options.Cluster = "test"
-	if options.Chunks == nil {
-		n.options.Chunks = yes
+	if options.Features == nil {
+		n.options.Features = cluster.Chunks.Level()
 	}
 	if err := os.Mkdir(n.options.Directory, 0o700); err != nil {
 		tb.Fatal(err)
 	}
 	return n
 }
-
-func yes() bool { return true }
-
-// no is for Options.Chunks of a cluster with members that only read shardfile.FormatPlain.
-func no() bool { return false }
 
 func (n *node) Start() (outbound.Storage, error) {
 	store, err := duckdb.New(n.options)
@@ -59,7 +55,7 @@ func (n *node) Crash() error {
 // files of the format that the last release writes.
 func TestContract(t *testing.T) {
 	for name, options := range map[string]duckdb.Options{
-		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1}, "plain": {CacheBytesMax: -1, Chunks: no},
+		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1}, "plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && options.CacheBytesMax != 0 {

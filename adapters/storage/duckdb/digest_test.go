@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -27,7 +28,7 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Chunks: yes})
+	return newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level()})
 }
 
 func newPairOf(t *testing.T, o duckdb.Options) *pair {

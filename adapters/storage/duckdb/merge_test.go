@@ -13,9 +13,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // mergeFully merges until there is nothing left to do, and returns the number of steps.
@@ -51,7 +53,9 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 func TestMergeKeepsContent(t *testing.T) {
 	t.Run("inside", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("anew", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
-	t.Run("plain", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{Chunks: no}.WithRewriteFrom(1)) })
+	t.Run("plain", func(t *testing.T) {
+		mergeKeepsContent(t, duckdb.Options{Features: cluster.Chunks.Level() - 1}.WithRewriteFrom(1))
+	})
 }
 
 func mergeKeepsContent(t *testing.T, o duckdb.Options) {
@@ -59,8 +63,8 @@ func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 1))
 	round := 0
-	if o.Chunks == nil { // The cluster is upgraded after some flushes.
-		o.Chunks = func() bool { return round > 15 }
+	if o.Features == nil { // The cluster is upgraded after some flushes.
+		o.Features = states.Gate(cluster.Chunks, func() bool { return round > 15 })
 	}
 	p := newPairOf(t, o)
 	for round = range 60 {

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -21,7 +22,7 @@ import (
 // newUncachedPair returns a pair whose files have packs, and are read for every query.
 func newUncachedPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Chunks: func() bool { return true }, CacheBytesMax: -1})
+	return newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level(), CacheBytesMax: -1})
 }
 
 // pushdownOf returns the bits of a function of each series of m0 at each step, by series.

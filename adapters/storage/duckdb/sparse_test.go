@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -15,7 +16,7 @@ import (
 // hours: it reads hours once, and then nothing. A merge that gives the others hours leaves that so, and shows all theirs.
 func TestSparseSamplesOfOthers(t *testing.T) {
 	var read []string
-	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Chunks: yes}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
+	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Features: cluster.Chunks.Level()}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
 		for _, table := range []string{"packs", "hours"} {
 			if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, "."+table) {
 				read = append(read, table)

@@ -33,6 +33,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -83,9 +84,8 @@ type Options struct {
 	// OnlyCopy says that no other node has these shards. Then a file is opened however often the process has ended during that:
 	// it may be whole, and the process have been killed for want of memory.
 	OnlyCopy bool
-	// Chunks reports whether every member of the cluster reads shardfile.FormatChunks. Then flushes and merges bring files to it.
-	// nil: no.
-	Chunks func() bool
+	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to shardfile.FormatChunks. nil: none.
+	Features outbound.Features
 	// Shrunk is called when DuckDB has freed much memory, which its allocator keeps. nil means no call.
 	Shrunk func()
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard refuses everything but
@@ -113,8 +113,8 @@ func (o Options) withDefaults() Options {
 		o.CacheBytesMax = CacheBytesMaxDefault
 	}
 	o.CacheBytesMax = max(0, o.CacheBytesMax)
-	if o.Chunks == nil {
-		o.Chunks = func() bool { return false }
+	if o.Features == nil {
+		o.Features = cluster.Chunks.Level() - 1
 	}
 	if o.Shrunk == nil {
 		o.Shrunk = func() {}
@@ -130,7 +130,7 @@ func (o Options) withDefaults() Options {
 
 // format returns the format that files may have by now.
 func (o Options) format() shardfile.Format {
-	if o.Chunks() {
+	if o.Features.Enabled(cluster.Chunks) {
 		return shardfile.FormatChunks
 	}
 	return shardfile.FormatPlain

@@ -10,6 +10,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestUpgradeWhileAsked brings a file to the format of a new format level while questions run: all of them are answered as
@@ -22,7 +24,7 @@ func TestUpgradeWhileAsked(t *testing.T) {
 func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	var upgraded atomic.Bool
-	o.Chunks = upgraded.Load
+	o.Features = states.Gate(cluster.Chunks, upgraded.Load)
 	n := newNode(t, o)
 	s := start(t, n)
 	open(t, s, 0)
@@ -87,7 +89,7 @@ func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 // merges. Copies of it in either format have the same digest.
 func TestOldRunsArePackedByMerges(t *testing.T) {
 	var upgraded atomic.Bool
-	p := newPairOf(t, duckdb.Options{Chunks: upgraded.Load})
+	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, upgraded.Load)})
 	flush := func(from int64) {
 		c := columns(3, 400, 1)
 		for i := range c.Values {
@@ -102,7 +104,7 @@ func TestOldRunsArePackedByMerges(t *testing.T) {
 	flush(0)
 	flush(hour)
 	var others []*duckdb.Store
-	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Chunks: no}, goldenFormat: {Chunks: yes}} {
+	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Features: cluster.Chunks.Level() - 1}, goldenFormat: {Features: cluster.Chunks.Level()}} {
 		s := start(t, newNode(t, o))
 		open(t, s, 0)
 		manifest, _, err := move(t.Context(), p.duck, s, 0)

@@ -35,7 +35,7 @@ func (d *Documents) Fence(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if state.FormatLevel() < meta.LevelDocuments {
+	if !state.Enabled(cluster.Documents) {
 		return nil // there are none
 	}
 	return d.change(ctx, meta.Command{FormatLevel: state.FormatLevel()})
@@ -121,7 +121,7 @@ func (d *Documents) Delete(ctx context.Context, kind, name string, revision uint
 // check returns an error while the cluster can't keep documents: a leader of an earlier release would take the command for an empty one.
 func (d *Documents) check() error {
 	state, err := d.service.state()
-	if err == nil && state.FormatLevel() < meta.LevelDocuments {
+	if err == nil && !state.Enabled(cluster.Documents) {
 		return meta.ErrNoDocumentsYet
 	}
 	return err

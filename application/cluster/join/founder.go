@@ -122,7 +122,7 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 // all of them do.
 func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Settings) (*cluster.State, error) {
 	level := cluster.LevelOfAll(meta.FormatLevel(), others)
-	if level < meta.LevelEvenShards {
+	if !level.Enabled(cluster.EvenShards) {
 		var err error
 		if plan.Shards, err = plan.Shards.In(1); err != nil {
 			return nil, err

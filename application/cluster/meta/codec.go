@@ -31,7 +31,7 @@ type stateRecord struct {
 	Retention         *retentionRecord    `json:"retention,omitempty"`
 	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"` // missing: 1
 	Keys              *keysRecord         `json:"keys,omitempty"`         // missing: never changed
-	Documents         []documentRecord    `json:"documents,omitempty"`    // from LevelDocuments on
+	Documents         []documentRecord    `json:"documents,omitempty"`    // with cluster.Documents
 }
 
 // documentRecord is a document in the state, or in the command that stores it.

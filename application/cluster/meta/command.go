@@ -138,7 +138,7 @@ func (c Command) apply(s *cluster.State) error {
 		return s.BeginKeyChange(c.NextKey)
 	case c.KeyChanged > 0:
 		return s.EndKeyChange(c.KeyChanged)
-	case (c.Document != nil || c.NoDocument != nil) && s.FormatLevel() < LevelDocuments:
+	case (c.Document != nil || c.NoDocument != nil) && !s.Enabled(cluster.Documents):
 		return ErrNoDocumentsYet
 	case c.Document != nil:
 		return s.PutDocument(*c.Document)

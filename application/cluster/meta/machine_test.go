@@ -93,7 +93,7 @@ func TestDocumentsWaitForTheUpgrade(t *testing.T) {
 	var entry inbound.Entry
 	for _, c := range []meta.Command{
 		{Document: &cluster.Document{Kind: "note", Name: "a"}},
-		{FormatLevel: meta.LevelDocuments},
+		{FormatLevel: cluster.Documents.Level()},
 		{Document: &cluster.Document{Kind: "note", Name: "a", Content: []byte("x")}},
 	} {
 		data, err := meta.EncodeCommand(c)

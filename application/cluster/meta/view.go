@@ -56,6 +56,12 @@ func (v *View) Retention() metric.RetentionPolicy {
 	return metric.RetentionPolicy{}
 }
 
+// Enabled implements outbound.Features. Without a state no feature is enabled.
+func (v *View) Enabled(f cluster.Feature) bool {
+	s := v.State()
+	return s != nil && s.Enabled(f)
+}
+
 // Epoch returns the epoch of the newest state, or 0 if there is none yet.
 func (v *View) Epoch() uint64 {
 	if s := v.State(); s != nil {

@@ -3,7 +3,7 @@ package intake
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -12,7 +12,7 @@ import (
 
 // allowsExtended reports whether all nodes can read extended series (see metric.Series.IsExtended).
 func (f *Filter) allowsExtended() bool {
-	return f.config.View == nil || f.config.View.State().FormatLevel() >= meta.LevelExtendedSeries
+	return f.config.View == nil || f.config.View.Enabled(cluster.ExtendedSeries)
 }
 
 // extended is the Check for extended series. Its error is Invalid, as on older nodes, so that agents do not retry.

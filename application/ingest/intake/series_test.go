@@ -58,7 +58,7 @@ func TestSeriesChecks(t *testing.T) {
 			t.Errorf("level %d: the deletion of a long name: %v", level, err)
 		}
 	}
-	f(meta.LevelExtendedSeries-1, nil, "plain", metric.JournalName)
-	f(meta.LevelExtendedSeries, nil, keys...)
-	f(meta.LevelExtendedSeries, []intake.Check{intake.ClusterState}, keys[:3]...)
+	f(cluster.ExtendedSeries.Level()-1, nil, "plain", metric.JournalName)
+	f(cluster.ExtendedSeries.Level(), nil, keys...)
+	f(cluster.ExtendedSeries.Level(), []intake.Check{intake.ClusterState}, keys[:3]...)
 }
