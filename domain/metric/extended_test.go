@@ -45,7 +45,7 @@ func TestIsExtended(t *testing.T) {
 
 func TestClusterStateIsNotWritable(t *testing.T) {
 	for text, want := range map[string]bool{
-		"__rules__": true, "__alerts__": true, "__notices__": true, "__scrapes__": true,
+		"__rules__": true, "__alerts__": true, "__notices__": true, "__notifications__": true, "__scrapes__": true,
 		"ALERTS": false, metric.ExemplarsName: false, "__mine__": false,
 	} {
 		name, err := metric.New(text)

@@ -10,6 +10,8 @@ const (
 	AlertStateName = "__alerts__"
 	// NotificationLedgerName has the progress of each alert's notifications.
 	NotificationLedgerName = "__notices__"
+	// NotificationStoreName has the other state of notifiers, such as the contents of queued notifications.
+	NotificationStoreName = "__notifications__"
 	// ScrapeLogName has a sample for each scrape that the cluster has performed itself.
 	ScrapeLogName = "__scrapes__"
 )
@@ -17,7 +19,7 @@ const (
 // IsClusterState reports whether the metric holds monitoring state of the cluster.
 func (n Metric) IsClusterState() bool {
 	switch n.text {
-	case JournalName, AlertStateName, NotificationLedgerName, ScrapeLogName:
+	case JournalName, AlertStateName, NotificationLedgerName, NotificationStoreName, ScrapeLogName:
 		return true
 	default:
 		return false

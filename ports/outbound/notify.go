@@ -4,25 +4,94 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Alertmanagers are the servers that group alerts and pass them on.
+// Alertmanagers are the external servers that group and route alerts.
 type Alertmanagers interface {
-	// Send queues notices for each of them, and returns at once. Where a queue is full, the oldest ones are dropped: as long as
-	// an alert lasts, its notice is repeated.
+	// Send queues notifications for each of them, and returns at once. A full queue drops its oldest ones: they are
+	// resent for as long as their alerts fire.
 	Send(notifications []notification.Notification)
-	// Try sends a notice to each of them now, and returns what they answered.
+	// Try sends a notification to each of them now, and returns their responses.
 	Try(ctx context.Context, n notification.Notification) []notification.Response
 	// Count returns, at once, how many there are.
 	Count() int
-	// Failing returns, at once, those of them that did not take what was sent last. If some are configured and none
-	// is found, it returns one item that says so.
+	// Failing returns, at once, those whose last request failed. If some are configured and none is discovered, it
+	// returns one item that says so.
 	Failing() []notification.Response
 }
 
-// Webhook is the address that gets a request for each change of an alert.
+// Webhook is the URL that receives a request for each state change of an alert.
 type Webhook interface {
-	// Post returns nil once the receiver has taken the notice. Errors of the kinds Unavailable, Timeout and Exhausted pass; after
-	// others it will never take this one. No error has the address.
+	// Post returns nil once the receiver has accepted the notification, or if its template renders nothing. After an
+	// error that is not transient (see fault.IsTransient), the receiver will reject the same request again. A rate limit
+	// is Exhausted, and any error may carry a RetryAfter. No error contains the URL.
 	Post(ctx context.Context, n notification.Notification) error
+}
+
+// HeartbeatReceiver is the external service that raises an alarm when requests stop.
+type HeartbeatReceiver interface {
+	// Ping sends one request. Its errors are those of Webhook.Post.
+	Ping(ctx context.Context) error
+}
+
+// AlertDecorator adds what receivers see of an alert besides the output of its rule. Its methods return at once.
+type AlertDecorator interface {
+	// Labels returns the labels after external_labels and alert_relabel_configs, or false if those drop the alert.
+	Labels(labels map[string]string) (map[string]string, bool)
+	// GeneratorURL returns the URL of a page that graphs an expression.
+	GeneratorURL(expression string) string
+}
+
+// Silencer knows the silences of the cluster.
+type Silencer interface {
+	// Mute reports, at once, whether an active silence matches the labels.
+	Mute(labels map[string]string) bool
+}
+
+// LedgerKey identifies an alert in the NotificationLedger.
+type LedgerKey struct {
+	Group rule.Key
+	Alert string // see notification.AlertID
+}
+
+// LedgerEntry is the stored progress of an alert's webhook notifications.
+type LedgerEntry struct {
+	LedgerKey
+	notification.Progress
+	// Version is the time of the write, and grows with each write of the key. It is 0 if nothing is stored.
+	Version metric.Timestamp
+}
+
+// NotificationLedger stores, replicated, how far the webhook notifications of each alert have come. Entries are subject
+// to retention, so their writers renew those that are still needed every 30 minutes.
+type NotificationLedger interface {
+	// Read returns the entries that match the non-empty fields of key. It is linearizable.
+	Read(ctx context.Context, key LedgerKey) ([]LedgerEntry, error)
+	// Write stores entries, each of which has the newest Version that the caller knows, and sets their new Versions.
+	// After an error any of them may be stored.
+	Write(ctx context.Context, entries []LedgerEntry) error
+	// DeleteBefore deletes the samples of one of the metrics that hold alerting state, up to a time.
+	DeleteBefore(ctx context.Context, metricName string, before metric.Timestamp) error
+}
+
+// NotificationRecord is a value in the NotificationStore.
+type NotificationRecord struct {
+	Key   string // unique in its kind
+	Value []byte // empty: the record is deleted
+	// Version is the time of the write, and grows with each write of the key. It is 0 if none is known.
+	Version metric.Timestamp
+}
+
+// NotificationStore is a replicated key-value store for the state of notifiers. Each record is atomic, and the last
+// write wins. A record expires 7 days after its last write, or by retention, so its writer renews it every 30 minutes
+// while it is needed.
+type NotificationStore interface {
+	// Load returns the records of a kind that have the keys, or all of the kind if there are no keys. It is linearizable.
+	Load(ctx context.Context, kind string, keys ...string) ([]NotificationRecord, error)
+	// Save stores records, each of which has the newest Version that the caller knows, and sets their new Versions.
+	// After an error any of them may be stored. It skips a record of more than 256 KiB after compression, and returns
+	// TooLarge (record_too_large) once the others are stored.
+	Save(ctx context.Context, kind string, records []NotificationRecord) error
 }
