@@ -33,15 +33,15 @@ type member struct {
 	holdAppends  bool
 	done         map[Ticket]ProposalDone
 	reads        map[Ticket]ReadReady
-	readAt       map[Ticket]int // commands applied when the read was answered
+	readAt       map[Ticket]int // commands applied when the read completed
 	memberships  [][]byte
 	installed    int
-	damaged      bool // its log was cut, so it may retire
+	damaged      bool // its log lost its tail, so it may retire
 	retired      bool
-	apart        bool
+	diverged     bool
 }
 
-type trio struct {
+type testCluster struct {
 	t       *testing.T
 	limits  Limits
 	members map[uint64]*member
@@ -49,7 +49,7 @@ type trio struct {
 	now     time.Duration
 	drop    func(m *raftpb.Message) bool
 
-	forgetful bool // a majority lost committed entries
+	quorumLostEntries bool // the quorum lost committed entries
 
 	snapshots map[string]snapshotOfMember
 }
@@ -59,9 +59,9 @@ type snapshotOfMember struct {
 	applied []string
 }
 
-func newCluster(t *testing.T, limits Limits, ids ...uint64) *trio {
+func newCluster(t *testing.T, limits Limits, ids ...uint64) *testCluster {
 	t.Helper()
-	c := &trio{t: t, limits: limits, members: map[uint64]*member{}, now: time.Second, snapshots: map[string]snapshotOfMember{}}
+	c := &testCluster{t: t, limits: limits, members: map[uint64]*member{}, now: time.Second, snapshots: map[string]snapshotOfMember{}}
 	founding, err := Membership(ids...)
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func newCluster(t *testing.T, limits Limits, ids ...uint64) *trio {
 	return c
 }
 
-func (c *trio) add(create LogWrite, id uint64) *member {
+func (c *testCluster) add(create LogWrite, id uint64) *member {
 	c.t.Helper()
 	m := &member{id: id, log: newMemLog()}
 	if err := m.log.Write([]LogWrite{create}); err != nil {
@@ -84,7 +84,7 @@ func (c *trio) add(create LogWrite, id uint64) *member {
 }
 
 // start builds the core from log and durable state, as after a restart.
-func (c *trio) start(m *member) {
+func (c *testCluster) start(m *member) {
 	c.t.Helper()
 	m.state, m.applied = m.durable, slices.Clone(m.durableState)
 	m.done, m.reads, m.readAt = map[Ticket]ProposalDone{}, map[Ticket]ReadReady{}, map[Ticket]int{}
@@ -108,7 +108,7 @@ func (c *trio) start(m *member) {
 }
 
 // step passes events to a member and carries out its effects, until there are none.
-func (c *trio) step(m *member, events ...Event) {
+func (c *testCluster) step(m *member, events ...Event) {
 	c.t.Helper()
 	for {
 		var out Effects
@@ -122,11 +122,11 @@ func (c *trio) step(m *member, events ...Event) {
 	}
 }
 
-func (c *trio) do(m *member, out *Effects) (events []Event) {
+func (c *testCluster) do(m *member, out *Effects) (events []Event) {
 	c.t.Helper()
 	for _, r := range out.Reads {
 		if _, twice := m.reads[r.Ticket]; twice {
-			c.t.Fatalf("read %d answered twice", r.Ticket)
+			c.t.Fatalf("read %d completed twice", r.Ticket)
 		}
 		m.reads[r.Ticket], m.readAt[r.Ticket] = r, len(m.applied)
 	}
@@ -145,7 +145,7 @@ func (c *trio) do(m *member, out *Effects) (events []Event) {
 	}
 	for _, d := range out.Done {
 		if _, twice := m.done[d.Ticket]; twice {
-			c.t.Fatalf("ticket %d answered twice", d.Ticket)
+			c.t.Fatalf("ticket %d completed twice", d.Ticket)
 		}
 		m.done[d.Ticket] = d
 	}
@@ -156,10 +156,10 @@ func (c *trio) do(m *member, out *Effects) (events []Event) {
 		m.retired, m.down = true, true
 	}
 	if out.Apart {
-		if !c.forgetful {
-			c.t.Fatalf("member %d is set apart, but no majority lost anything", m.id)
+		if !c.quorumLostEntries {
+			c.t.Fatalf("member %d diverged, but the quorum lost nothing", m.id)
 		}
-		m.apart, m.down = true, true
+		m.diverged, m.down = true, true
 	}
 	if out.WantSnapshot {
 		m.checkpoint()
@@ -185,7 +185,7 @@ func (c *trio) do(m *member, out *Effects) (events []Event) {
 	return events
 }
 
-func (c *trio) write(m *member, a *Append) Event {
+func (c *testCluster) write(m *member, a *Append) Event {
 	c.t.Helper()
 	if !a.Write.IsEmpty() {
 		if err := m.log.Write([]LogWrite{a.Write}); err != nil {
@@ -196,7 +196,7 @@ func (c *trio) write(m *member, a *Append) Event {
 }
 
 // release completes the delayed appends.
-func (c *trio) release(m *member) {
+func (c *testCluster) release(m *member) {
 	c.t.Helper()
 	for m.holdAppends = true; len(m.heldAppends) > 0; {
 		a := m.heldAppends[0]
@@ -228,7 +228,7 @@ func (m *member) apply(t *testing.T, entries []inbound.Entry) (outcomes [][]byte
 	return outcomes
 }
 
-// checkpoint makes a member's present state durable.
+// checkpoint makes a member's current state durable.
 func (m *member) checkpoint() {
 	m.durable, m.durableState = m.state, slices.Clone(m.applied)
 	if m.durable.Membership == nil {
@@ -237,12 +237,12 @@ func (m *member) checkpoint() {
 }
 
 // flush is a checkpoint that is reported to the core.
-func (c *trio) flush(m *member) {
+func (c *testCluster) flush(m *member) {
 	m.checkpoint()
 	c.step(m, Durable{Index: m.durable.Index})
 }
 
-func (c *trio) send(m *member, msg *raftpb.Message) {
+func (c *testCluster) send(m *member, msg *raftpb.Message) {
 	c.t.Helper()
 	if m.cut || (c.drop != nil && c.drop(msg)) {
 		return
@@ -255,7 +255,7 @@ func (c *trio) send(m *member, msg *raftpb.Message) {
 }
 
 // settle delivers messages until none is in flight.
-func (c *trio) settle() {
+func (c *testCluster) settle() {
 	c.t.Helper()
 	for n := 0; len(c.wire) > 0; n++ {
 		if n > 100_000 {
@@ -265,8 +265,8 @@ func (c *trio) settle() {
 	}
 }
 
-// deliverOne delivers the message that waits longest.
-func (c *trio) deliverOne() {
+// deliverOne delivers the oldest message in flight.
+func (c *testCluster) deliverOne() {
 	c.t.Helper()
 	msg := &raftpb.Message{}
 	if err := proto.Unmarshal(c.wire[0], msg); err != nil {
@@ -278,8 +278,8 @@ func (c *trio) deliverOne() {
 	}
 }
 
-// pass lets n tick intervals pass, delivering messages after each.
-func (c *trio) pass(n int) {
+// pass advances time by n ticks, delivering messages after each.
+func (c *testCluster) pass(n int) {
 	c.t.Helper()
 	for range n {
 		c.now += TickInterval
@@ -292,8 +292,8 @@ func (c *trio) pass(n int) {
 	}
 }
 
-// leader passes time until exactly one connected member is a settled leader that all others follow.
-func (c *trio) leader() *member {
+// leader advances time until exactly one connected member is a settled leader that all others follow.
+func (c *testCluster) leader() *member {
 	c.t.Helper()
 	for range 200 {
 		for _, id := range slices.Sorted(maps.Keys(c.members)) {
@@ -308,7 +308,7 @@ func (c *trio) leader() *member {
 	return nil
 }
 
-func (c *trio) followed(leader *member) bool {
+func (c *testCluster) followed(leader *member) bool {
 	for _, m := range c.members {
 		if !m.down && !m.cut && m.core.Status().Leader != leader.id {
 			return false
@@ -317,7 +317,7 @@ func (c *trio) followed(leader *member) bool {
 	return true
 }
 
-func (c *trio) others(m *member) []*member {
+func (c *testCluster) others(m *member) []*member {
 	var list []*member
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if id != m.id {
@@ -327,18 +327,18 @@ func (c *trio) others(m *member) []*member {
 	return list
 }
 
-func (c *trio) wantApplied(m *member, want ...string) {
+func (c *testCluster) wantApplied(m *member, want ...string) {
 	c.t.Helper()
 	if !slices.Equal(m.applied, want) {
 		c.t.Fatalf("member %d applied %q, want %q", m.id, m.applied, want)
 	}
 }
 
-func (c *trio) wantDone(m *member, ticket Ticket, want error, outcome string) {
+func (c *testCluster) wantDone(m *member, ticket Ticket, want error, outcome string) {
 	c.t.Helper()
 	d, ok := m.done[ticket]
 	if !ok {
-		c.t.Fatalf("ticket %d is not answered", ticket)
+		c.t.Fatalf("ticket %d has no result", ticket)
 	}
 	if !errors.Is(d.Err, want) || !bytes.Equal(d.Outcome, []byte(outcome)) {
 		c.t.Fatalf("ticket %d: %q, %v; want %q, %v", ticket, d.Outcome, d.Err, outcome, want)

@@ -17,15 +17,15 @@ import (
 
 // Transport sends messages to the nodes that have the replicas they are addressed to.
 type Transport interface {
-	// Send returns at once. It owns the message from then on, and drops it when its queues are full. Pass each message
-	// that arrives to Node.Receive. The message may wait so long for others to go with.
+	// Send does not block. It takes ownership of the message and drops it when its queues are full. It may delay the
+	// message by up to wait, to batch it with others. Pass each incoming message to Node.Receive.
 	Send(id GroupID, m *raftpb.Message, wait time.Duration)
-	// PlaceOf returns the name of the node that has a replica, at once.
+	// NodeOf returns the name of the node that hosts a replica. It does not block.
 	PlaceOf(id GroupID, replica uint64) string
 }
 
-// SnapshotStore copies snapshots between replicas. Calls of one method for one Raft group are serial. An error of Make
-// or Fetch is logged, and the call repeated when raft asks again; an error of Install ends the node.
+// SnapshotStore copies snapshots between replicas. Calls of one method for one Raft group are serial. An error from
+// Make or Fetch is logged, and the call is retried when raft repeats its request; an error from Install stops the node.
 type SnapshotStore interface {
 	// Make returns a snapshot of the Raft group's state at its newest applied index or close to it.
 	Make(ctx context.Context, id GroupID) (Snapshot, error)
@@ -35,18 +35,18 @@ type SnapshotStore interface {
 	Install(ctx context.Context, id GroupID, s Snapshot) (outbound.AppliedState, error)
 }
 
-// ShardConfig is one replica to run here.
+// ShardConfig configures a shard replica on this node.
 type ShardConfig struct {
 	Shard     shard.ID
 	ReplicaID uint64
-	// Founders are the replica ids that a new Raft group starts with, the same on each of them; none for a replica
-	// that joins an existing one. It is ignored once the replica exists.
+	// Founders are the replica ids that a new Raft group starts with, the same on each of them. It is empty for a
+	// replica that joins an existing group, and ignored once the replica exists.
 	Founders []uint64
 	// Applied is the durable state that storage opened with.
 	Applied outbound.AppliedState
 }
 
-// MetaConfig is the meta group's replica to run here; see ShardConfig.
+// MetaConfig configures this node's replica of the meta group; see ShardConfig.
 type MetaConfig struct {
 	ReplicaID uint64
 	Founders  []uint64
@@ -54,14 +54,14 @@ type MetaConfig struct {
 	Applier   inbound.MetaApplier
 }
 
-// Config is what a Node needs. Log, Applier, Clock, Timer and Entropy must be set.
+// Config configures a Node. Log, Applier, Clock, Timer and Entropy must be set.
 type Config struct {
 	Log     Log
 	Applier inbound.Applier
 	Clock   outbound.Clock
 	Timer   outbound.Timer
 	Entropy outbound.Entropy
-	// Shards are the replicas at the start; Add and Remove change them.
+	// Shards are the initial replicas; Add and Remove change them.
 	Shards []ShardConfig
 	// Meta is nil on a node without a replica of the meta group.
 	Meta *MetaConfig
@@ -69,32 +69,33 @@ type Config struct {
 	Transport Transport
 	// Snapshots is nil on a node without peers.
 	Snapshots SnapshotStore
-	// LogLost is called when the log of a replica has lost entries that the replica had acknowledged. The replica has
-	// stopped, also for later starts; another one must take its place, under a new id. It returns at once, and calls no method of the
-	// Node. Nil means that nobody wants to know.
+	// LogLost is called when a replica's log has lost entries that the replica had acknowledged. The replica has
+	// stopped for good and must be replaced under a new id. The callback must not block or call methods of the Node. It
+	// may be nil.
 	LogLost func(id GroupID)
-	// Apart is called, under the same rules, when a replica has committed entries that a majority has lost. It has stopped.
-	Apart func(id GroupID)
-	// Shortened is called, under the same rules, when a replica starts that is the only voter and whose log had lost its end.
-	// It runs with what it has.
-	Shortened func(id GroupID)
+	// Diverged is called, under the same rules, when a replica has committed entries that the quorum has lost. The
+	// replica has stopped.
+	Diverged func(id GroupID)
+	// TailLost is called, under the same rules, when a sole voter starts with a log that has lost its tail. The replica
+	// runs with the data that remains.
+	TailLost func(id GroupID)
 	// Observer may be nil.
 	Observer Observer
 	Logger   zerolog.Logger
 	Limits   Limits
-	// Workers is the number of goroutines that step Raft groups, and of those that apply entries; 0: one a processor,
-	// at least 2.
+	// Workers is the number of goroutines that step Raft groups, and also the number that apply entries. The default is
+	// one per CPU, and at least 2.
 	Workers int
-	// MailboxEventsMax bounds the events that wait for one Raft group. Beyond it messages are dropped, and proposals
-	// and reads refused; 0: 65,536.
+	// MailboxEventsMax bounds the events queued for one Raft group. Beyond it, messages are dropped and proposals and
+	// reads are rejected. The default is 65,536.
 	MailboxEventsMax int
-	// LogBatchBytesMax bounds the entries merged into one write of the log; 0: 16 MiB.
+	// LogBatchBytesMax bounds the entries batched into one log write. The default is 16 MiB.
 	LogBatchBytesMax int
-	// StopTimeout bounds the wait for proposals in flight when Run's context ends; 0: 5 s.
+	// StopTimeout bounds the wait for proposals in flight when Run's context ends. The default is 5 s.
 	StopTimeout time.Duration
 }
 
-func (c *Config) fill() error {
+func (c *Config) validate() error {
 	if c.Log == nil || c.Applier == nil || c.Clock == nil || c.Timer == nil || c.Entropy == nil {
 		return errors.New("check replication config: Log, Applier, Clock, Timer and Entropy are needed")
 	}
@@ -123,14 +124,14 @@ func (c *Config) fill() error {
 	if c.LogLost == nil {
 		c.LogLost = func(GroupID) {}
 	}
-	if c.Apart == nil {
-		c.Apart = func(GroupID) {}
+	if c.Diverged == nil {
+		c.Diverged = func(GroupID) {}
 	}
-	if c.Shortened == nil {
-		c.Shortened = func(GroupID) {}
+	if c.TailLost == nil {
+		c.TailLost = func(GroupID) {}
 	}
 	if c.Observer == nil {
-		c.Observer = silent{}
+		c.Observer = nopObserver{}
 	}
-	return c.Limits.fill()
+	return c.Limits.validate()
 }

@@ -23,7 +23,7 @@ func (r *Replica) Configuration() (cluster.Configuration, bool) {
 		return cluster.Configuration{}, false
 	}
 	c := cluster.Configuration{
-		Leader: cluster.ReplicaID(r.id), Joint: len(r.confState.GetVotersOutgoing()) > 0 || !r.membershipKnown(),
+		Leader: cluster.ReplicaID(r.id), Joint: len(r.confState.GetVotersOutgoing()) > 0 || !r.isMembershipKnown(),
 	}
 	// Raft visits the replicas in the order of their ids.
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
@@ -31,19 +31,19 @@ func (r *Replica) Configuration() (cluster.Configuration, bool) {
 			ID:       cluster.ReplicaID(id),
 			Learner:  kind == raft.ProgressTypeLearner,
 			CaughtUp: p.State == tracker.StateReplicate && p.Match+caughtUpLagMax >= r.commit,
-			Active:   r.active(id),
+			Active:   r.isActive(id),
 		})
 	})
 	return c, true
 }
 
-// active reports whether a message of the replica arrived within an election timeout.
-func (r *Replica) active(id uint64) bool {
-	heard, ever := r.heard[id]
+// isActive reports whether a message from the replica arrived within an election timeout.
+func (r *Replica) isActive(id uint64) bool {
+	heard, ever := r.lastContact[id]
 	return id == r.id || ever && r.now-heard <= electionTicks*TickInterval
 }
 
-// transfer processes TransferLeader. A transfer to the leader itself makes raft cancel the running one. Only a leader
+// transfer processes TransferLeader. A transfer to the leader itself makes raft cancel the pending one. Only a leader
 // may do that: a follower would forward it and become leader.
 func (r *Replica) transfer(to uint64) {
 	switch {
@@ -58,7 +58,7 @@ var _ outbound.GroupController = (*Node)(nil)
 
 // Configuration implements outbound.GroupController. Which members are active and caught up is as of the last tick.
 func (n *Node) Configuration(group cluster.RaftGroup) (cluster.Configuration, bool) {
-	g := n.of(group)
+	g := n.lookup(group)
 	if g == nil {
 		return cluster.Configuration{}, false
 	}
@@ -70,7 +70,7 @@ func (n *Node) Configuration(group cluster.RaftGroup) (cluster.Configuration, bo
 // Change implements outbound.GroupController. Its errors are those of Propose, and Conflict or Invalid when the step
 // does not fit the configuration.
 func (n *Node) Change(ctx context.Context, group cluster.RaftGroup, step cluster.Step) error {
-	g := n.of(group)
+	g := n.lookup(group)
 	if g == nil {
 		return outbound.ErrNotProposed
 	}
@@ -113,8 +113,8 @@ func changesOf(step cluster.Step) (changes []*raftpb.ConfChangeSingle) {
 
 var errNotTransferred = fault.New(fault.Unavailable, "leadership_kept", "the other replica did not become leader; try again")
 
-// transfer requests a transfer of leadership and waits until this replica does not lead any more. When ctx ends first
-// it cancels the transfer, because the message that starts the other replica's election may be lost.
+// transfer requests a leadership transfer and waits until this replica is no longer the leader. If ctx ends first it
+// cancels the transfer, because the message that starts the other replica's election may have been lost.
 func (g *group) transfer(ctx context.Context, to uint64) error {
 	g.mu.Lock()
 	leads, changed := g.mu.status.Leads, g.mu.leaderChanged
@@ -139,8 +139,8 @@ func (g *group) transfer(ctx context.Context, to uint64) error {
 	return nil
 }
 
-// of returns the replica of a Raft group here, nil when there is none.
-func (n *Node) of(group cluster.RaftGroup) *group {
+// lookup returns the local replica of a Raft group, or nil if there is none.
+func (n *Node) lookup(group cluster.RaftGroup) *group {
 	if group.Meta {
 		return n.group(MetaGroup)
 	}

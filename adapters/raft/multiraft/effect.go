@@ -9,30 +9,31 @@ import (
 // Effects are the outputs of Replica.Step, for its caller to carry out. The order matters within a field, not between
 // fields. The value may be reused after Reset; what it points to must not be.
 type Effects struct {
-	// Appends are writes for the log. Appended answers each, in order. Messages that must wait for a write come out of
-	// the Step that gets its Appended.
+	// Appends are log writes. Acknowledge each with Appended, in order. Messages that must wait for a write are emitted
+	// by the Step that receives its Appended.
 	Appends []*Append
-	// Applies are entries for the state machine. Applied answers each, in order.
+	// Applies are entries for the state machine. Acknowledge each with Applied, in order.
 	Applies []*Apply
-	// Send has messages to other replicas of the Raft group. They may be lost, repeated and reordered.
+	// Send holds messages to other replicas of the Raft group. They may be lost, duplicated and reordered.
 	Send []*raftpb.Message
-	// Done answers Propose and ChangeMembership.
+	// Done holds the results of Propose and ChangeMembership events.
 	Done []ProposalDone
-	// Reads answers Read.
+	// Reads holds the results of Read events.
 	Reads []ReadReady
-	// Fetch, when not nil, asks for a snapshot's data from another replica.
+	// Fetch, when not nil, requests a snapshot's data from another replica.
 	Fetch *FetchSnapshot
-	// Install, when not nil, replaces the state by a fetched snapshot, after all Applies emitted before. The log was
-	// reset to the snapshot already.
+	// Install, when not nil, replaces the state with a fetched snapshot, after all previously emitted Applies. The log
+	// has already been reset to the snapshot.
 	Install *InstallSnapshot
 	// WantSnapshot requests a snapshot from the state machine, because a follower needs one that is newer than the last
 	// SnapshotMade. The request is repeated until there is one.
 	WantSnapshot bool
-	// LogLost is true when the log has lost entries that this replica acknowledged. It is the replica's last effect, and
-	// requests that still wait get no answer. Remove the replica, and replace it under a new id.
+	// LogLost is true when the log has lost entries that this replica acknowledged. It is the replica's last effect,
+	// and pending requests get no result. Remove the replica and replace it under a new id.
 	LogLost bool
-	// Apart is true when this replica has committed entries that a majority has lost, so that the others go on without them.
-	// It is the replica's last effect, as LogLost is, but what it has should be kept: nobody else has it.
+	// Diverged is true when this replica has committed entries that the quorum has lost and continues without. Like
+	// LogLost it is the replica's last effect, but the replica's data should be kept: no other replica has those
+	// entries.
 	Apart bool
 	// MembershipChanged is true when the members of the Raft group changed.
 	MembershipChanged bool
@@ -52,7 +53,7 @@ func (e *Effects) Reset() {
 	}
 }
 
-// Append is a write to the log. An empty Write (IsEmpty) needs no I/O, but is answered in order as well.
+// Append is a write to the log. An empty Write (IsEmpty) needs no I/O, but must still be acknowledged in order.
 type Append struct {
 	Write     LogWrite
 	install   *InstallSnapshot  // when Write resets the log to a snapshot
@@ -66,7 +67,7 @@ type Apply struct {
 	changes   []appliedChange // membership changes among Entries
 }
 
-// ProposalDone answers a Propose or ChangeMembership.
+// ProposalDone is the result of a Propose or ChangeMembership.
 type ProposalDone struct {
 	Ticket  Ticket
 	Outcome []byte // of Propose, when Err is nil
@@ -75,7 +76,7 @@ type ProposalDone struct {
 	Err error
 }
 
-// ReadReady answers a Read. When Err is nil, the state here is at Index or later and may be read.
+// ReadReady is the result of a Read. When Err is nil, the local state is at Index or later and may be read.
 type ReadReady struct {
 	Ticket Ticket
 	Index  uint64
@@ -90,13 +91,13 @@ type Snapshot struct {
 	Manifest   []byte // opaque; what a SnapshotStore needs to fetch and check the data
 }
 
-// FetchSnapshot requests the data of the snapshot that a MsgSnap message describes. SnapshotFetched answers it, or
-// nothing when the fetch failed: the leader offers the snapshot again. Ignore further requests of the Raft group during
-// a fetch.
+// FetchSnapshot requests the data of the snapshot that a MsgSnap message describes. Acknowledge it with
+// SnapshotFetched. A failed fetch needs no event, because the leader offers the snapshot again. Ignore further requests
+// from the Raft group during a fetch.
 type FetchSnapshot struct{ Message *raftpb.Message }
 
-// InstallSnapshot replaces the state by a fetched snapshot. SnapshotInstalled answers it. It is emitted once the reset
-// of the log is durable. After a crash between the two the log starts after the applied index, and recovery reports
+// InstallSnapshot replaces the state with a fetched snapshot. Acknowledge it with SnapshotInstalled. It is emitted once
+// the log reset is durable. After a crash between the two, the log starts after the applied index, and recovery reports
 // that the replica needs the snapshot.
 type InstallSnapshot struct {
 	Snapshot  Snapshot

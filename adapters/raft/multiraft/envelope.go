@@ -18,7 +18,7 @@ import (
 // An entry without data is raft's own. It advances the index and has no commands.
 const envelopeVersion = 1
 
-// errEnvelope is the error of an entry that no leader wrote.
+// errEnvelope is returned for an entry that no leader could have written.
 var errEnvelope = fault.New(fault.Corrupt, "entry_unreadable", "a committed log entry cannot be read")
 
 // envelopeBytesMax bounds the size of the envelope for this many commands with this many bytes.

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
 // TestEnvelopeGolden pins the format of version 1: entries of old logs must stay readable.
 func TestEnvelopeGolden(t *testing.T) {
@@ -42,7 +42,7 @@ func TestEnvelopeGolden(t *testing.T) {
 	}
 }
 
-func TestEnvelopeRejectsWhatNobodyWrote(t *testing.T) {
+func TestEnvelopeRejectsMalformedData(t *testing.T) {
 	good := appendEnvelope(nil, 5, [][]byte{[]byte("ab"), []byte("c")})
 	f := func(name string, data []byte) {
 		t.Helper()

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Ticket identifies a request of the caller in the effect that answers it. The core does not interpret it. A caller
-// must not reuse a ticket before its answer.
+// Ticket matches a caller's request with the effect that carries its result. It is opaque to the core. A caller must
+// not reuse a ticket before it has received the result.
 type Ticket uint64
 
 // Event is an input of Replica.Step.
@@ -16,19 +16,19 @@ type Event interface{ event() }
 // Tick reports that Count tick intervals have passed.
 type Tick struct{ Count int }
 
-// Receive passes on a message that arrived from another replica of the Raft group. The core keeps it.
+// Receive delivers a message from another replica of the Raft group. The core retains the message.
 type Receive struct{ Message *raftpb.Message }
 
-// Propose requests the replication of a command. Exactly one ProposalDone answers it.
+// Propose requests the replication of a command. It results in exactly one ProposalDone.
 type Propose struct {
 	Ticket  Ticket
-	Command []byte // must not change before the answer
-	// Deadline is when a proposal that still waits is answered as certainly not proposed, on the clock of Step's now; 0
+	Command []byte // must not change until ProposalDone
+	// Deadline is when a proposal that is still queued fails as definitely not proposed, on the clock of Step's now; 0
 	// means never.
 	Deadline time.Duration
 }
 
-// Read requests a confirmation that a read that starts now may be served here. Exactly one ReadReady answers it.
+// Read requests confirmation that a read starting now may be served locally. It results in exactly one ReadReady.
 type Read struct {
 	Ticket   Ticket
 	Deadline time.Duration // on the clock of Step's now; 0 means never
@@ -49,13 +49,14 @@ type Applied struct {
 // Durable reports that the storage of the state machine has everything up to Index on disk.
 type Durable struct{ Index uint64 }
 
-// TransferLeader requests the transfer of leadership to another voter. The leader then refuses proposals until the
-// transfer is done, at most for an election timeout. It is best effort: Status reports the leader. To 0
-// cancels a transfer, so that it can be retried at once.
+// TransferLeader requests a leadership transfer to another voter. The leader rejects proposals until the transfer is
+// done, for at most an election timeout. It is best effort: Status reports the leader. A To of 0 cancels a transfer, so
+// that it can be retried immediately.
 type TransferLeader struct{ To uint64 }
 
-// ChangeMembership requests a change of the configuration by joint consensus (Raft thesis, section 4.3). The joint
-// configuration ends by itself. Exactly one ProposalDone answers it, when the first configuration entry is applied.
+// ChangeMembership requests a configuration change by joint consensus (Raft thesis, section 4.3). The joint
+// configuration is left automatically. It results in exactly one ProposalDone, when the first configuration entry is
+// applied.
 type ChangeMembership struct {
 	Ticket  Ticket
 	Changes []*raftpb.ConfChangeSingle
@@ -64,7 +65,7 @@ type ChangeMembership struct {
 // SnapshotMade reports that there is a snapshot that the core may offer to followers.
 type SnapshotMade struct{ Snapshot Snapshot }
 
-// SnapshotFetched reports that the data of a FetchSnapshot effect is complete and durable, next to the present state.
+// SnapshotFetched reports that the data of a FetchSnapshot effect is complete and durable, next to the current state.
 type SnapshotFetched struct{ Message *raftpb.Message }
 
 // SnapshotInstalled reports that an InstallSnapshot effect is done. The state machine is durably at the snapshot, with

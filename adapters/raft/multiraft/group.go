@@ -32,7 +32,7 @@ func (g GroupID) Shard() (shard.ID, bool) {
 	return shard.ID(g - 1), true
 }
 
-// String returns a name for people.
+// String returns a human-readable name.
 func (g GroupID) String() string {
 	if id, ok := g.Shard(); ok {
 		return "shard " + id.String()

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// groupSet is the set of Raft groups with a replica here. It is immutable: adding or removing one replaces it.
+// groupSet is the set of Raft groups with a local replica. It is immutable: adding or removing a group replaces it.
 type groupSet struct {
 	list []*group // ascending by id
 	byID map[GroupID]*group
@@ -27,10 +27,10 @@ func newGroupSet(list []*group) *groupSet {
 	return h
 }
 
-// group returns the replica of a Raft group here, nil when there is none.
+// group returns the local replica of a Raft group, or nil if there is none.
 func (n *Node) group(id GroupID) *group { return n.groups.Load().byID[id] }
 
-// replicaSpec is what a replica is started from.
+// replicaSpec holds the parameters for starting a replica.
 type replicaSpec struct {
 	group    GroupID
 	id       uint64
@@ -42,7 +42,7 @@ type replicaSpec struct {
 // applyFunc passes entries to a state machine.
 type applyFunc func(ctx context.Context, entries []inbound.Entry) ([][]byte, error)
 
-func (n *Node) ofShard(c ShardConfig) replicaSpec {
+func (n *Node) shardSpec(c ShardConfig) replicaSpec {
 	return replicaSpec{
 		group: GroupOf(c.Shard), id: c.ReplicaID, founders: c.Founders, applied: c.Applied,
 		apply: func(ctx context.Context, entries []inbound.Entry) ([][]byte, error) {
@@ -51,19 +51,19 @@ func (n *Node) ofShard(c ShardConfig) replicaSpec {
 	}
 }
 
-func ofMeta(c MetaConfig) replicaSpec {
+func metaSpec(c MetaConfig) replicaSpec {
 	return replicaSpec{group: MetaGroup, id: c.ReplicaID, founders: c.Founders, applied: c.Applied, apply: c.Applier.ApplyMeta}
 }
 
 // Add starts the replica of one more shard. Errors are those of New, and Conflict when the shard has a replica here.
-func (n *Node) Add(c ShardConfig) error { return n.start([]replicaSpec{n.ofShard(c)}) }
+func (n *Node) Add(c ShardConfig) error { return n.start([]replicaSpec{n.shardSpec(c)}) }
 
 // AddMeta starts the replica of the meta group. Errors are those of New, and Conflict when it runs already.
-func (n *Node) AddMeta(c MetaConfig) error { return n.start([]replicaSpec{ofMeta(c)}) }
+func (n *Node) AddMeta(c MetaConfig) error { return n.start([]replicaSpec{metaSpec(c)}) }
 
-// Remove stops the replica of a Raft group. When it returns, the node does not touch the log or the state machine of
-// the Raft group any more; what is stored stays. Callers that wait get ErrAmbiguous. The state machine itself must not
-// call it. Remove does nothing when there is no such replica.
+// Remove stops the replica of a Raft group. Once it returns, the node no longer touches the group's log or state
+// machine; stored data is kept. Waiting callers get ErrAmbiguous. The state machine itself must not call it. Remove
+// does nothing if there is no such replica.
 func (n *Node) Remove(id GroupID) {
 	n.changing.Lock()
 	defer n.changing.Unlock()
@@ -172,8 +172,8 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 	}
 	groups := make([]*group, len(replicas))
 	for i, r := range replicas {
-		if recoveries[i].Shortened {
-			n.cfg.Shortened(r.group)
+		if recoveries[i].TailLost {
+			n.cfg.TailLost(r.group)
 		}
 		core, err := NewReplica(ReplicaConfig{
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),

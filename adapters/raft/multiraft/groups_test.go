@@ -21,7 +21,7 @@ func (m metaList) ApplyMeta(ctx context.Context, entries []inbound.Entry) ([][]b
 	return m.Apply(ctx, 999, entries)
 }
 
-func TestReplicasComeAndGo(t *testing.T) {
+func TestAddAndRemoveReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(1)
 		rig.run(t, cfg)
@@ -47,7 +47,7 @@ func TestReplicasComeAndGo(t *testing.T) {
 		if got := len(rig.node.Shards()); got != 1 {
 			t.Fatalf("%d shards, want 1", got)
 		}
-		more.Applied = rig.applier.state[5] // what it had is stored, so it can come back
+		more.Applied = rig.applier.state[5] // its state is stored, so it can be added again
 		if err := rig.node.Add(more); err != nil {
 			t.Fatal(err)
 		}
@@ -62,24 +62,24 @@ func TestReplicasComeAndGo(t *testing.T) {
 	})
 }
 
-func TestRemoveWaitsAndAnswersAmbiguous(t *testing.T) {
+func TestRemoveWaitsAndReturnsAmbiguous(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(2)
 		rig.run(t, cfg)
 		rig.serving(t)
 		gate := make(chan struct{})
 		rig.log.gate = gate
-		answered, removed := make(chan error, 1), make(chan struct{})
+		completed, removed := make(chan error, 1), make(chan struct{})
 		go func() {
 			_, err := rig.node.Propose(t.Context(), 1, []byte("x"))
-			answered <- err
+			completed <- err
 		}()
 		synctest.Wait() // the write has started
 		go func() {
 			rig.node.Remove(GroupOf(1))
 			close(removed)
 		}()
-		if err := <-answered; !errors.Is(err, outbound.ErrAmbiguous) {
+		if err := <-completed; !errors.Is(err, outbound.ErrAmbiguous) {
 			t.Fatalf("err=%v, want ErrAmbiguous", err)
 		}
 		select {
@@ -96,7 +96,7 @@ func TestRemoveWaitsAndAnswersAmbiguous(t *testing.T) {
 	})
 }
 
-func TestMetaGroupRunsBesideShards(t *testing.T) {
+func TestMetaGroupRunsWithShards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(1)
 		machine := metaList{newListApplier()}

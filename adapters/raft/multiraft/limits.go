@@ -30,16 +30,16 @@ type Limits struct {
 	InflightBytesMax int
 	// ApplyBytesMax bounds the committed bytes that were passed to the state machine and are not applied yet.
 	ApplyBytesMax int
-	// CacheBytesMax bounds the recent entries in memory that are applied. 32 times as much is allowed for entries
-	// that are not; raft itself has most of these in memory anyway.
+	// CacheBytesMax bounds the applied entries that are cached in memory. Unapplied entries may take 32 times as much;
+	// raft itself holds most of them in memory anyway.
 	CacheBytesMax int
 	// TrailingEntriesMax bounds the entries that stay in the log for slow followers, once storage has them on disk.
 	TrailingEntriesMax uint64
-	// LeaderWaitMax is how long reads wait for a leader. Without one for that long, reads are refused at once.
+	// LeaderWaitMax is how long reads wait for a leader. After that long without one, reads are rejected immediately.
 	LeaderWaitMax time.Duration
 }
 
-// DefaultLimits returns the limits of production.
+// DefaultLimits returns the limits used in production.
 func DefaultLimits() Limits {
 	return Limits{
 		EntryBytesMax:            1 << 20,
@@ -59,7 +59,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-func (l *Limits) fill() error {
+func (l *Limits) validate() error {
 	d := DefaultLimits()
 	for _, f := range []struct{ have, want *int }{
 		{&l.EntryBytesMax, &d.EntryBytesMax},

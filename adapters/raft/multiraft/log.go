@@ -16,9 +16,9 @@ type Log interface {
 	// Term returns the term of the entry at index, or the truncated point's term for its index.
 	Term(g GroupID, index uint64) (uint64, error)
 	// Write stores all writes in one atomic batch, in order; a Raft group may occur more than once. The batch is
-	// durable when Write returns. After an earlier power cut there is all of it or nothing. Write must not keep or
-	// change the slices and entries. An error is fatal for the process: the content of the disk is unknown, and no
-	// write is retried.
+	// durable when Write returns. A power loss before that leaves all of it or nothing. Write must not retain or modify
+	// the slices and entries. An error is fatal for the process: the content of the disk is unknown, and no write is
+	// retried.
 	Write(writes []LogWrite) error
 }
 

@@ -40,7 +40,7 @@ func (m machine) Monotonic() time.Duration               { return time.Since(m.s
 func (m machine) After(d time.Duration) <-chan time.Time { return time.After(d) }
 func (m machine) Uint64() uint64                         { return rand.Uint64() }
 
-// BenchmarkProposeDurable measures acknowledged single commands a second with the real log on disk.
+// BenchmarkProposeDurable measures the throughput of single commands with the real log on disk.
 func BenchmarkProposeDurable(b *testing.B) {
 	for _, writers := range []int{1, 8, 64} {
 		b.Run(fmt.Sprintf("writers=%d", writers), func(b *testing.B) {
@@ -121,19 +121,19 @@ func BenchmarkWriteOfAllShards(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			var count writes
 			withDisk(b, &count, func(node *multiraft.Node) {
-				before, used := count.Load(), processorTime(b)
+				before, used := count.Load(), cpuTime(b)
 				for b.Loop() {
 					write(node)
 				}
 				b.ReportMetric(float64(count.Load()-before)/float64(b.N), "log-writes/op")
-				b.ReportMetric(float64((processorTime(b)-used).Microseconds())/float64(b.N), "cpu-us/op")
+				b.ReportMetric(float64((cpuTime(b)-used).Microseconds())/float64(b.N), "cpu-us/op")
 			})
 		})
 	}
 }
 
-// processorTime returns what this process has used.
-func processorTime(b *testing.B) time.Duration {
+// cpuTime returns the CPU time that this process has used.
+func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// logWriter merges the writes of all Raft groups that wait into one durable write of the log, and answers them in
-// order.
+// logWriter batches the pending writes of all Raft groups into one durable log write (group commit), and acknowledges
+// them in order.
 type logWriter struct {
 	node *Node
 	wake chan struct{}
@@ -39,7 +39,7 @@ func (l *logWriter) add(g *group, appends []*Append) {
 	}
 }
 
-// release has the queue written.
+// release wakes the writer if writes are queued.
 func (l *logWriter) release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -61,14 +61,14 @@ func (l *logWriter) run(ctx context.Context) {
 			return
 		case <-l.wake:
 		}
-		runtime.Gosched() // Go runs this one next, before goroutines that are about to propose the other shards of a write
+		runtime.Gosched() // let goroutines that are about to propose a write's other shards run first
 		l.mu.Lock()
 		items, l.mu.items = l.mu.items, items[:0]
 		l.mu.Unlock()
 		for rest := items; len(rest) > 0; {
 			var n int
 			var err error
-			n, writes, err = l.writeFirst(rest, writes[:0])
+			n, writes, err = l.writeBatch(rest, writes[:0])
 			if err != nil {
 				l.node.fail(err)
 				return
@@ -85,8 +85,8 @@ func (l *logWriter) run(ctx context.Context) {
 	}
 }
 
-// writeFirst makes one durable write of the first items and returns how many these are.
-func (l *logWriter) writeFirst(items []logItem, writes []LogWrite) (int, []LogWrite, error) {
+// writeBatch durably writes the leading items that fit in one batch and returns their count.
+func (l *logWriter) writeBatch(items []logItem, writes []LogWrite) (int, []LogWrite, error) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	n, writes := l.merge(items, writes)
@@ -106,8 +106,8 @@ func (l *logWriter) writeNow(writes []LogWrite, what string) error {
 	return nil
 }
 
-// merge collects the writes of the first items that fit in one batch, and returns how many these are. It skips the
-// writes of groups that were removed meanwhile.
+// merge collects the writes of the leading items that fit in one batch and returns the item count. It skips the writes
+// of groups that have been removed.
 func (l *logWriter) merge(items []logItem, writes []LogWrite) (n int, _ []LogWrite) {
 	bytes := 0
 	for ; n < len(items); n++ {

@@ -8,41 +8,43 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// lacks reports whether the log has lost entries that this replica acknowledged. A leader's heartbeat names a commit
-// index up to which this replica has acknowledged the log, so an intact log reaches it, also when the message is old:
-// committed entries are never replaced. (The commit index of a MsgApp may be beyond the log's end.)
-func (r *Replica) lacks(m *raftpb.Message) bool {
+// revealsLoss reports whether m shows that the log has lost entries that this replica acknowledged. A leader's
+// heartbeat carries a commit index up to which this replica has acknowledged the log, so an intact log reaches it even
+// if the message is old: committed entries are never replaced. (The commit index of a MsgApp may be beyond the log's
+// end.)
+func (r *Replica) revealsLoss(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgHeartbeat && m.GetCommit() > r.view.last
 }
 
-// silentBeats is how many heartbeats a leader may send without an answer before it is clear that it has a majority without
-// this replica: twice those of the two election timeouts after which CheckQuorum ends any other leader.
-const silentBeats = 4 * electionTicks / heartbeatTicks
+// ignoredHeartbeatsMax is how many heartbeats a leader may send without a response before it is clear that it has a
+// quorum without this replica. It covers twice the two election timeouts after which CheckQuorum makes any other leader
+// step down.
+const ignoredHeartbeatsMax = 4 * electionTicks / heartbeatTicks
 
-// loss is what a replica knows of entries that its log has lost.
+// loss tracks the acknowledged entries that a replica's log has lost.
 type loss struct {
-	leader, term uint64        // who counts on them
-	index        uint64        // the last of them
-	beats        int           // heartbeats of that leader since, no more than one in each interval
-	heard        time.Duration // when the last of these came
+	leader, term  uint64        // the leader that relies on them
+	index         uint64        // the last lost entry
+	heartbeats    int           // that leader's heartbeats since, at most one per interval
+	lastHeartbeat time.Duration // when the last of these arrived
 }
 
-// withholds reports whether raft must not see a message, because the log lacks entries. The replica does not answer the
-// leader that counts on them. If that leader needs it for a majority, it steps down; the next one sends the entries again.
-// Otherwise the others do without this replica, which then retires. Until it has the entries, it votes for nobody who may
-// lack them too, and does not lead.
-func (r *Replica) withholds(m *raftpb.Message, out *Effects) bool {
+// filterAfterLoss reports whether a message must be hidden from raft because the log has lost entries. The replica does
+// not respond to the leader that relies on them. If that leader needs it for a quorum, it steps down, and the next
+// leader resends the entries. Otherwise the group continues without this replica, which then retires. Until it has the
+// entries, it does not become leader or vote for a candidate that may also lack them.
+func (r *Replica) filterAfterLoss(m *raftpb.Message, out *Effects) bool {
 	l := &r.loss
-	if r.lacks(m) {
+	if r.revealsLoss(m) {
 		if m.GetTerm() > l.term {
 			*l = loss{leader: m.GetFrom(), term: m.GetTerm(), index: l.index}
 		}
 		l.index = max(l.index, m.GetCommit())
-		if m.GetTerm() == l.term && (l.beats == 0 || r.now-l.heard >= heartbeatTicks*TickInterval) {
-			l.beats++
-			l.heard = r.now
+		if m.GetTerm() == l.term && (l.heartbeats == 0 || r.now-l.lastHeartbeat >= heartbeatTicks*TickInterval) {
+			l.heartbeats++
+			l.lastHeartbeat = r.now
 		}
-		if l.beats > silentBeats || r.role == raft.StateLeader {
+		if l.heartbeats > ignoredHeartbeatsMax || r.role == raft.StateLeader {
 			r.retire(l.index, out)
 		}
 		return true
@@ -60,9 +62,10 @@ func (r *Replica) withholds(m *raftpb.Message, out *Effects) bool {
 	}
 }
 
-// contradicts reports whether a leader has other entries than this replica has applied. Every leader is elected with all
-// committed entries, so a majority has lost some. Leaders of earlier terms may have others.
-func (r *Replica) contradicts(m *raftpb.Message) bool {
+// conflictsWithApplied reports whether a leader's entries differ from those this replica has applied. Every leader is
+// elected with all committed entries, so a conflict means that the quorum has lost some. Leaders of earlier terms may
+// legitimately differ.
+func (r *Replica) conflictsWithApplied(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || m.GetTerm() < r.term {
 		return false
 	}
@@ -77,21 +80,21 @@ func (r *Replica) contradicts(m *raftpb.Message) bool {
 		slices.ContainsFunc(m.GetEntries(), func(e *raftpb.Entry) bool { return differs(e.GetIndex(), e.GetTerm()) })
 }
 
-// isBeyond reports whether a follower acknowledges entries that this leader does not have. It has committed ones then
-// that a majority has lost. Raft would count them as this leader's.
-func (r *Replica) isBeyond(m *raftpb.Message) bool {
+// acksBeyondLog reports whether a follower acknowledges entries that this leader does not have. Such a follower has
+// committed entries that the quorum has lost, and raft would count them as this leader's.
+func (r *Replica) acksBeyondLog(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgAppResp && r.role == raft.StateLeader && m.GetTerm() == r.term && !m.GetReject() && m.GetIndex() > r.view.last
 }
 
-// setApart ends the replica, which has committed entries that a majority has lost. It keeps them.
-func (r *Replica) setApart() {
-	r.apart = true
+// markDiverged stops a replica that has committed entries which the quorum has lost. The entries are kept.
+func (r *Replica) markDiverged() {
+	r.diverged = true
 	r.role, r.leader, r.settled = raft.StateFollower, raft.None, false
 }
 
-// retire ends the replica, whose log has lost entries before the index committed. From now on it sends and processes
-// nothing. The write resets the log to that index, so the replica does not run after a restart either: recovery finds that
-// the state is behind the log.
+// retire stops a replica whose log has lost entries up to the index committed. It no longer sends or processes
+// anything. The write resets the log to that index, so the replica does not run after a restart either: recovery finds
+// that the state is behind the log.
 func (r *Replica) retire(committed uint64, out *Effects) {
 	at := LogPoint{Index: committed, Term: r.hardState.term}
 	r.retired = &Append{Write: LogWrite{

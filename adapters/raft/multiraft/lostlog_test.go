@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// cutLog takes the entries after last from the log of a member that does not run, as a disk does that loses its last
-// writes. The vote stays.
+// cutLog removes the entries after last from the log of a stopped member, like a disk that loses its last writes. The
+// vote is kept.
 func (m *member) cutLog(last uint64) {
 	g := m.log.mu.groups[testGroup]
 	g.entries = g.entries[:last-g.state.Truncated.Index]
@@ -19,9 +19,9 @@ func (m *member) cutLog(last uint64) {
 	m.damaged = true
 }
 
-// TestALogThatLostItsEndEndsItsReplica takes acknowledged entries from a follower. The leader still counts on them, and has
-// a majority without it.
-func TestALogThatLostItsEndEndsItsReplica(t *testing.T) {
+// TestLostLogTailRetiresReplica removes acknowledged entries from a follower. The leader still relies on them, and has
+// a quorum without it.
+func TestLostLogTailRetiresReplica(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	lost := c.others(l)[0]
@@ -34,14 +34,14 @@ func TestALogThatLostItsEndEndsItsReplica(t *testing.T) {
 	lost.cutLog(begin + 2)
 	c.start(lost)
 	c.step(lost, Propose{Ticket: 50, Command: []byte("waits")}, Read{Ticket: 51})
-	c.pass((silentBeats + 2) * heartbeatTicks)
+	c.pass((ignoredHeartbeatsMax + 2) * heartbeatTicks)
 	if !lost.retired || l.core.Status().Term != lost.core.Status().Term {
 		t.Fatalf("retired %v, status %+v, want that it ends while the leader stays", lost.retired, lost.core.Status())
 	}
 	if s := lost.core.Status(); s.Voter || s.Leader != 0 {
 		t.Errorf("status %+v, want neither a vote nor a leader", s)
 	}
-	// It does not answer a candidate any more.
+	// It no longer responds to a candidate.
 	vote := &raftpb.Message{Type: raftpb.MsgVote.Enum(), From: new(l.id), To: new(lost.id), Term: new(uint64(99)), LogTerm: new(uint64(99)), Index: new(uint64(99))}
 	var out Effects
 	if err := lost.core.Step(c.now, []Event{Receive{Message: vote}, Tick{Count: 4 * electionTicks}}, &out); err != nil || len(out.Send)+len(out.Appends) > 0 {
@@ -52,7 +52,7 @@ func TestALogThatLostItsEndEndsItsReplica(t *testing.T) {
 	if err != nil || !rec.NeedsSnapshot {
 		t.Errorf("recovery %+v, %v, want one that needs a snapshot", rec, err)
 	}
-	// The others go on, and another replica takes its place.
+	// The others continue, and another replica replaces it.
 	c.step(l, Propose{Ticket: 10, Command: []byte("y")})
 	c.settle()
 	c.wantDone(l, 10, nil, "did y")
@@ -66,9 +66,9 @@ func TestALogThatLostItsEndEndsItsReplica(t *testing.T) {
 	c.wantApplied(joined, "x", "x", "x", "x", "x", "y")
 }
 
-// TestALogThatLostItsEndIsFilledWhereItsVoteIsNeeded takes acknowledged entries from a follower without which the leader has
-// no majority. No other replica takes its place, and clients go on writing.
-func TestALogThatLostItsEndIsFilledWhereItsVoteIsNeeded(t *testing.T) {
+// TestLostLogTailIsResentWhenQuorumNeedsReplica removes acknowledged entries from a follower without which the leader
+// has no quorum. The replica is not replaced, and clients keep writing.
+func TestLostLogTailIsResentWhenQuorumNeedsReplica(t *testing.T) {
 	for name, test := range map[string]struct {
 		voters []uint64 // the third one is down
 		stored bool     // the state machine has more than the log
@@ -115,7 +115,7 @@ func TestALogThatLostItsEndIsFilledWhereItsVoteIsNeeded(t *testing.T) {
 				t.Fatalf("member %d leads, retired %v; want the one that has all entries, and no other replica", next.id, lost.retired)
 			}
 			c.step(l, Propose{Ticket: 300, Command: []byte("after")})
-			c.pass(silentBeats * heartbeatTicks)
+			c.pass(ignoredHeartbeatsMax * heartbeatTicks)
 			c.wantDone(l, 300, nil, "did after")
 			if !slices.Equal(lost.applied, l.applied) || !slices.Equal(lost.applied[:acknowledged], want) {
 				t.Errorf("the replica has %q, the leader %q, want what was acknowledged: %q", lost.applied, l.applied, want)
@@ -124,9 +124,9 @@ func TestALogThatLostItsEndIsFilledWhereItsVoteIsNeeded(t *testing.T) {
 	}
 }
 
-// TestAReplicaThatLacksEntriesElectsNobodyElse has the leader end right after its follower has noticed what it lost. The third
-// replica lacks the same entries.
-func TestAReplicaThatLacksEntriesElectsNobodyElse(t *testing.T) {
+// TestReplicaWithLostEntriesVotesOnlyForItsLeader stops the leader right after its follower has detected the loss. The
+// third replica lacks the same entries.
+func TestReplicaWithLostEntriesVotesOnlyForItsLeader(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	lags, lost := c.others(l)[0], c.others(l)[1]
@@ -156,9 +156,9 @@ func TestAReplicaThatLacksEntriesElectsNobodyElse(t *testing.T) {
 	c.wantApplied(lags, "x", "x", "x", "x", "x")
 }
 
-// TestEntriesThatAMajorityLostAreSetApart has one follower lag behind and the other one lose its end, while the leader, the
-// only one with what was acknowledged, is down. Together they elect another.
-func TestEntriesThatAMajorityLostAreSetApart(t *testing.T) {
+// TestReplicaDivergesWhenQuorumLosesEntries lets one follower lag and the other lose its log tail while the leader, the
+// only replica with the acknowledged entries, is down. The two elect a new leader.
+func TestReplicaDivergesWhenQuorumLosesEntries(t *testing.T) {
 	for name, truncated := range map[string]bool{"the log has the entries": false, "the log is truncated": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, Limits{TrailingEntriesMax: 1}, 1, 2, 3)
@@ -173,7 +173,7 @@ func TestEntriesThatAMajorityLostAreSetApart(t *testing.T) {
 			}
 			c.pass(2)
 			if truncated {
-				c.pass(int(silentAfter/TickInterval) + 1)
+				c.pass(int(inactiveAfter/TickInterval) + 1)
 				c.flush(l)
 			} else {
 				l.checkpoint()
@@ -181,7 +181,7 @@ func TestEntriesThatAMajorityLostAreSetApart(t *testing.T) {
 			l.down, lost.down = true, true
 			lost.cutLog(begin)
 			c.start(lost)
-			lags.cut, c.forgetful = false, true
+			lags.cut, c.quorumLostEntries = false, true
 			next := c.leader()
 			c.step(next, Propose{Ticket: 50, Command: []byte("new")})
 			c.settle()
@@ -189,8 +189,8 @@ func TestEntriesThatAMajorityLostAreSetApart(t *testing.T) {
 			c.start(l)
 			c.step(l, Read{Ticket: 60})
 			c.pass(2 * electionTicks)
-			if _, answered := l.reads[60]; answered || !l.apart || next.down || lags.down || lost.down {
-				t.Fatalf("read answered %v, apart %v, want a replica that ends before it answers, and others that go on", answered, l.apart)
+			if _, completed := l.reads[60]; completed || !l.diverged || next.down || lags.down || lost.down {
+				t.Fatalf("read completed %v, diverged %v, want a replica that stops before it serves the read, and others that keep running", completed, l.diverged)
 			}
 			c.wantApplied(l, slices.Repeat([]string{"acknowledged"}, 9)...)
 			c.step(next, Propose{Ticket: 51, Command: []byte("newer")})

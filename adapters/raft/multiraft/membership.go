@@ -21,10 +21,10 @@ var (
 	errChangePending = fault.New(fault.Conflict, "membership_change_pending",
 		"another membership change of the Raft group is running; try again when it is done")
 	errChangeInvalid = fault.New(fault.Invalid, "membership_change_invalid",
-		"the membership change does not fit the present members of the Raft group")
+		"the membership change is not valid for the current members of the Raft group")
 )
 
-// change is the membership change that this leader proposed and that is not answered yet.
+// change is the membership change that this leader proposed and that has not completed yet.
 type change struct {
 	active  bool
 	logged  bool // seen in the log
@@ -32,8 +32,8 @@ type change struct {
 	context []byte // identifies its entry
 }
 
-// is reports whether an entry has this change.
-func (c *change) is(e *raftpb.Entry) bool {
+// matches reports whether an entry holds this change.
+func (c *change) matches(e *raftpb.Entry) bool {
 	var cc raftpb.ConfChangeV2
 	return c.active && proto.Unmarshal(e.GetData(), &cc) == nil && bytes.Equal(cc.GetContext(), c.context)
 }
@@ -95,8 +95,8 @@ func checkChange(now *raftpb.ConfState, cc *raftpb.ConfChangeV2) error {
 	return nil
 }
 
-// applyMembership applies a committed membership change. The configuration may have changed since the check of the
-// proposal. A change that does not fit any more has no effect, on any replica.
+// applyMembership applies a committed membership change. The configuration may have changed since the proposal was
+// checked. A change that is no longer valid has no effect on any replica.
 func (r *Replica) applyMembership(e *raftpb.Entry, entry *inbound.Entry, a *Apply, out *Effects) error {
 	var cc raftpb.ConfChangeV2
 	if e.GetType() == raftpb.EntryConfChange {
@@ -105,7 +105,7 @@ func (r *Replica) applyMembership(e *raftpb.Entry, entry *inbound.Entry, a *Appl
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
 		return errEnvelope.WithCause(err)
 	}
-	done := appliedChange{own: r.change.logged && r.change.is(e)}
+	done := appliedChange{own: r.change.logged && r.change.matches(e)}
 	if err := checkChange(r.confState, &cc); err != nil {
 		done.err = errChangeInvalid.WithCause(err)
 	} else {
@@ -119,9 +119,9 @@ func (r *Replica) applyMembership(e *raftpb.Entry, entry *inbound.Entry, a *Appl
 	return nil
 }
 
-// announceMembership proposes an empty entry, so that followers learn at once that a membership is committed. Raft uses
-// a membership only once it is applied. While only the leader knows that it is committed, the others would elect a
-// leader under the previous one, whose replicas may be gone by then. When raft drops the entry, the next entry has the
+// announceMembership proposes an empty entry, so that followers learn promptly that a membership is committed. Raft
+// uses a membership only once it is applied. While only the leader knows that it is committed, the others would elect a
+// leader under the previous one, whose replicas may be gone by then. If raft drops the entry, the next entry has the
 // same effect.
 func (r *Replica) announceMembership() {
 	if r.role != raft.StateLeader {
@@ -129,17 +129,17 @@ func (r *Replica) announceMembership() {
 	}
 	r.confKnown = LogPoint{Index: r.view.last + 1, Term: r.term}
 	if err := r.node.Propose(nil); err != nil && !errors.Is(err, raft.ErrProposalDropped) {
-		panic(fmt.Sprintf("raft of %s refuses an empty entry: %v", r.group, err))
+		panic(fmt.Sprintf("raft of %s rejects an empty entry: %v", r.group, err))
 	}
 }
 
-// membershipKnown reports whether a majority of the voters, and every active replica, know that the present membership
+// isMembershipKnown reports whether a quorum of the voters, and every active replica, know that the current membership
 // is committed.
-func (r *Replica) membershipKnown() bool {
-	voters, known, silent := 0, 0, false
+func (r *Replica) isMembershipKnown() bool {
+	voters, known, lagging := 0, 0, false
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		has := id == r.id || p.Match >= r.confKnown.Index
-		silent = silent || !has && r.active(id)
+		lagging = lagging || !has && r.isActive(id)
 		if kind == raft.ProgressTypePeer {
 			voters++
 			if has {
@@ -147,10 +147,10 @@ func (r *Replica) membershipKnown() bool {
 			}
 		}
 	})
-	return !silent && 2*known > voters && r.confKnown.Term == r.term
+	return !lagging && 2*known > voters && r.confKnown.Term == r.term
 }
 
-func (r *Replica) answerChange(c appliedChange, out *Effects) {
+func (r *Replica) completeChange(c appliedChange, out *Effects) {
 	if c.own && r.change.active {
 		r.finishChange(c.err, out)
 	}

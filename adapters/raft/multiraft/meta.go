@@ -16,7 +16,7 @@ func (n *Node) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) 
 // LeadsMeta implements outbound.MetaGroup.
 func (n *Node) LeadsMeta() bool {
 	g := n.group(MetaGroup)
-	return g != nil && g.known().Settled
+	return g != nil && g.status().Settled
 }
 
 // DurableMeta implements outbound.MetaGroup.

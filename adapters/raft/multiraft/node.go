@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Node runs the replicas of one process. Its methods are safe for concurrent use. Requests are answered while Run is
+// Node runs the replicas of one process. Its methods are safe for concurrent use. Requests are served while Run is
 // running.
 type Node struct {
 	cfg Config
@@ -30,8 +30,8 @@ type Node struct {
 
 	tickets  atomic.Uint64
 	stopping atomic.Bool
-	inFlight atomic.Int64  // proposals without an answer
-	idle     chan struct{} // gets a value when inFlight falls to 0 while stopping
+	inFlight atomic.Int64  // proposals without a result yet
+	idle     chan struct{} // signaled when inFlight falls to 0 while stopping
 }
 
 // groupsMax bounds the Raft groups of one node: all shards and the meta group.
@@ -52,7 +52,7 @@ func (e *ApplyError) Unwrap() error { return e.Err }
 // New recovers every replica from its log, and creates new ones in one durable write. An error of kind Corrupt names
 // the shard whose log and state contradict each other.
 func New(cfg Config) (*Node, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
 	n := &Node{
@@ -65,10 +65,10 @@ func New(cfg Config) (*Node, error) {
 	n.groups.Store(newGroupSet(nil))
 	replicas := make([]replicaSpec, len(cfg.Shards))
 	for i, s := range cfg.Shards {
-		replicas[i] = n.ofShard(s)
+		replicas[i] = n.shardSpec(s)
 	}
 	if cfg.Meta != nil {
-		replicas = append(replicas, ofMeta(*cfg.Meta))
+		replicas = append(replicas, metaSpec(*cfg.Meta))
 	}
 	if err := n.start(replicas); err != nil {
 		return nil, err
@@ -76,9 +76,9 @@ func New(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// Run drives the replicas until ctx ends or a failure requires a restart of the process. Then it returns the error, an
-// *ApplyError when a state machine failed. When ctx ends it refuses new proposals, waits for those in flight at most
-// StopTimeout, and returns nil after its last goroutine. Call it once.
+// Run drives the replicas until ctx ends or a failure requires a restart of the process. It returns that failure, which
+// is an *ApplyError if a state machine failed. When ctx ends it rejects new proposals, waits up to StopTimeout for
+// those in flight, and returns nil after its last goroutine has exited. Call it once.
 func (n *Node) Run(ctx context.Context) error {
 	running, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	n.fail = cancel
@@ -129,8 +129,8 @@ func (n *Node) drain(running context.Context) {
 	}
 }
 
-// tickGroups advances raft's clock. After a suspension of the process it adds a few ticks only, so that messages of
-// the leaders arrive before an election starts.
+// tickGroups advances raft's clock. After the process was suspended it adds only a few ticks, so that the leaders'
+// messages arrive before an election starts.
 func (n *Node) tickGroups(ctx context.Context) {
 	last, pause := n.cfg.Clock.Monotonic(), TickInterval
 	for {
@@ -141,7 +141,7 @@ func (n *Node) tickGroups(ctx context.Context) {
 		}
 		passed := int((n.cfg.Clock.Monotonic() - last) / TickInterval)
 		last += time.Duration(passed) * TickInterval
-		pause = electionTicks * TickInterval // an idle single node wakes up seldom
+		pause = electionTicks * TickInterval // an idle single node rarely wakes up
 		for _, g := range n.groups.Load().list {
 			if g.tick(min(passed, ticksWaitingMax)) {
 				pause = TickInterval
@@ -150,5 +150,5 @@ func (n *Node) tickGroups(ctx context.Context) {
 	}
 }
 
-// ticksWaitingMax bounds the ticks that wait for a Raft group: fewer than start an election.
+// ticksWaitingMax bounds the ticks queued for a Raft group. It is too few to start an election.
 const ticksWaitingMax = electionTicks / 2

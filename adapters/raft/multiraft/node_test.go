@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// realClock is the machine's clock, or the bubble's under synctest.
+// realClock is the system clock, or the fake clock under synctest.
 type realClock struct{ start time.Time }
 
 func newRealClock() *realClock { return &realClock{start: time.Now()} }
@@ -142,7 +142,7 @@ func (rig *nodeRig) close(tb testing.TB) {
 	}
 }
 
-func TestNodeAnswersEveryProposalOnce(t *testing.T) {
+func TestNodeCompletesEveryProposalOnce(t *testing.T) {
 	rig, cfg := newRig(4)
 	rig.run(t, cfg)
 	rig.serving(t)
@@ -171,7 +171,7 @@ func TestNodeAnswersEveryProposalOnce(t *testing.T) {
 	}
 }
 
-func TestNodeComesBackWithItsLog(t *testing.T) {
+func TestNodeRecoversFromLog(t *testing.T) {
 	rig, cfg := newRig(2)
 	rig.run(t, cfg)
 	rig.serving(t)
@@ -194,7 +194,7 @@ func TestNodeComesBackWithItsLog(t *testing.T) {
 	rig.close(t)
 }
 
-func TestNodeMergesWritesOfGroups(t *testing.T) {
+func TestNodeBatchesWritesOfGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(8)
 		rig.run(t, cfg)
@@ -221,7 +221,7 @@ func TestNodeMergesWritesOfGroups(t *testing.T) {
 	})
 }
 
-// countingTimer counts the waits that it is asked for.
+// countingTimer counts the calls to After.
 type countingTimer struct {
 	*realClock
 	waits atomic.Int64
@@ -232,7 +232,7 @@ func (c *countingTimer) After(d time.Duration) <-chan time.Time {
 	return c.realClock.After(d)
 }
 
-func TestIdleSingleNodeWakesUpSeldom(t *testing.T) {
+func TestIdleSingleNodeRarelyWakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(8)
 		timer := &countingTimer{realClock: rig.clock}
@@ -252,7 +252,7 @@ func TestIdleSingleNodeWakesUpSeldom(t *testing.T) {
 	})
 }
 
-func TestNodeEndsWithTheLogsError(t *testing.T) {
+func TestNodeStopsOnLogError(t *testing.T) {
 	rig, cfg := newRig(2)
 	rig.run(t, cfg)
 	rig.serving(t)
@@ -275,7 +275,7 @@ func TestNodeEndsWithTheLogsError(t *testing.T) {
 	rig.stop()
 }
 
-func TestNodeNamesTheBrokenShard(t *testing.T) {
+func TestApplyErrorNamesShard(t *testing.T) {
 	rig, cfg := newRig(2)
 	rig.run(t, cfg)
 	rig.serving(t)
@@ -293,17 +293,17 @@ func TestNodeNamesTheBrokenShard(t *testing.T) {
 	rig.stop()
 }
 
-func TestNodeFinishesWhatIsUnderWay(t *testing.T) {
+func TestNodeDrainsProposalsOnStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(1)
 		rig.run(t, cfg)
 		rig.serving(t)
 		gate := make(chan struct{})
 		rig.log.gate = gate
-		answered := make(chan error, 1)
+		completed := make(chan error, 1)
 		go func() {
 			_, err := rig.node.Propose(t.Context(), 0, []byte("x"))
-			answered <- err
+			completed <- err
 		}()
 		synctest.Wait()
 		rig.stop()
@@ -312,7 +312,7 @@ func TestNodeFinishesWhatIsUnderWay(t *testing.T) {
 			t.Fatalf("err=%v while stopping, want ErrNotProposed", err)
 		}
 		close(gate)
-		if err := <-answered; err != nil {
+		if err := <-completed; err != nil {
 			t.Fatalf("proposal in flight: %v", err)
 		}
 		if err := <-rig.done; err != nil {
@@ -321,23 +321,23 @@ func TestNodeFinishesWhatIsUnderWay(t *testing.T) {
 	})
 }
 
-func TestNodeStopsThoughTheLogStalls(t *testing.T) {
+func TestNodeStopsWhenLogStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(1)
 		rig.run(t, cfg)
 		rig.serving(t)
 		gate := make(chan struct{})
 		rig.log.gate = gate
-		answered := make(chan error, 1)
+		completed := make(chan error, 1)
 		go func() {
 			_, err := rig.node.Propose(context.Background(), 0, []byte("x"))
-			answered <- err
+			completed <- err
 		}()
 		synctest.Wait()
 		rig.stop()
 		time.Sleep(cfg.StopTimeout + 6*time.Second) // fake time
 		close(gate)                                 // the write returns after StopTimeout
-		if err := <-answered; !errors.Is(err, outbound.ErrAmbiguous) {
+		if err := <-completed; !errors.Is(err, outbound.ErrAmbiguous) {
 			t.Fatalf("err=%v, want ErrAmbiguous", err)
 		}
 		if err := <-rig.done; err != nil {
@@ -376,7 +376,7 @@ func TestProposeEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestFenceAsksNobodyWhenAlone(t *testing.T) {
+func TestSoleVoterFenceNeedsNoConfirmation(t *testing.T) {
 	rig, cfg := newRig(8)
 	rig.run(t, cfg)
 	rig.serving(t)
@@ -424,7 +424,7 @@ func TestShardsAndTruncation(t *testing.T) {
 	})
 }
 
-func TestNewRejectsWhatDoesNotFit(t *testing.T) {
+func TestNewRejectsInvalidConfig(t *testing.T) {
 	_, cfg := newRig(1)
 	cfg.Shards[0].Applied.Index = 5
 	if _, err := New(cfg); fault.KindOf(err) != fault.Corrupt {

@@ -2,25 +2,25 @@ package multiraft
 
 import "time"
 
-// Observer gets the events of a Node, for metrics. Its methods are called concurrently, on the paths that they measure,
-// and return at once.
+// Observer receives the events of a Node, for metrics. Its methods are called concurrently, on the paths that they
+// measure, and must not block.
 type Observer interface {
-	// BatchProposed: a leader here made one entry of this many waiting commands and bytes.
+	// BatchProposed reports that a local leader batched this many commands and bytes into one entry.
 	BatchProposed(commands, bytes int)
-	// LogWritten: one durable write of the log had this many entries and bytes, of this many Raft groups.
+	// LogWritten reports one durable log write with its number of Raft groups, entries and bytes.
 	LogWritten(groups, entries, bytes int, took time.Duration)
-	// EntriesApplied: the state machine applied this many entries and commands.
+	// EntriesApplied reports that the state machine applied this many entries and commands.
 	EntriesApplied(entries, commands int, took time.Duration)
-	// ProposalAnswered: a call of Propose returned err after this time.
+	// ProposalFinished reports the latency and the error of a call to Propose.
 	ProposalAnswered(took time.Duration, err error)
 }
 
-// silent ignores every event.
-type silent struct{}
+// nopObserver ignores every event.
+type nopObserver struct{}
 
-var _ Observer = silent{}
+var _ Observer = nopObserver{}
 
-func (silent) BatchProposed(int, int)                  {}
-func (silent) LogWritten(int, int, int, time.Duration) {}
-func (silent) EntriesApplied(int, int, time.Duration)  {}
-func (silent) ProposalAnswered(time.Duration, error)   {}
+func (nopObserver) BatchProposed(int, int)                  {}
+func (nopObserver) LogWritten(int, int, int, time.Duration) {}
+func (nopObserver) EntriesApplied(int, int, time.Duration)  {}
+func (nopObserver) ProposalAnswered(time.Duration, error)   {}

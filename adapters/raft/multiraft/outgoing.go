@@ -8,10 +8,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// outgoing holds back what steps have for the log and for other nodes while more Raft groups are being stepped, or are about to
-// be. So the shards of one write take one fsync, and one frame to each node.
+// outgoing buffers log writes and messages while more Raft groups are being stepped or are about to be, so that the
+// shards of one write share one fsync and one frame to each node.
 type outgoing struct {
-	steps atomic.Int64 // Raft groups that are in Node.ready or are being stepped, and calls of Node.Together
+	steps atomic.Int64 // groups queued in Node.ready or being stepped, plus calls of Node.Batch
 
 	mu struct {
 		sync.Mutex
@@ -29,24 +29,25 @@ type groupMessage struct {
 // stepsWaitedMax bounds the steps of other Raft groups that a write or a message waits for.
 const stepsWaitedMax = 16
 
-// add holds back the messages of a Raft group's step.
+// add buffers the messages of a Raft group's step.
 func (o *outgoing) add(g *group, messages []*raftpb.Message) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, m := range messages {
-		o.mu.messages = append(o.mu.messages, groupMessage{g.id, m, g.thrift.waitOf(m, g.core.now)})
+		o.mu.messages = append(o.mu.messages, groupMessage{g.id, m, g.sendDelay.delayFor(m, g.core.now)})
 	}
 }
 
-// Together calls post, which passes events to Raft groups and does not block. What their steps cause leaves together.
+// Batch calls post, which passes events to Raft groups and must not block. The log writes and messages of the resulting
+// steps are released together.
 func (n *Node) Together(post func()) {
 	n.out.steps.Add(1)
-	defer n.stepped()
+	defer n.finishStep()
 	post()
 }
 
-// stepped ends a step, and releases what is held back unless more are to come.
-func (n *Node) stepped() {
+// finishStep ends a step and releases the buffered output unless more steps are pending.
+func (n *Node) finishStep() {
 	o := &n.out
 	more := o.steps.Add(-1) > 0
 	o.mu.Lock()

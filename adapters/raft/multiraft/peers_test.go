@@ -69,7 +69,7 @@ func (l link) Send(id GroupID, m *raftpb.Message, wait time.Duration) {
 	time.AfterFunc(l.net.delay(m, wait), func() {
 		l.net.Lock()
 		defer l.net.Unlock()
-		n := slices.Index(l.net.waiting[way], copied) + 1 // A message takes the earlier ones along.
+		n := slices.Index(l.net.waiting[way], copied) + 1 // A message flushes the earlier ones.
 		for _, earlier := range l.net.waiting[way][:n] {
 			node.Receive(id, earlier)
 		}
@@ -77,20 +77,20 @@ func (l link) Send(id GroupID, m *raftpb.Message, wait time.Duration) {
 	})
 }
 
-// snapshotCopies is a SnapshotStore that copies the source's state when it is fetched.
-type snapshotCopies struct {
+// copyingSnapshots is a SnapshotStore that copies the source's state when it is fetched.
+type copyingSnapshots struct {
 	net     *network
 	here    *nodeRig
-	fetched map[GroupID]fetchedCopy
+	fetched map[GroupID]fetchedSnapshot
 	fails   int // of Fetch, before it works
 }
 
-type fetchedCopy struct {
+type fetchedSnapshot struct {
 	commands []string
 	state    outbound.AppliedState
 }
 
-func (s *snapshotCopies) Make(_ context.Context, g GroupID) (Snapshot, error) {
+func (s *copyingSnapshots) Make(_ context.Context, g GroupID) (Snapshot, error) {
 	id, _ := g.Shard()
 	a := s.here.applier
 	a.Lock()
@@ -106,7 +106,7 @@ func (s *snapshotCopies) Make(_ context.Context, g GroupID) (Snapshot, error) {
 	return Snapshot{Index: state.Index, Term: state.Term, Membership: state.Membership, Manifest: fmt.Append(nil, len(a.commands[id]))}, nil
 }
 
-func (s *snapshotCopies) Fetch(_ context.Context, g GroupID, from uint64, snapshot Snapshot) error {
+func (s *copyingSnapshots) Fetch(_ context.Context, g GroupID, from uint64, snapshot Snapshot) error {
 	if s.fails > 0 {
 		s.fails--
 		return errors.New("stream broke")
@@ -119,7 +119,7 @@ func (s *snapshotCopies) Fetch(_ context.Context, g GroupID, from uint64, snapsh
 	source := s.net.rigs[from-1].applier
 	source.Lock()
 	defer source.Unlock()
-	s.fetched[g] = fetchedCopy{
+	s.fetched[g] = fetchedSnapshot{
 		commands: slices.Clone(source.commands[id][:n]),
 		state: outbound.AppliedState{
 			Index: snapshot.Index, Term: snapshot.Term, LogTime: source.state[id].LogTime, Membership: snapshot.Membership,
@@ -128,7 +128,7 @@ func (s *snapshotCopies) Fetch(_ context.Context, g GroupID, from uint64, snapsh
 	return nil
 }
 
-func (s *snapshotCopies) Install(_ context.Context, g GroupID, snapshot Snapshot) (outbound.AppliedState, error) {
+func (s *copyingSnapshots) Install(_ context.Context, g GroupID, snapshot Snapshot) (outbound.AppliedState, error) {
 	id, _ := g.Shard()
 	f := s.fetched[g]
 	if f.state.Index != snapshot.Index {
@@ -143,18 +143,18 @@ func (s *snapshotCopies) Install(_ context.Context, g GroupID, snapshot Snapshot
 
 func newNetwork(t *testing.T, shards int, limits Limits) *network {
 	t.Helper()
-	return foundNetwork(t, shards, limits, 1, 2, 3)
+	return newNetworkWithFounders(t, shards, limits, 1, 2, 3)
 }
 
-// foundNetwork makes three nodes, of which only the founders are in the Raft groups at first.
-func foundNetwork(t *testing.T, shards int, limits Limits, founders ...uint64) *network {
+// newNetworkWithFounders makes three nodes, of which only the founders are in the Raft groups at first.
+func newNetworkWithFounders(t *testing.T, shards int, limits Limits, founders ...uint64) *network {
 	t.Helper()
 	net := &network{t: t, cut: map[uint64]bool{}}
 	var configs []Config
 	for replica := uint64(1); replica <= 3; replica++ {
 		rig, cfg := newRig(shards)
 		cfg.Limits, cfg.Transport = limits, link{net}
-		cfg.Snapshots = &snapshotCopies{net: net, here: rig, fetched: map[GroupID]fetchedCopy{}, fails: 1}
+		cfg.Snapshots = &copyingSnapshots{net: net, here: rig, fetched: map[GroupID]fetchedSnapshot{}, fails: 1}
 		for i := range cfg.Shards {
 			cfg.Shards[i].ReplicaID, cfg.Shards[i].Founders = replica, nil
 			if slices.Contains(founders, replica) {
@@ -193,7 +193,7 @@ func (net *network) propose(id shard.ID, command string) {
 		}
 		time.Sleep(TickInterval) // fake time
 	}
-	net.t.Fatalf("nobody took %q", command)
+	net.t.Fatalf("no leader accepted %q", command)
 }
 
 // leader returns the index of the leader, for which it waits: elections may fail and be repeated.
@@ -244,9 +244,9 @@ func TestThreeNodesReplicateAndReadAnywhere(t *testing.T) {
 	})
 }
 
-// TestACanceledReadBlamesNoLeader cancels a read that nobody can confirm yet: why it was canceled is the error, not
-// that a leader is missing.
-func TestACanceledReadBlamesNoLeader(t *testing.T) {
+// TestCanceledReadReturnsCancelCause cancels a read that cannot be confirmed yet. The error is the cause of the
+// cancellation, not a missing leader.
+func TestCanceledReadReturnsCancelCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{})
 		for replica := range net.rigs {
@@ -270,7 +270,7 @@ func TestACanceledReadBlamesNoLeader(t *testing.T) {
 	})
 }
 
-func TestNodesGoOnWithoutTheLeader(t *testing.T) {
+func TestLeaderFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{})
 		net.propose(0, "before")
@@ -296,7 +296,7 @@ func TestNodesGoOnWithoutTheLeader(t *testing.T) {
 	})
 }
 
-func TestNodeIsBroughtUpBySnapshot(t *testing.T) {
+func TestNodeCatchesUpBySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{TrailingEntriesMax: 2})
 		net.propose(0, "first")
@@ -306,7 +306,7 @@ func TestNodeIsBroughtUpBySnapshot(t *testing.T) {
 		for i := range 20 {
 			net.propose(0, strconv.Itoa(i))
 		}
-		time.Sleep(3 * time.Second) // fake time: the leader learns that the laggard is silent
+		time.Sleep(3 * time.Second) // fake time: the leader finds the lagging replica unreachable
 		for i, rig := range net.rigs {
 			if i != lag {
 				rig.node.Durable(0, rig.node.Shards()[0].Applied)
@@ -330,7 +330,7 @@ func TestNodeIsBroughtUpBySnapshot(t *testing.T) {
 
 func TestGroupMovesToItsPlacement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net := foundNetwork(t, 1, Limits{}, 1)
+		net := newNetworkWithFounders(t, 1, Limits{}, 1)
 		net.propose(0, "first")
 		node := func() *Node { return net.rigs[net.leader(0)].node }
 		group := cluster.ShardGroup(0)
@@ -374,7 +374,7 @@ func TestGroupMovesToItsPlacement(t *testing.T) {
 	})
 }
 
-func TestLeadershipMovesAndSaysSo(t *testing.T) {
+func TestLeadershipTransferIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{})
 		net.propose(0, "x")
@@ -397,7 +397,7 @@ func TestLeadershipMovesAndSaysSo(t *testing.T) {
 	})
 }
 
-func TestLostTransferIsWithdrawn(t *testing.T) {
+func TestLostTransferIsCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{})
 		net.propose(0, "x")
@@ -414,7 +414,7 @@ func TestLostTransferIsWithdrawn(t *testing.T) {
 			t.Fatalf("handing over to a node that hears nothing: %v", err)
 		}
 		net.setCut(uint64(to), false)
-		net.propose(0, "y") // at once, though raft would wait for the transfer longer
+		net.propose(0, "y") // immediately, though raft would wait longer for the transfer
 		if err := change(); err != nil {
 			t.Fatalf("handing over again: %v", err)
 		}

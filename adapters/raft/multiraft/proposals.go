@@ -14,10 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Errors of proposals that are refused before they enter the log.
+// Errors for proposals that are rejected before they enter the log.
 var (
 	errQueueFull = fault.New(fault.Exhausted, "proposal_queue_full",
-		"too many writes wait for this shard; try again later").WithRetryAfter(time.Second)
+		"too many writes are queued for this shard; try again later").WithRetryAfter(time.Second)
 	errCommandTooLarge = fault.New(fault.TooLarge, "command_too_large",
 		"the write is too large for one shard; send smaller batches")
 )
@@ -49,7 +49,8 @@ type batch struct {
 	bytes   int
 }
 
-// envelopes has buffers for the data of entries. Raft copies what it is proposed and, as proposals are not forwarded, keeps nothing.
+// envelopes pools buffers for entry data. Raft copies each proposal and, since proposals are not forwarded, retains
+// nothing.
 var envelopes sync.Pool // of *[]byte
 
 // uncommitted is the number of entries proposed and not yet committed.
@@ -74,8 +75,9 @@ func (r *Replica) propose(e Propose, out *Effects) {
 	p.waitingBytes += len(e.Command)
 }
 
-// proposeWaiting puts waiting commands into entries, as long as few enough are uncommitted. Commands that arrive while
-// those are written go into one entry together. So batches grow with the load, and an idle shard adds no delay.
+// proposeWaiting batches queued commands into entries while the number of uncommitted entries is below its limit.
+// Commands that arrive while those are being written share one entry, so batches grow with the load and an idle shard
+// adds no latency.
 func (r *Replica) proposeWaiting(out *Effects) {
 	p := &r.proposals
 	for r.settled && len(p.waiting) > 0 && p.uncommitted() < r.limits.EntriesInFlightMax &&
@@ -104,7 +106,7 @@ func (r *Replica) proposeWaiting(out *Effects) {
 	}
 }
 
-// takeBatch moves the commands of one entry from waiting to p.commands, and refuses those past their deadline.
+// takeBatch moves the commands of one entry from waiting to p.commands, and rejects those past their deadline.
 func (r *Replica) takeBatch(out *Effects) batch {
 	p := &r.proposals
 	p.commands = p.commands[:0]
@@ -138,7 +140,7 @@ func (r *Replica) matchProposed(entries []*raftpb.Entry, out *Effects) {
 			continue
 		}
 		if e.GetType() != raftpb.EntryNormal {
-			r.change.logged = r.change.logged || r.change.is(e)
+			r.change.logged = r.change.logged || r.change.matches(e)
 			continue
 		}
 		if len(p.proposed) == 0 {
@@ -155,16 +157,16 @@ func (r *Replica) matchProposed(entries []*raftpb.Entry, out *Effects) {
 	}
 }
 
-// noteCommitted counts the entries up to index as committed.
-func (p *proposals) noteCommitted(index uint64) {
+// markCommitted counts the entries up to index as committed.
+func (p *proposals) markCommitted(index uint64) {
 	for p.committed < len(p.logged) && p.logged[p.committed].index <= index {
 		p.uncommittedBytes -= p.logged[p.committed].bytes
 		p.committed++
 	}
 }
 
-// answerProposed returns the outcomes of an applied entry to the callers that proposed its commands here.
-func (r *Replica) answerProposed(e *inbound.Entry, outcomes [][]byte, out *Effects) {
+// completeProposed returns the outcomes of an applied entry to the local callers that proposed its commands.
+func (r *Replica) completeProposed(e *inbound.Entry, outcomes [][]byte, out *Effects) {
 	p := &r.proposals
 	if len(p.logged) == 0 || p.logged[0].index != e.Index {
 		return
@@ -182,8 +184,8 @@ func (r *Replica) answerProposed(e *inbound.Entry, outcomes [][]byte, out *Effec
 	}
 }
 
-// abandonProposals answers all proposals in flight when leadership is lost. The next leader decides whether those in
-// the log are committed, so their outcome is unknown.
+// abandonProposals fails all proposals in flight when leadership is lost. The next leader decides whether those in the
+// log are committed, so their outcome is unknown.
 func (r *Replica) abandonProposals(out *Effects) {
 	p := &r.proposals
 	for _, b := range p.logged {
@@ -207,7 +209,7 @@ func (r *Replica) reject(tickets []Ticket, err error, out *Effects) {
 	}
 }
 
-// expireProposals refuses the waiting proposals that are past their deadline.
+// expireProposals rejects the queued proposals that are past their deadline.
 func (r *Replica) expireProposals(out *Effects) {
 	p := &r.proposals
 	kept := p.waiting[:0]

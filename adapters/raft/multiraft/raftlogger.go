@@ -7,7 +7,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// quietLogger drops raft's log lines. It does panic where raft wants to: going on would break a guarantee of Raft.
+// quietLogger drops raft's log lines. It still panics where raft requires it, because continuing would violate Raft's
+// guarantees.
 type quietLogger struct{}
 
 var _ raft.Logger = quietLogger{}
@@ -26,7 +27,7 @@ func (quietLogger) Fatalf(format string, v ...any) { panic(fmt.Sprintf(format, v
 func (quietLogger) Panic(v ...any)                 { panic(fmt.Sprint(v...)) }
 func (quietLogger) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
 
-// raftLogger writes raft's log lines to the process's log, one level lower.
+// raftLogger writes raft's log lines to the process log. Debug and info lines are logged one level lower.
 type raftLogger struct{ log zerolog.Logger }
 
 var _ raft.Logger = raftLogger{}

@@ -20,9 +20,9 @@ var (
 	seedsFlag = flag.Int("seeds", 150, "how many seeds of the random test to run")
 )
 
-// TestRandomFaults runs three cores under crashes that lose what was not written, slow writes, lost and
-// reordered messages, cut members, checkpoints and handovers, and then checks that what was acknowledged
-// is there once, on every member, and that no read missed what was acknowledged before it began.
+// TestRandomFaults runs three cores under crashes that lose unwritten data, slow writes, lost and reordered messages,
+// partitions, checkpoints and leadership transfers. It then checks that every acknowledged command was applied exactly
+// once on every member, and that no read missed a command acknowledged before it began.
 func TestRandomFaults(t *testing.T) {
 	seeds := make([]uint64, 0, *seedsFlag)
 	for s := range uint64(*seedsFlag) {
@@ -31,38 +31,38 @@ func TestRandomFaults(t *testing.T) {
 	if *seedFlag != 0 {
 		seeds = []uint64{*seedFlag}
 	}
-	stored, answered := 0, 0
+	stored, completed := 0, 0
 	for _, seed := range seeds {
 		ok := t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
 			s := newStorm(t, seed)
 			s.run()
-			stored, answered = stored+s.stored, answered+s.answered
+			stored, completed = stored+s.stored, completed+s.completed
 		})
 		if !ok {
 			t.Fatalf("again with: go test ./adapters/raft/multiraft -run TestRandomFaults -seed=%d", seed)
 		}
 	}
-	t.Logf("%d commands acknowledged, %d reads answered", stored, answered)
-	if stored == 0 || answered == 0 {
+	t.Logf("%d commands acknowledged, %d reads completed", stored, completed)
+	if stored == 0 || completed == 0 {
 		t.Fatal("the storms let nothing through: the test shows nothing")
 	}
 }
 
-type storm struct {
-	*trio
-	rng    *rand.Rand
-	ids    []uint64
-	ticket Ticket
-	asked  []askedOf[string]
-	reads  []askedOf[[]string] // with what was acknowledged before
-	loss   float64
+type faultRun struct {
+	*testCluster
+	rng     *rand.Rand
+	ids     []uint64
+	ticket  Ticket
+	pending []requestOf[string]
+	reads   []requestOf[[]string] // with what was acknowledged before
+	loss    float64
 
-	stored, answered int // at the end: commands acknowledged, reads answered
+	stored, completed int // final counts of acknowledged commands and completed reads
 }
 
-// askedOf is a request to one run of a member.
-type askedOf[T any] struct {
+// requestOf is a request to one run of a member.
+type requestOf[T any] struct {
 	done   map[Ticket]ProposalDone
 	reads  map[Ticket]ReadReady
 	readAt map[Ticket]int
@@ -70,18 +70,18 @@ type askedOf[T any] struct {
 	what   T
 }
 
-func newStorm(t *testing.T, seed uint64) *storm {
+func newStorm(t *testing.T, seed uint64) *faultRun {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 1))
 	limits := Limits{TrailingEntriesMax: uint64(1 + rng.IntN(20)), CacheBytesMax: 1 + rng.IntN(2000), EntriesInFlightMax: 1 + rng.IntN(4), ApplyBytesMax: 1 + rng.IntN(100)}
-	s := &storm{rng: rng, loss: rng.Float64() * 0.3}
-	s.trio = newCluster(t, limits, 1, 2, 3)
+	s := &faultRun{rng: rng, loss: rng.Float64() * 0.3}
+	s.testCluster = newCluster(t, limits, 1, 2, 3)
 	s.ids = []uint64{1, 2, 3}
 	s.drop = func(*raftpb.Message) bool { return rng.Float64() < s.loss }
 	return s
 }
 
-func (s *storm) run() {
+func (s *faultRun) run() {
 	for range 1500 {
 		s.now += TickInterval / 10
 		m := s.members[s.ids[s.rng.IntN(3)]]
@@ -116,14 +116,14 @@ func (s *storm) run() {
 	s.check()
 }
 
-func (s *storm) each(f func(m *member)) {
+func (s *faultRun) each(f func(m *member)) {
 	for _, id := range s.ids {
 		f(s.members[id])
 	}
 }
 
 // leading is usually a member that considers itself the leader.
-func (s *storm) leading(m *member) *member {
+func (s *faultRun) leading(m *member) *member {
 	if s.rng.IntN(5) > 0 {
 		s.each(func(other *member) {
 			if other.core.Status().Leads {
@@ -134,22 +134,22 @@ func (s *storm) leading(m *member) *member {
 	return m
 }
 
-func (s *storm) propose(m *member) {
+func (s *faultRun) propose(m *member) {
 	s.ticket++
 	what := fmt.Sprintf("c%d", s.ticket)
-	s.asked = append(s.asked, askedOf[string]{done: m.done, ticket: s.ticket, what: what})
+	s.pending = append(s.pending, requestOf[string]{done: m.done, ticket: s.ticket, what: what})
 	s.step(m, Propose{Ticket: s.ticket, Command: []byte(what)})
 }
 
-func (s *storm) read(m *member) {
+func (s *faultRun) read(m *member) {
 	s.ticket++
-	s.reads = append(s.reads, askedOf[[]string]{reads: m.reads, readAt: m.readAt, ticket: s.ticket, what: s.acknowledged()})
+	s.reads = append(s.reads, requestOf[[]string]{reads: m.reads, readAt: m.readAt, ticket: s.ticket, what: s.acknowledged()})
 	s.step(m, Read{Ticket: s.ticket})
 }
 
-// acknowledged are the commands answered so far.
-func (s *storm) acknowledged() (commands []string) {
-	for _, a := range s.asked {
+// acknowledged returns the commands acknowledged so far.
+func (s *faultRun) acknowledged() (commands []string) {
+	for _, a := range s.pending {
 		if d, ok := a.done[a.ticket]; ok && d.Err == nil {
 			commands = append(commands, a.what)
 		}
@@ -158,21 +158,21 @@ func (s *storm) acknowledged() (commands []string) {
 }
 
 // deliverAny delivers some messages in any order.
-func (s *storm) deliverAny() {
+func (s *faultRun) deliverAny() {
 	for n := min(len(s.wire), 8); n > 0; n-- {
 		i := s.rng.IntN(len(s.wire))
 		one := s.wire[i]
 		rest := slices.Delete(slices.Clone(s.wire), i, i+1)
 		s.wire = [][]byte{one}
 		if s.rng.IntN(10) == 0 {
-			rest = append(rest, one) // it comes twice
+			rest = append(rest, one) // duplicate the message
 		}
 		s.deliverOne()
 		s.wire = append(rest, s.wire...)
 	}
 }
 
-func (s *storm) releaseOne(m *member) {
+func (s *faultRun) releaseOne(m *member) {
 	if len(m.heldAppends) == 0 {
 		return
 	}
@@ -181,12 +181,12 @@ func (s *storm) releaseOne(m *member) {
 	s.step(m, s.write(m, a))
 }
 
-func (s *storm) crash(m *member) {
+func (s *faultRun) crash(m *member) {
 	m.holdAppends = false
 	s.start(m)
 }
 
-func (s *storm) heal() {
+func (s *faultRun) heal() {
 	s.loss = 0
 	s.each(func(m *member) {
 		m.cut = false
@@ -196,11 +196,11 @@ func (s *storm) heal() {
 	s.pass(10 * electionTicks)
 	l := s.leader()
 	s.step(l, Propose{Ticket: 1 << 40, Command: []byte("end")})
-	s.pass(snapshotRepeatTicks * 3)
+	s.pass(snapshotRetryTicks * 3)
 	s.wantDone(l, 1<<40, nil, "did end")
 }
 
-func (s *storm) check() {
+func (s *faultRun) check() {
 	s.t.Helper()
 	first := s.members[1].applied
 	seen, place := map[string]int{}, map[string]int{}
@@ -213,7 +213,7 @@ func (s *storm) check() {
 			s.t.Fatalf("member %d differs: %s / %s", m.id, strings.Join(m.applied, " "), strings.Join(first, " "))
 		}
 	})
-	for _, a := range s.asked {
+	for _, a := range s.pending {
 		d, ok := a.done[a.ticket]
 		switch {
 		case seen[a.what] > 1:
@@ -221,14 +221,14 @@ func (s *storm) check() {
 		case ok && d.Err == nil && seen[a.what] != 1:
 			s.t.Fatalf("%s was acknowledged and is lost", a.what)
 		case ok && d.Err == outbound.ErrNotProposed && seen[a.what] != 0: //nolint:errorlint // the core returns the sentinel itself
-			s.t.Fatalf("%s was refused and is there", a.what)
+			s.t.Fatalf("%s was rejected but applied", a.what)
 		}
 	}
 	for _, r := range s.reads {
 		if result, ok := r.reads[r.ticket]; !ok || result.Err != nil {
 			continue
 		}
-		s.answered++
+		s.completed++
 		for _, c := range r.what {
 			if place[c] >= r.readAt[r.ticket] {
 				s.t.Fatalf("a read saw %d commands and missed %s, number %d", r.readAt[r.ticket], c, place[c])

@@ -20,7 +20,7 @@ var (
 	errNoReadLeader = fault.New(fault.Unavailable, "no_leader",
 		"the shard has no leader that confirms reads now; try again")
 	errReadsFull = fault.New(fault.Exhausted, "read_queue_full",
-		"too many reads wait for this shard; try again later").WithRetryAfter(time.Second)
+		"too many reads are queued for this shard; try again later").WithRetryAfter(time.Second)
 )
 
 // reads are the reads in flight, in three stages: waiting for a request, waiting for the leader's confirmation (Raft
@@ -29,12 +29,12 @@ type reads struct {
 	nonce    uint64
 	attempts uint64 // number of requests so far; makes each context unique
 	count    int    // reads in all three stages
-	// check is set when there is another leader: this replica then asks for a confirmation without a read, to see whether the
-	// leader has all that was committed here.
-	check   bool
-	waiting []waitingRead
-	asked   []readAttempt
-	indexed []readAttempt
+	// check is set when the leader changes. The replica then requests a confirmation without a read, to verify that the
+	// new leader has everything that was committed here.
+	check     bool
+	waiting   []waitingRead
+	requested []readAttempt
+	indexed   []readAttempt
 }
 
 type waitingRead struct {
@@ -60,18 +60,18 @@ func (r *Replica) read(e Read, out *Effects) {
 	q.waiting = append(q.waiting, waitingRead{ticket: e.Ticket, deadline: e.Deadline})
 }
 
-// requestReads requests one confirmation for all waiting reads. Its context is unique, because a late answer to an
+// requestReads requests one confirmation for all queued reads. Its context is unique, because a late response to an
 // older request must not confirm a newer read.
 func (r *Replica) requestReads() {
 	q := &r.reads
-	if len(q.waiting) == 0 && !q.check || len(q.asked) >= readAttemptsMax || r.leader == raft.None {
+	if len(q.waiting) == 0 && !q.check || len(q.requested) >= readAttemptsMax || r.leader == raft.None {
 		return
 	}
 	if r.role == raft.StateLeader && !r.settled {
 		return // it may not know yet everything that was committed before its term
 	}
 	q.attempts++
-	q.asked = append(q.asked, readAttempt{id: q.attempts, known: r.commit, reads: q.waiting})
+	q.requested = append(q.requested, readAttempt{id: q.attempts, known: r.commit, reads: q.waiting})
 	q.waiting, q.check = nil, false
 	context := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), q.nonce)
 	r.node.ReadIndex(binary.LittleEndian.AppendUint64(context, q.attempts))
@@ -84,17 +84,17 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 		return
 	}
 	id := binary.LittleEndian.Uint64(s.RequestCtx[8:])
-	for i, a := range q.asked {
+	for i, a := range q.requested {
 		if a.id != id {
 			continue
 		}
-		q.asked = append(q.asked[:i], q.asked[i+1:]...)
+		q.requested = append(q.requested[:i], q.requested[i+1:]...)
 		if a.index = s.Index; a.index < a.known {
-			r.setApart() // the leader does not know what was committed before the request
+			r.markDiverged() // the leader does not know what was committed before the request
 			return
 		}
 		if a.index <= r.applied {
-			r.answerRead(a, out)
+			r.completeRead(a, out)
 		} else {
 			q.indexed = append(q.indexed, a)
 		}
@@ -102,13 +102,13 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 	}
 }
 
-// answerReads answers the reads whose index is applied.
-func (r *Replica) answerReads(out *Effects) {
+// completeReads completes the reads whose index is applied.
+func (r *Replica) completeReads(out *Effects) {
 	q := &r.reads
 	kept := q.indexed[:0]
 	for _, a := range q.indexed {
 		if a.index <= r.applied {
-			r.answerRead(a, out)
+			r.completeRead(a, out)
 		} else {
 			kept = append(kept, a)
 		}
@@ -117,53 +117,53 @@ func (r *Replica) answerReads(out *Effects) {
 	q.indexed = kept
 }
 
-func (r *Replica) answerRead(a readAttempt, out *Effects) {
+func (r *Replica) completeRead(a readAttempt, out *Effects) {
 	r.reads.count -= len(a.reads)
 	for _, w := range a.reads {
 		out.Reads = append(out.Reads, ReadReady{Ticket: w.ticket, Index: a.index})
 	}
 }
 
-// repeatReads moves the reads that an earlier leader did not confirm back to waiting.
-func (r *Replica) repeatReads() {
+// requeueReads moves the reads that an earlier leader did not confirm back to waiting.
+func (r *Replica) requeueReads() {
 	q := &r.reads
-	for _, a := range q.asked {
+	for _, a := range q.requested {
 		q.waiting = append(q.waiting, a.reads...)
 	}
-	clear(q.asked)
-	q.asked = q.asked[:0]
+	clear(q.requested)
+	q.requested = q.requested[:0]
 }
 
-// reviewReads refuses reads that are past their deadline or wait too long for a leader. It repeats requests whose
-// answer seems lost.
-func (r *Replica) reviewReads(ticks int, out *Effects) {
+// tickReads rejects reads that are past their deadline or have waited too long for a leader, and retries requests whose
+// response seems lost.
+func (r *Replica) tickReads(ticks int, out *Effects) {
 	q := &r.reads
-	if q.count == 0 && len(q.asked) == 0 {
+	if q.count == 0 && len(q.requested) == 0 {
 		return
 	}
-	asked := q.asked[:0]
-	for _, a := range q.asked {
+	pending := q.requested[:0]
+	for _, a := range q.requested {
 		a.age += ticks
 		if a.age >= readRetryTicks {
 			q.waiting = append(q.waiting, a.reads...)
 			q.check = q.check || len(a.reads) == 0
 			continue
 		}
-		asked = append(asked, a)
+		pending = append(pending, a)
 	}
-	clear(q.asked[len(asked):])
-	q.asked = asked
+	clear(q.requested[len(pending):])
+	q.requested = pending
 	leaderless := r.leader == raft.None && r.now-r.leaderAge >= r.limits.LeaderWaitMax
 	q.waiting = r.rejectLate(q.waiting, leaderless, out)
-	for i := range q.asked {
-		q.asked[i].reads = r.rejectLate(q.asked[i].reads, false, out)
+	for i := range q.requested {
+		q.requested[i].reads = r.rejectLate(q.requested[i].reads, false, out)
 	}
 	for i := range q.indexed {
 		q.indexed[i].reads = r.rejectLate(q.indexed[i].reads, false, out)
 	}
 }
 
-// rejectLate refuses the reads past their deadline, or all of them, and returns the others.
+// rejectLate rejects the reads past their deadline, or all of them, and returns the rest.
 func (r *Replica) rejectLate(list []waitingRead, all bool, out *Effects) []waitingRead {
 	kept := list[:0]
 	for _, w := range list {

@@ -11,7 +11,7 @@ import (
 // collect turns one Ready into effects.
 func (r *Replica) collect(out *Effects) error {
 	ready := r.node.Ready()
-	r.noteState(ready, out)
+	r.updateState(ready, out)
 	r.matchProposed(ready.Entries, out)
 	for _, s := range ready.ReadStates {
 		r.readConfirmed(s, out)
@@ -31,8 +31,8 @@ func (r *Replica) collect(out *Effects) error {
 	return nil
 }
 
-// noteState updates leader, term and commit index.
-func (r *Replica) noteState(ready raft.Ready, out *Effects) {
+// updateState updates leader, term and commit index.
+func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 	role, leader, term := r.role, r.leader, r.term
 	if s := ready.SoftState; s != nil {
 		role, leader = s.RaftState, s.Lead
@@ -50,7 +50,7 @@ func (r *Replica) noteState(ready raft.Ready, out *Effects) {
 	lost := r.role == raft.StateLeader && (role != raft.StateLeader || term != r.term)
 	r.role, r.leader, r.term = role, leader, term
 	if changed {
-		r.repeatReads()
+		r.requeueReads()
 		r.reads.check = role == raft.StateFollower && leader != raft.None
 	}
 	if lost {
@@ -65,7 +65,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 	h := &r.hardState
 	if m.Term != nil {
 		h.waiting = &raftpb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
-		h.vital = h.vital || m.GetTerm() != h.term || m.GetVote() != h.vote
+		h.mustSync = h.mustSync || m.GetTerm() != h.term || m.GetVote() != h.vote
 		h.term, h.vote = m.GetTerm(), m.GetVote()
 	}
 	a := &Append{Write: LogWrite{Group: r.group, Entries: m.GetEntries()}, responses: m.GetResponses()}
@@ -75,7 +75,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 	if len(a.responses) == 0 && len(a.Write.Entries) == 0 && a.install == nil {
 		return
 	}
-	if h.vital || len(a.Write.Entries) > 0 || a.install != nil {
+	if h.mustSync || len(a.Write.Entries) > 0 || a.install != nil {
 		r.takeHardState(a)
 	}
 	r.view.append(a.Write.Entries)
@@ -85,7 +85,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 // takeHardState adds the newest HardState to a write.
 func (r *Replica) takeHardState(a *Append) {
 	a.Write.HardState = r.hardState.waiting
-	r.hardState.waiting, r.hardState.vital = nil, false
+	r.hardState.waiting, r.hardState.mustSync = nil, false
 }
 
 // appended delivers the messages that waited for a write: to raft itself, or to other replicas.
@@ -133,12 +133,12 @@ func (r *Replica) emitApply(m *raftpb.Message, out *Effects) error {
 		r.logTime.seen = max(r.logTime.seen, entry.LogTime)
 		entry.LogTime = r.logTime.seen
 	}
-	r.proposals.noteCommitted(a.Entries[len(a.Entries)-1].Index)
+	r.proposals.markCommitted(a.Entries[len(a.Entries)-1].Index)
 	out.Applies = append(out.Applies, a)
 	return nil
 }
 
-// entriesApplied answers the requests that waited for the entries.
+// entriesApplied completes the requests that waited for the entries.
 func (r *Replica) entriesApplied(e Applied, out *Effects) error {
 	entries, outcomes := e.Apply.Entries, e.Outcomes
 	for i := range entries {
@@ -146,18 +146,18 @@ func (r *Replica) entriesApplied(e Applied, out *Effects) error {
 		if n > len(outcomes) {
 			return errOutcomes.WithDetail("raft_group", r.group.String()).WithDetail("index", entries[i].Index)
 		}
-		r.answerProposed(&entries[i], outcomes[:n], out)
+		r.completeProposed(&entries[i], outcomes[:n], out)
 		outcomes = outcomes[n:]
 	}
 	if len(outcomes) > 0 {
 		return errOutcomes.WithDetail("raft_group", r.group.String())
 	}
 	for _, c := range e.Apply.changes {
-		r.answerChange(c, out)
+		r.completeChange(c, out)
 	}
 	last := entries[len(entries)-1]
 	r.applied = last.Index
-	r.view.noteApplied(last.Index, r.alone())
+	r.view.markApplied(last.Index, r.isAlone())
 	r.deliver(e.Apply.responses, out)
 	if r.role == raft.StateLeader && !r.settled && last.Term == r.term {
 		// Everything that earlier leaders committed is applied, so all their log times are known.
@@ -171,7 +171,7 @@ func (r *Replica) entriesApplied(e Applied, out *Effects) error {
 	if len(e.Apply.changes) > 0 {
 		r.announceMembership()
 	}
-	r.answerReads(out)
+	r.completeReads(out)
 	return nil
 }
 

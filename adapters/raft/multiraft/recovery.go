@@ -32,7 +32,7 @@ func CreateJoiner(g GroupID, replicaID uint64) LogWrite {
 	return LogWrite{Group: g, Create: &LogIdentity{ReplicaID: replicaID}}
 }
 
-// Recovery is how a replica starts from its log and the state of its state machine.
+// Recovery describes how a replica starts from its log and the state of its state machine.
 type Recovery struct {
 	// Write must be durable before the replica starts, unless it IsEmpty.
 	Write LogWrite
@@ -40,15 +40,17 @@ type Recovery struct {
 	Stored LogState
 	// Applied is the position of the state machine, with its Membership.
 	Applied AppliedPoint
-	// NeedsSnapshot: the log starts after the state machine's position. The replica must not start until a snapshot
-	// that reaches the log is installed. Its log has votes and acknowledged entries, so it must not be deleted either.
+	// NeedsSnapshot is set when the log starts after the state machine's position. The replica must not start until a
+	// snapshot that reaches the log is installed. Its log holds votes and acknowledged entries, so it must not be
+	// deleted either.
 	NeedsSnapshot bool
-	// Shortened: the log of the only voter had lost its end. What was not in the state machine either is lost.
-	Shortened bool
+	// TailLost is set when the sole voter's log has lost its tail. Entries that had not reached the state machine are
+	// lost.
+	TailLost bool
 }
 
-// Recover returns how a replica starts, by rules R1 to R3 of DESIGN.md. The log must have been created. The error is of
-// kind Corrupt when log and state contradict each other.
+// Recover determines how a replica starts, by rules R1 to R3 of DESIGN.md. The log must have been created. The error is
+// of kind Corrupt when log and state contradict each other.
 func Recover(log Log, g GroupID, applied AppliedPoint) (Recovery, error) {
 	stored, err := log.Load(g)
 	if err != nil {
@@ -99,9 +101,10 @@ func recoverState(g GroupID, stored LogState, applied AppliedPoint, termAtApplie
 	return r, nil
 }
 
-// alignLog is rule R2: what is applied was in the log before. A log that ends before the applied index, or has another
-// entry there, has lost what it had. One that ends before is reset to that index if no other voter could go on without this
-// one: the state has all that was in the log, and of two voters the other one has every entry that was committed.
+// alignLog implements rule R2: every applied entry was in the log first. A log that ends before the applied index, or
+// has a different entry there, has lost data. A log that ends early is reset to that index if the group has no quorum
+// without this replica: the state holds everything that was in the log, and with two voters the other one has every
+// committed entry.
 func (r *Recovery) alignLog(termAtApplied uint64) error {
 	at := r.Applied.LogPoint
 	beyondLog := r.Stored.Last < at.Index
@@ -120,14 +123,14 @@ func (r *Recovery) alignLog(termAtApplied uint64) error {
 			"the log of %s has lost its end: it ends at entry %d, but entry %d was applied", r.Write.Group, r.Stored.Last, at.Index)
 	}
 	isNew := r.Stored.Last <= foundingPoint.Index && r.Stored.HardState.GetTerm() <= foundingPoint.Term
-	r.Shortened = len(voters) == 1 && !isNew // a new log continues the data after a restore
+	r.TailLost = len(voters) == 1 && !isNew // a new log continues the data after a restore
 	r.Write.Reset = &at
 	r.Stored.Truncated, r.Stored.Last = at, at.Index
 	return nil
 }
 
-// alignHardState is rule R1: HardState.Commit is not written with every advance, so it may be behind the applied index.
-// After R2 it, and the term, may also be behind the start of the log.
+// alignHardState implements rule R1: HardState.Commit is not written on every advance, so it may be behind the applied
+// index. After R2, it and the term may also be behind the start of the log.
 func (r *Recovery) alignHardState() {
 	have := r.Stored.HardState
 	term, vote, commit := have.GetTerm(), have.GetVote(), have.GetCommit()

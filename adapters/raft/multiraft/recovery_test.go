@@ -41,8 +41,8 @@ func TestRecoverState(t *testing.T) {
 		if r.NeedsSnapshot != want.snapshot || r.Applied.Index != want.applied {
 			t.Fatalf("%s: snapshot=%v applied=%d, want %v %d", name, r.NeedsSnapshot, r.Applied.Index, want.snapshot, want.applied)
 		}
-		if r.Shortened != want.shortened {
-			t.Errorf("%s: shortened %v, want %v", name, r.Shortened, want.shortened)
+		if r.TailLost != want.shortened {
+			t.Errorf("%s: shortened %v, want %v", name, r.TailLost, want.shortened)
 		}
 		if want.snapshot {
 			return

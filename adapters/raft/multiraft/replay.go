@@ -9,12 +9,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// replayBytesMax bounds the entries that Replay passes at once.
+// replayBytesMax bounds the entries that Replay passes in one call.
 const replayBytesMax = 8 << 20
 
-// Replay passes apply the entries of a log behind the index after, in order, also those that are not known to be
-// committed. logTime is the log time of the entry at after. It is for state machines that do not run any more: the entries
-// have no memberships.
+// Replay calls apply with the log's entries following the index after, in order, including those not known to be
+// committed. logTime is the log time of the entry at after. It is meant for offline state machines: the entries carry
+// no memberships.
 func Replay(log Log, group GroupID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error) error {
 	stored, err := log.Load(group)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Ticks of raft's logical clock, one every TickInterval. Followers miss a leader after 1 to 2 s.
+// Timeouts in ticks of raft's logical clock, which ticks every TickInterval. Followers detect a failed leader after 1
+// to 2 s.
 const (
 	TickInterval   = 100 * time.Millisecond
 	heartbeatTicks = 2
@@ -21,14 +22,14 @@ const (
 
 const messagesInFlightMax = 256
 
-// ReplicaConfig is what NewReplica needs. Limits and Logger may be left zero.
+// ReplicaConfig configures NewReplica. Limits and Logger may be left zero.
 type ReplicaConfig struct {
 	Group GroupID
 	Log   Log
 	// Recovery is the result of Recover. Its Write must be durable.
 	Recovery Recovery
-	// ReadNonce distinguishes this run's read contexts from those of earlier runs of the replica, whose answers may
-	// still arrive. It is random.
+	// ReadNonce is a random number that distinguishes this run's read contexts from those of earlier runs of the
+	// replica, whose responses may still arrive.
 	ReadNonce uint64
 	Limits    Limits
 	Logger    raft.Logger // nil: none
@@ -41,22 +42,22 @@ type AppliedPoint struct {
 	Membership []byte // marshalled ConfState as of Index; nil when no change was applied yet
 }
 
-// Status is what a replica itself knows.
+// Status is a replica's local view of its Raft group.
 type Status struct {
 	Leader  uint64 // replica id of the leader, 0 when none is known
 	Leads   bool   // this replica leads
 	Settled bool   // it leads and has applied an entry of its own term, so it accepts writes and reads
 	Solo    bool   // Settled, and the only voter
-	Alone   bool   // Solo, and no other replica learns from it
+	Alone   bool   // Solo, and there are no learners
 	Voter   bool   // this replica votes, in the configuration that it has applied
 	Term    uint64
 	Commit  uint64
 	Applied uint64
 }
 
-// Replica is the core of one replica: a raft.RawNode and all that Raft leaves to its user, as a deterministic function
-// of the events that Step gets. It starts no goroutine and reads no clock. Its only I/O is to read old entries from the
-// Log. It is not safe for concurrent use.
+// Replica is the core of one replica: a raft.RawNode and everything that the library leaves to its user, as a
+// deterministic function of the events passed to Step. It starts no goroutine and reads no clock. Its only I/O is
+// reading old entries from the Log. It is not safe for concurrent use.
 type Replica struct {
 	group  GroupID
 	id     uint64
@@ -64,17 +65,17 @@ type Replica struct {
 	node   *raft.RawNode
 	view   *view
 
-	now       time.Duration
-	role      raft.StateType
-	leader    uint64
-	term      uint64
-	commit    uint64
-	applied   uint64
-	settled   bool
-	leaderAge time.Duration            // when the Raft group last had a leader, as far as this replica knows
-	heard     map[uint64]time.Duration // when the last message of each other replica arrived
+	now         time.Duration
+	role        raft.StateType
+	leader      uint64
+	term        uint64
+	commit      uint64
+	applied     uint64
+	settled     bool
+	leaderAge   time.Duration            // when the Raft group last had a leader, as far as this replica knows
+	lastContact map[uint64]time.Duration // when the last message of each other replica arrived
 
-	// logTime is the replicated clock. A settled leader stamps entries with base plus the time passed since.
+	// logTime is the replicated clock. A settled leader stamps entries with base plus the time elapsed from since.
 	logTime struct {
 		seen        time.Duration // largest in the entries passed to the state machine
 		base, since time.Duration
@@ -85,7 +86,7 @@ type Replica struct {
 	confKnown LogPoint
 	hardState struct {
 		waiting    *raftpb.HardState // the newest, until it is part of a write
-		vital      bool              // waiting has a term or vote that is in no write yet
+		mustSync   bool              // waiting has a term or vote that is in no write yet
 		term, vote uint64            // of the newest
 	}
 	proposals proposals
@@ -93,8 +94,8 @@ type Replica struct {
 	change    change
 	snapshots snapshots
 	loss      loss
-	retired   *Append // not nil once the log is known to have lost its end, see retire
-	apart     bool    // see setApart
+	retired   *Append // set once the log is known to have lost its tail; see retire
+	diverged  bool    // see markDiverged
 }
 
 // NewReplica returns a recovered replica. Call Step once, without events, to start it.
@@ -105,7 +106,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 		return nil, fault.Newf(fault.Corrupt, "snapshot_needed",
 			"the log of %s starts at %d but its state ends at %d; it needs a snapshot", c.Group, rec.Stored.First(), rec.Applied.Index)
 	}
-	if err := c.Limits.fill(); err != nil {
+	if err := c.Limits.validate(); err != nil {
 		return nil, err
 	}
 	if c.Logger == nil {
@@ -118,7 +119,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r := &Replica{
 		group: c.Group, id: rec.Stored.Identity.ReplicaID, limits: c.Limits, confState: confState,
 		term: rec.Stored.HardState.GetTerm(), commit: rec.Stored.HardState.GetCommit(), applied: rec.Applied.Index,
-		heard: map[uint64]time.Duration{},
+		lastContact: map[uint64]time.Duration{},
 	}
 	r.confIndex = rec.Applied.Index
 	r.logTime.seen = rec.Applied.LogTime
@@ -156,14 +157,14 @@ func (r *Replica) ID() uint64 { return r.id }
 // Status returns the status at the end of the last Step.
 func (r *Replica) Status() Status {
 	return Status{
-		Leader: r.leader, Leads: r.role == raft.StateLeader, Settled: r.settled, Solo: r.settled && r.solo(), Alone: r.settled && r.alone(), Voter: r.retired == nil && !r.apart && slices.Contains(r.confState.GetVoters(), r.id),
+		Leader: r.leader, Leads: r.role == raft.StateLeader, Settled: r.settled, Solo: r.settled && r.isSoleVoter(), Alone: r.settled && r.isAlone(), Voter: r.retired == nil && !r.diverged && slices.Contains(r.confState.GetVoters(), r.id),
 		Term: r.term, Commit: r.commit, Applied: r.applied,
 	}
 }
 
-// Step processes events in order and adds the effects to out; now is the monotonic time. Pass all events that wait in
-// one Step: their proposals become one entry, and their reads share one confirmation. An error is fatal for the node:
-// the log cannot be read, or has an entry that no leader wrote.
+// Step processes events in order and adds the effects to out; now is the monotonic time. Pass all queued events in one
+// Step, so that their proposals become one entry and their reads share one confirmation. An error is fatal for the
+// node: the log cannot be read, or has an entry that no leader could have written.
 func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err error) {
 	defer func() { rethrowUnlessLogFailure(recover(), &err) }()
 	r.now = max(r.now, now)
@@ -171,7 +172,7 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		r.leaderAge = r.now
 	}
 	for _, event := range events {
-		if r.apart {
+		if r.diverged {
 			break
 		}
 		if r.retired != nil {
@@ -186,15 +187,15 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 	if r.retired != nil {
 		return nil
 	}
-	if !r.apart && r.role == raft.StateFollower && r.leader == raft.None && r.solo() {
-		// The only voter need not wait for an election timeout. Raft refuses while a committed configuration change
-		// is not applied; the next Step tries again.
+	if !r.diverged && r.role == raft.StateFollower && r.leader == raft.None && r.isSoleVoter() {
+		// A sole voter need not wait for an election timeout. Raft does not campaign while a committed configuration
+		// change is unapplied; the next Step retries.
 		if err := r.node.Campaign(); err != nil {
 			return fmt.Errorf("campaign for %s: %w", r.group, err)
 		}
 	}
 	for {
-		if out.Apart = r.apart; r.apart {
+		if out.Apart = r.diverged; r.diverged {
 			return nil
 		}
 		r.proposeWaiting(out)
@@ -253,8 +254,8 @@ func (r *Replica) tick(count int, out *Effects) {
 		r.node.Tick()
 	}
 	r.expireProposals(out)
-	r.reviewReads(count, out)
-	r.repeatSnapshots(count)
+	r.tickReads(count, out)
+	r.retrySnapshots(count)
 }
 
 // receive processes a message of another replica. It drops messages for an earlier replica of this node.
@@ -263,15 +264,15 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 	if m.GetTo() != r.id || from == r.id || from == raft.None || raft.IsLocalMsgTarget(from) {
 		return
 	}
-	r.heard[from] = r.now
-	if r.withholds(m, out) {
+	r.lastContact[from] = r.now
+	if r.filterAfterLoss(m, out) {
 		return
 	}
-	if r.contradicts(m) {
-		r.setApart()
+	if r.conflictsWithApplied(m) {
+		r.markDiverged()
 		return
 	}
-	if r.isBeyond(m) {
+	if r.acksBeyondLog(m) {
 		return
 	}
 	switch m.GetType() {
@@ -279,7 +280,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		// Only this replica's own proposals may enter its log, because matchProposed finds them by their order.
 	case raftpb.MsgReadIndex:
 		// A leader that has not applied an entry of its own term may not know everything that was committed before.
-		// Raft lets a single voter answer all the same, so drop the message; the other replica asks again.
+		// Raft lets a sole voter respond anyway, so drop the message; the other replica retries.
 		if r.role != raft.StateLeader || r.settled {
 			r.step(m)
 		}
@@ -290,17 +291,17 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 	}
 }
 
-// step passes a message to raft. Raft refuses local types from the network and answers of unknown replicas; both are
-// ignored.
+// step passes a message to raft. Raft rejects local message types from the network and responses from unknown replicas;
+// both errors are ignored.
 func (r *Replica) step(m *raftpb.Message) {
 	err := r.node.Step(m)
 	if err != nil && !errors.Is(err, raft.ErrProposalDropped) && !errors.Is(err, raft.ErrStepLocalMsg) &&
 		!errors.Is(err, raft.ErrStepPeerNotFound) {
-		panic(fmt.Sprintf("raft of %s refuses %s: %v", r.group, m.GetType(), err))
+		panic(fmt.Sprintf("raft of %s rejects %s: %v", r.group, m.GetType(), err))
 	}
 }
 
-// solo reports whether this replica is the only voter of its Raft group.
-func (r *Replica) solo() bool {
+// isSoleVoter reports whether this replica is the only voter of its Raft group.
+func (r *Replica) isSoleVoter() bool {
 	return len(r.confState.GetVoters()) == 1 && r.confState.GetVoters()[0] == r.id && len(r.confState.GetVotersOutgoing()) == 0
 }

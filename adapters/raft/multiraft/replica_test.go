@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func TestSoloLeadsAtOnceAndAnswers(t *testing.T) {
+func TestSoloLeadsAndServesImmediately(t *testing.T) {
 	c := newCluster(t, Limits{}, 7)
 	m := c.members[7]
 	if s := m.core.Status(); !s.Solo || s.Leader != 7 {
@@ -27,7 +27,7 @@ func TestSoloLeadsAtOnceAndAnswers(t *testing.T) {
 	}
 }
 
-func TestSoloRestartsWithEverything(t *testing.T) {
+func TestSoloRestartKeepsAllEntries(t *testing.T) {
 	c := newCluster(t, Limits{}, 1)
 	m := c.members[1]
 	for i := range 10 {
@@ -54,7 +54,7 @@ func TestReadOfSoloWaitsForOwnTerm(t *testing.T) {
 	c.start(m)
 	c.step(m, Read{Ticket: 2})
 	if r, ok := m.reads[2]; ok {
-		t.Fatalf("read answered %+v before the leader knew what was committed", r)
+		t.Fatalf("read completed with %+v before the leader knew what was committed", r)
 	}
 	c.release(m)
 	c.wantApplied(m, "acknowledged")
@@ -63,7 +63,7 @@ func TestReadOfSoloWaitsForOwnTerm(t *testing.T) {
 	}
 }
 
-func TestNothingIsAnsweredBeforeItIsDurable(t *testing.T) {
+func TestNothingIsAcknowledgedBeforeItIsDurable(t *testing.T) {
 	c := newCluster(t, Limits{}, 1)
 	m := c.members[1]
 	m.holdAppends = true
@@ -75,7 +75,7 @@ func TestNothingIsAnsweredBeforeItIsDurable(t *testing.T) {
 	c.wantDone(m, 1, nil, "did a")
 }
 
-func TestBatchesGrowWhileWritesAreUnderWay(t *testing.T) {
+func TestBatchesGrowWhileWritesAreInFlight(t *testing.T) {
 	c := newCluster(t, Limits{EntriesInFlightMax: 2, EntryCommandsMax: 50}, 1)
 	m := c.members[1]
 	m.holdAppends = true
@@ -119,7 +119,7 @@ func TestProposalQueueIsBounded(t *testing.T) {
 	}
 }
 
-func TestWaitingProposalIsGivenUpAtItsDeadline(t *testing.T) {
+func TestQueuedProposalExpiresAtDeadline(t *testing.T) {
 	c := newCluster(t, Limits{EntriesInFlightMax: 1}, 1)
 	m := c.members[1]
 	m.holdAppends = true
@@ -152,7 +152,7 @@ func TestThreeReplicateAndFollowersRead(t *testing.T) {
 	}
 }
 
-func TestLostLeaderAnswersAmbiguous(t *testing.T) {
+func TestDeposedLeaderReturnsAmbiguous(t *testing.T) {
 	c := newCluster(t, Limits{EntriesInFlightMax: 1}, 1, 2, 3)
 	old := c.leader()
 	old.cut = true
@@ -162,7 +162,7 @@ func TestLostLeaderAnswersAmbiguous(t *testing.T) {
 	if fresh == old {
 		t.Fatal("a cut leader still leads")
 	}
-	c.pass(electionTicks) // the old leader notices that nobody answers
+	c.pass(electionTicks) // the old leader sees that nobody responds
 	c.wantDone(old, 1, outbound.ErrAmbiguous, "")
 	c.wantDone(old, 2, outbound.ErrNotProposed, "")
 	if r, ok := old.reads[3]; ok && r.Err == nil {
@@ -177,7 +177,7 @@ func TestLostLeaderAnswersAmbiguous(t *testing.T) {
 	}
 	c.pass(30)
 	if r, ok := old.reads[3]; !ok || (r.Err == nil && r.Index < fresh.state.Index) {
-		t.Fatalf("read %+v, %v; want an answer that sees what came after", r, ok)
+		t.Fatalf("read %+v, %v; want a result that includes the later writes", r, ok)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestReadWithoutLeaderIsRejected(t *testing.T) {
 	}
 }
 
-func TestReadIsAskedAgainUnderAFreshContext(t *testing.T) {
+func TestReadIsRetriedWithNewContext(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	f := c.others(l)[0]
@@ -223,9 +223,9 @@ func TestReadIsAskedAgainUnderAFreshContext(t *testing.T) {
 
 // TestFollowersKeepAShortLog flushes all three replicas after each has got all entries.
 func TestFollowersKeepAShortLog(t *testing.T) {
-	c := newCluster(t, Limits{TrailingEntriesMax: 2 * followerShare}, 1, 2, 3)
+	c := newCluster(t, Limits{TrailingEntriesMax: 2 * followerTrailingDivisor}, 1, 2, 3)
 	l := c.leader()
-	for i := range 3 * followerShare {
+	for i := range 3 * followerTrailingDivisor {
 		c.step(l, Propose{Ticket: Ticket(i), Command: fmt.Append(nil, i)})
 		c.settle()
 	}
@@ -237,7 +237,7 @@ func TestFollowersKeepAShortLog(t *testing.T) {
 	}
 }
 
-func TestLaggardGetsSnapshot(t *testing.T) {
+func TestLaggingFollowerGetsSnapshot(t *testing.T) {
 	c := newCluster(t, Limits{TrailingEntriesMax: 2, CacheBytesMax: 600}, 1, 2, 3)
 	l := c.leader()
 	lag := c.others(l)[0]
@@ -248,7 +248,7 @@ func TestLaggardGetsSnapshot(t *testing.T) {
 		c.settle()
 		want = append(want, strconv.Itoa(i))
 	}
-	c.pass(electionTicks + 1) // the leader learns that the laggard is silent
+	c.pass(electionTicks + 1) // the leader finds the lagging replica unreachable
 	c.flush(l)
 	c.step(l, Propose{Ticket: 100, Command: []byte("last")})
 	want = append(want, "last")
@@ -307,14 +307,14 @@ func TestMembersChangeOneByOne(t *testing.T) {
 	c.wantApplied(c.members[2], "before", "after")
 }
 
-func (c *trio) change(l *member, ticket Ticket, kind raftpb.ConfChangeType, id uint64) {
+func (c *testCluster) change(l *member, ticket Ticket, kind raftpb.ConfChangeType, id uint64) {
 	c.t.Helper()
 	c.step(l, ChangeMembership{Ticket: ticket, Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(id)}}})
 	c.pass(3)
 	c.wantDone(l, ticket, nil, "")
 }
 
-func TestUnfitMembershipChangeIsRejected(t *testing.T) {
+func TestInvalidMembershipChangeIsRejected(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	c.step(l, ChangeMembership{Ticket: 1})
@@ -330,7 +330,7 @@ func TestUnfitMembershipChangeIsRejected(t *testing.T) {
 	c.wantDone(l, 2, nil, "")
 }
 
-func TestLeadershipIsHandedOver(t *testing.T) {
+func TestLeadershipTransfer(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	l := c.leader()
 	to := c.others(l)[1]
@@ -370,7 +370,7 @@ func TestWrongOutcomesAreAnError(t *testing.T) {
 	}
 }
 
-func TestVoteIsWrittenBeforeItIsGiven(t *testing.T) {
+func TestVoteIsPersistedBeforeResponse(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	m := c.members[1]
 	m.holdAppends = true
@@ -389,9 +389,9 @@ func TestVoteIsWrittenBeforeItIsGiven(t *testing.T) {
 	}
 }
 
-// TestTermIsWrittenBeforeItIsAnswered: a heartbeat's answer needs no write, so the new term waits; the
-// next answer that does need one takes it along, though raft itself has nothing more to write then.
-func TestTermIsWrittenBeforeItIsAnswered(t *testing.T) {
+// TestTermIsPersistedBeforeResponse checks that a new term, which a heartbeat response leaves unwritten, is written
+// with the next response that needs a write, even though raft itself has nothing more to write then.
+func TestTermIsPersistedBeforeResponse(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	m := c.members[1]
 	m.holdAppends = true
@@ -406,6 +406,6 @@ func TestTermIsWrittenBeforeItIsAnswered(t *testing.T) {
 	entries.Index, entries.LogTerm = new(uint64(1)), new(uint64(1))
 	c.step(m, Receive{entries})
 	if len(m.heldAppends) != 1 || m.heldAppends[0].Write.HardState.GetTerm() != 7 {
-		t.Fatalf("writes %+v, want term 7 before the answer", m.heldAppends)
+		t.Fatalf("writes %+v, want term 7 before the response", m.heldAppends)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 var _ outbound.Replication = (*Node)(nil)
 
-// errAbandoned is the error of callers that still wait when the node has stopped.
+// errAbandoned is returned to callers that are still waiting when the node stops.
 var errAbandoned = outbound.ErrAmbiguous.WithCause(errStopped)
 
 // Propose implements outbound.Replication. It also returns Exhausted (proposal_queue_full) and TooLarge
@@ -36,7 +36,7 @@ func (n *Node) propose(ctx context.Context, id GroupID, command []byte) ([]byte,
 	return outcome, err
 }
 
-// request passes an event to a Raft group and waits for the ProposalDone that answers it.
+// request passes an event to a Raft group and waits for its ProposalDone.
 func (n *Node) request(ctx context.Context, g *group, event func(Ticket) Event) ([]byte, error) {
 	n.inFlight.Add(1)
 	defer n.proposalEnded()
@@ -54,7 +54,8 @@ func (n *Node) request(ctx context.Context, g *group, event func(Ticket) Event) 
 	}
 }
 
-// offer passes an event to a Raft group, which will answer w. After an error it has not got the event.
+// offer passes an event to a Raft group, which will send the result to w. On error, the group has not received the
+// event.
 func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 	switch {
 	case n.stopping.Load():
@@ -68,7 +69,7 @@ func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 }
 
 // ProposeEach implements outbound.Replication.
-func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(i int, outcome []byte, err error)) {
+func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, done func(i int, outcome []byte, err error)) {
 	since := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, since)
 	w := &waiter{results: make(chan result, len(commands))}
@@ -77,7 +78,7 @@ func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand
 	end := func(i int, outcome []byte, err error) {
 		n.proposalEnded()
 		n.cfg.Observer.ProposalAnswered(n.cfg.Clock.Monotonic()-since, err)
-		answered(i, outcome, err)
+		done(i, outcome, err)
 	}
 	n.inFlight.Add(int64(len(commands)))
 	for i, c := range commands {
@@ -119,8 +120,8 @@ func (n *Node) proposalEnded() {
 	}
 }
 
-// deadlineMargin is how long before its context ends a request that still waits is refused. So its caller learns that
-// it was certainly not proposed.
+// deadlineMargin is how long before its context's deadline a queued request is rejected, so that the caller learns that
+// it was definitely not proposed.
 const deadlineMargin = 2 * TickInterval
 
 // deadline converts a context's deadline to the cores' clock; 0 when it has none.
@@ -133,10 +134,10 @@ func (n *Node) deadline(ctx context.Context, now time.Duration) time.Duration {
 	return now + max(left-deadlineMargin, left/2)
 }
 
-// Fence implements outbound.Replication. A shard whose only voter leads here needs no confirmation: all that was
-// acknowledged was applied here first, and no other replica can acknowledge anything.
+// Fence implements outbound.Replication. A shard led by a local sole voter needs no confirmation: every acknowledged
+// write was applied here first, and no other replica can acknowledge anything.
 func (n *Node) Fence(ctx context.Context, shards []shard.ID) error {
-	var asked []*group
+	var pending []*group
 	groups := n.groups.Load().byID
 	for _, id := range shards {
 		g := groups[GroupOf(id)]
@@ -144,26 +145,26 @@ func (n *Node) Fence(ctx context.Context, shards []shard.ID) error {
 			return noReadLeader([]shard.ID{id}, nil)
 		}
 		if !g.solo.Load() {
-			asked = append(asked, g)
+			pending = append(pending, g)
 		}
 	}
-	if len(asked) == 0 {
+	if len(pending) == 0 {
 		return nil
 	}
-	return n.fence(ctx, asked)
+	return n.fence(ctx, pending)
 }
 
-func (n *Node) fence(ctx context.Context, asked []*group) error {
+func (n *Node) fence(ctx context.Context, pending []*group) error {
 	if n.stopping.Load() {
-		return noReadLeader(shardsOf(asked), errStopped)
+		return noReadLeader(shardsOf(pending), errStopped)
 	}
 	now := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, now)
-	w := &waiter{results: make(chan result, len(asked))}
-	first := Ticket(n.tickets.Add(uint64(len(asked)))) - Ticket(len(asked)) + 1
-	waiting := make(map[GroupID]Ticket, len(asked))
+	w := &waiter{results: make(chan result, len(pending))}
+	first := Ticket(n.tickets.Add(uint64(len(pending)))) - Ticket(len(pending)) + 1
+	waiting := make(map[GroupID]Ticket, len(pending))
 	defer func() {
-		for _, g := range asked {
+		for _, g := range pending {
 			if t, open := waiting[g.id]; open {
 				g.forget(t)
 			}
@@ -171,11 +172,11 @@ func (n *Node) fence(ctx context.Context, asked []*group) error {
 	}()
 	var failed []shard.ID
 	var cause error
-	for i, g := range asked {
+	for i, g := range pending {
 		t := first + Ticket(i)
 		if !g.offer(Read{Ticket: t, Deadline: deadline}, t, w) {
 			if n.stopping.Load() || g.closed.Load() {
-				return noReadLeader(shardsOf(asked), errStopped)
+				return noReadLeader(shardsOf(pending), errStopped)
 			}
 			return errReadsFull
 		}
@@ -192,7 +193,7 @@ func (n *Node) fence(ctx context.Context, asked []*group) error {
 				g.confirm(now)
 			}
 		case <-ctx.Done():
-			for _, g := range asked {
+			for _, g := range pending {
 				if _, open := waiting[g.id]; open {
 					failed = append(failed, shardOf(g))
 				}
@@ -288,23 +289,23 @@ func (n *Node) Shard(id shard.ID) (outbound.ShardStatus, bool) {
 }
 
 func (g *group) shardStatus(id shard.ID) outbound.ShardStatus {
-	s := g.known()
+	s := g.status()
 	return outbound.ShardStatus{
 		Shard: id, Learner: !s.Voter, Leader: s.Leads, Serving: s.Leader != 0 && (s.Settled || !s.Leads),
 		LeaderReplica: s.Leader, Term: s.Term, Commit: s.Commit, Applied: s.Applied,
 	}
 }
 
-// Receive passes on a message from another node and owns it. It drops the message when the Raft group has no replica
-// here or too many events wait for it.
+// Receive takes ownership of a message from another node and delivers it. It drops the message if the Raft group has no
+// local replica or its mailbox is full.
 func (n *Node) Receive(group GroupID, m *raftpb.Message) {
 	if g := n.group(group); g != nil {
 		g.offer(Receive{Message: m}, 0, nil)
 	}
 }
 
-// Lost reports a message that the transport could not deliver. The leader then sends no entries, and stops waiting for
-// a snapshot, until the replica answers again.
+// Lost reports a message that the transport could not deliver. The leader then stops sending entries, and stops waiting
+// for a snapshot, until the replica responds again.
 func (n *Node) Lost(group GroupID, m *raftpb.Message) {
 	g := n.group(group)
 	if g == nil {

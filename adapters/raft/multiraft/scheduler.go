@@ -16,7 +16,7 @@ type group struct {
 	id        GroupID
 	toMachine applyFunc
 	core      *Replica     // guarded by stepping
-	thrift    thrift       // guarded by stepping
+	sendDelay sendDelay    // guarded by stepping
 	settled   bool         // as last published; guarded by stepping
 	solo      atomic.Bool  // reads need no confirmation: see Status.Solo
 	confirmed atomic.Int64 // start of the newest confirmed fence, on the node's clock; 0: none
@@ -35,7 +35,7 @@ type group struct {
 		status  Status
 
 		configuration cluster.Configuration // while Settled, as of the last tick
-		leaderChanged chan struct{}         // closed, and replaced, when this replica becomes leader or stops being it
+		leaderChanged chan struct{}         // closed and replaced when this replica gains or loses leadership
 	}
 	apply struct {
 		sync.Mutex
@@ -60,7 +60,7 @@ func (g *group) post(e Event) {
 	g.wakeLocked()
 }
 
-// offer adds an event to the mailbox and registers w, if any, for the answer to its ticket. It returns false when the
+// offer adds an event to the mailbox and registers w, if not nil, for the ticket's result. It returns false if the
 // mailbox is full or the group is closed.
 func (g *group) offer(e Event, ticket Ticket, w *waiter) bool {
 	g.mu.Lock()
@@ -76,7 +76,7 @@ func (g *group) offer(e Event, ticket Ticket, w *waiter) bool {
 	return true
 }
 
-// tick adds to the ticks that the group has not seen, unless it needs none: a leader without others, for which nobody waits, has no
+// tick adds to the group's pending ticks, unless it needs none: a leader without peers or waiting callers has no
 // heartbeats to send and nothing that expires.
 func (g *group) tick(count int) (needed bool) {
 	g.mu.Lock()
@@ -94,7 +94,7 @@ func (g *group) wake() {
 	g.wakeLocked()
 }
 
-// wakeLocked queues the group and unlocks it. The queue has room for every group, so this never blocks.
+// wakeLocked queues the group and unlocks it. The queue has capacity for every group, so this never blocks.
 func (g *group) wakeLocked() {
 	queue := !g.mu.queued && !g.closed.Load()
 	g.mu.queued = g.mu.queued || queue
@@ -105,8 +105,8 @@ func (g *group) wakeLocked() {
 	}
 }
 
-// stepGroups is a worker. It takes the group that waits longest, passes all its events to the core, and dispatches the
-// effects.
+// stepGroups is a worker. It takes the group that has waited longest, passes all its events to the core, and dispatches
+// the effects.
 func (n *Node) stepGroups(ctx context.Context) {
 	var out Effects
 	for {
@@ -118,7 +118,7 @@ func (n *Node) stepGroups(ctx context.Context) {
 				n.fail(err)
 				return
 			}
-			n.stepped()
+			n.finishStep()
 		}
 	}
 }
@@ -143,10 +143,10 @@ func (g *group) step(out *Effects) error {
 	if err := g.core.Step(g.node.cfg.Clock.Monotonic(), events, out); err != nil {
 		return err
 	}
-	// Publish before any message or answer leaves: its receiver may become a voter, or read the status.
+	// Publish before any message or result is sent: its receiver may become a voter, or read the status.
 	g.publish(ticked || out.MembershipChanged)
 	if transport := g.node.cfg.Transport; transport != nil {
-		g.thrift.observe(g.core, events, out, func(replica uint64) string { return transport.PlaceOf(g.id, replica) })
+		g.sendDelay.observe(g.core, events, out, func(replica uint64) string { return transport.PlaceOf(g.id, replica) })
 	}
 	g.dispatch(out)
 	switch {
@@ -155,7 +155,7 @@ func (g *group) step(out *Effects) error {
 		g.node.cfg.LogLost(g.id)
 	case out.Apart:
 		g.close()
-		g.node.cfg.Apart(g.id)
+		g.node.cfg.Diverged(g.id)
 	}
 
 	clear(events)
@@ -204,20 +204,20 @@ func (g *group) dispatch(out *Effects) {
 		g.addApplies(out)
 	}
 	for _, d := range out.Done {
-		g.answer(d.Ticket, result{group: g.id, outcome: d.Outcome, err: d.Err})
+		g.complete(d.Ticket, result{group: g.id, outcome: d.Outcome, err: d.Err})
 	}
 	for _, r := range out.Reads {
-		g.answer(r.Ticket, result{group: g.id, err: r.Err})
+		g.complete(r.Ticket, result{group: g.id, err: r.Err})
 	}
 	for _, b := range out.Batches {
 		n.cfg.Observer.BatchProposed(b.Commands, b.Bytes)
 	}
-	g.moveSnapshots(out)
+	g.dispatchSnapshots(out)
 }
 
-// waiter is a caller that waits for answers.
+// waiter is a caller that waits for results.
 type waiter struct {
-	results chan result // with room for all of them
+	results chan result // buffered for all of them
 }
 
 type result struct {
@@ -226,8 +226,8 @@ type result struct {
 	err     error
 }
 
-// answer wakes the caller that waits for the ticket, unless it canceled.
-func (g *group) answer(t Ticket, a result) {
+// complete sends a result to the caller that waits for the ticket, unless it canceled.
+func (g *group) complete(t Ticket, a result) {
 	g.mu.Lock()
 	w := g.mu.waiters[t]
 	delete(g.mu.waiters, t)
@@ -237,8 +237,8 @@ func (g *group) answer(t Ticket, a result) {
 	}
 }
 
-// known returns the core's status after its last step.
-func (g *group) known() Status {
+// status returns the core's status after its last step.
+func (g *group) status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.mu.status
@@ -251,7 +251,7 @@ func (g *group) forget(t Ticket) {
 	g.mu.Unlock()
 }
 
-// close stops the group and answers the callers that still wait.
+// close stops the group and fails the callers that are still waiting.
 func (g *group) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -6,12 +6,12 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// snapshotRepeatTicks is how often a leader repeats the offer of a snapshot to a follower that still needs it.
-const snapshotRepeatTicks = 50
+// snapshotRetryTicks is how often a leader repeats the offer of a snapshot to a follower that still needs it.
+const snapshotRetryTicks = 50
 
-// silentAfter is how long a follower may be silent before the log drops entries that it still needs. (Raft's own record
-// of active followers is reset at every quorum check.)
-const silentAfter = 2 * electionTicks * TickInterval
+// inactiveAfter is how long a follower may be unreachable before the log drops entries that it still needs. (Raft's own
+// record of active followers is reset at every quorum check.)
+const inactiveAfter = 2 * electionTicks * TickInterval
 
 // snapshots is the state of a replica's snapshots.
 type snapshots struct {
@@ -24,7 +24,7 @@ type snapshots struct {
 // offerSnapshot returns the snapshot that raft sends to a follower which needs entries that the log has dropped.
 func (r *Replica) offerSnapshot() (*raftpb.Snapshot, error) {
 	made := &r.snapshots.made
-	// A snapshot from before the newest membership may not name the follower, which would then refuse it.
+	// A snapshot from before the newest membership may not include the follower, which would then reject it.
 	if made.Index == 0 || made.Index < max(r.view.truncated.Index, r.confIndex) {
 		r.snapshots.wanted = true
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -53,13 +53,13 @@ func (r *Replica) receiveSnapshot(m *raftpb.Message, out *Effects) {
 		return
 	}
 	if m.GetTerm() < r.term || meta.GetIndex() <= r.commit {
-		r.step(m) // raft answers that the replica is ahead of it
+		r.step(m) // raft responds that the replica is ahead of it
 		return
 	}
 	out.Fetch = &FetchSnapshot{Message: m}
 }
 
-// resetToSnapshot makes a the write that resets the log to a snapshot.
+// resetToSnapshot turns a into the write that resets the log to a snapshot.
 func (r *Replica) resetToSnapshot(s *raftpb.Snapshot, a *Append) {
 	meta := s.GetMetadata()
 	at := LogPoint{Index: meta.GetIndex(), Term: meta.GetTerm()}
@@ -89,7 +89,7 @@ func (r *Replica) snapshotInstalled(e SnapshotInstalled, out *Effects) {
 	r.applied = max(r.applied, e.Install.Snapshot.Index)
 	r.logTime.seen = max(r.logTime.seen, e.LogTime)
 	r.deliver(e.Install.responses, out)
-	r.answerReads(out)
+	r.completeReads(out)
 }
 
 func (r *Replica) snapshotSent(e SnapshotSent) {
@@ -100,12 +100,12 @@ func (r *Replica) snapshotSent(e SnapshotSent) {
 	r.node.ReportSnapshot(e.To, status)
 }
 
-// repeatSnapshots repeats the offers of snapshots. Otherwise raft would wait for ever when the message, the data or the
-// report of a failure is lost. A follower that is fetching one ignores the offer.
-func (r *Replica) repeatSnapshots(ticks int) {
+// retrySnapshots repeats pending snapshot offers. Otherwise raft would wait forever if the message, the data or the
+// failure report is lost. A follower that is fetching a snapshot ignores the offer.
+func (r *Replica) retrySnapshots(ticks int) {
 	s := &r.snapshots
 	s.age += ticks
-	if s.age < snapshotRepeatTicks || r.role != raft.StateLeader || r.alone() {
+	if s.age < snapshotRetryTicks || r.role != raft.StateLeader || r.isAlone() {
 		return
 	}
 	s.age = 0
@@ -123,9 +123,9 @@ func (r *Replica) repeatSnapshots(ticks int) {
 // truncate drops the log up to the durable index, except for a bounded number of entries that followers may still need.
 func (r *Replica) truncate(durable uint64, out *Effects) {
 	to := min(durable, r.applied)
-	if !r.alone() {
+	if !r.isAlone() {
 		floor := to - min(to, r.limits.TrailingEntriesMax)
-		to = max(floor, min(to, r.needed(to)))
+		to = max(floor, min(to, r.replicatedIndex(to)))
 	}
 	if to <= r.view.truncated.Index || to > r.view.last {
 		return
@@ -141,18 +141,20 @@ func (r *Replica) truncate(durable uint64, out *Effects) {
 	out.Appends = append(out.Appends, a)
 }
 
-// followerShare is the part of TrailingEntriesMax that a follower keeps for the others, in case it leads next. They are hardly
-// ever so far apart unless one is down, and for that one no leader keeps anything.
-const followerShare = 32
+// followerTrailingDivisor divides TrailingEntriesMax to give the entries that a follower keeps for its peers, in case
+// it becomes leader. Replicas are rarely further apart unless one is down, and no leader keeps entries for a replica
+// that is down.
+const followerTrailingDivisor = 32
 
-// needed returns the index up to which all active followers have the log. A replica that does not lead guesses it from durable.
-func (r *Replica) needed(durable uint64) uint64 {
+// replicatedIndex returns the index up to which all active followers have the log. A follower estimates it from
+// durable.
+func (r *Replica) replicatedIndex(durable uint64) uint64 {
 	if r.role != raft.StateLeader {
-		return durable - min(durable, r.limits.TrailingEntriesMax/followerShare+1)
+		return durable - min(durable, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
 	}
 	least := r.applied
 	r.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if heard, ever := r.heard[id]; id == r.id || !ever || r.now-heard > silentAfter {
+		if heard, ever := r.lastContact[id]; id == r.id || !ever || r.now-heard > inactiveAfter {
 			return
 		}
 		has := p.Match
@@ -164,5 +166,5 @@ func (r *Replica) needed(durable uint64) uint64 {
 	return least
 }
 
-// alone reports whether the Raft group has no other replica.
-func (r *Replica) alone() bool { return r.solo() && len(r.confState.GetLearners()) == 0 }
+// isAlone reports whether the Raft group has no other replica.
+func (r *Replica) isAlone() bool { return r.isSoleVoter() && len(r.confState.GetLearners()) == 0 }

@@ -14,9 +14,9 @@ type fetchJob struct {
 	fetch *FetchSnapshot
 }
 
-// moveSnapshots passes a step's requests to the snapshot workers. It drops a request while the same work is running,
-// because raft repeats it for as long as it needs a snapshot.
-func (g *group) moveSnapshots(out *Effects) {
+// dispatchSnapshots passes a step's requests to the snapshot workers. It drops a request while the same work is
+// running, because raft repeats it for as long as it needs a snapshot.
+func (g *group) dispatchSnapshots(out *Effects) {
 	n := g.node
 	if n.cfg.Snapshots == nil {
 		return
@@ -39,7 +39,7 @@ func (n *Node) makeSnapshots(ctx context.Context) {
 			s, err := n.cfg.Snapshots.Make(ctx, g.id)
 			g.snapshots.making.Store(false)
 			if err != nil {
-				n.cfg.Logger.Warn().Err(err).Stringer("raft_group", g.id).Msg("cannot make a snapshot for a follower; it is made again when needed")
+				n.cfg.Logger.Warn().Err(err).Stringer("raft_group", g.id).Msg("cannot make a snapshot for a follower; it will be retried when needed")
 				continue
 			}
 			g.post(SnapshotMade{Snapshot: s})
@@ -69,7 +69,7 @@ func (n *Node) fetchSnapshots(ctx context.Context) {
 	}
 }
 
-// install replaces the state by a fetched snapshot.
+// install replaces the state with a fetched snapshot.
 func (g *group) install(ctx context.Context, i *InstallSnapshot) error {
 	state, err := g.node.cfg.Snapshots.Install(ctx, g.id, i.Snapshot)
 	if err != nil {

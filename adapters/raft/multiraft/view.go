@@ -31,10 +31,11 @@ type view struct {
 
 var _ raft.Storage = (*view)(nil)
 
-// logFailure is a panic with an error of the Log: raft's functions that read the log cannot return one.
+// logFailure is the panic value that carries an error from the Log, because raft's functions that read the log cannot
+// return one.
 type logFailure struct{ err error }
 
-// rethrowUnlessLogFailure turns a panic with a logFailure into err, and repeats any other panic.
+// rethrowUnlessLogFailure turns a panic with a logFailure into err, and re-raises any other panic.
 func rethrowUnlessLogFailure(panicked any, err *error) {
 	switch p := panicked.(type) {
 	case nil:
@@ -118,7 +119,7 @@ func (v *view) append(entries []*raftpb.Entry) {
 	}
 	from := entries[0].GetIndex()
 	if first := v.recentFirst(); from < first {
-		v.forget(len(v.recent))
+		v.evict(len(v.recent))
 	} else {
 		for _, e := range v.recent[from-first:] {
 			v.recentBytes -= entryMemory(e)
@@ -151,17 +152,17 @@ func (v *view) trim() {
 		}
 		bytes -= entryMemory(v.recent[n])
 	}
-	v.forget(n)
+	v.evict(n)
 }
 
-// noteApplied records that entries up to index are applied, and whether this is the only replica.
-func (v *view) noteApplied(index uint64, alone bool) {
+// markApplied records that entries up to index are applied, and whether this is the only replica.
+func (v *view) markApplied(index uint64, alone bool) {
 	v.applied, v.alone = index, alone
 	v.trim()
 }
 
-// forget evicts the n oldest entries from memory.
-func (v *view) forget(n int) {
+// evict evicts the n oldest entries from memory.
+func (v *view) evict(n int) {
 	for _, e := range v.recent[:n] {
 		v.recentBytes -= entryMemory(e)
 	}
@@ -171,7 +172,7 @@ func (v *view) forget(n int) {
 
 // reset makes the log empty after at.
 func (v *view) reset(at LogPoint) {
-	v.forget(len(v.recent))
+	v.evict(len(v.recent))
 	v.truncated, v.last = at, at.Index
 }
 
@@ -179,7 +180,7 @@ func (v *view) reset(at LogPoint) {
 func (v *view) truncate(at LogPoint) {
 	v.truncated = at
 	if first := v.recentFirst(); at.Index >= first {
-		v.forget(int(at.Index - first + 1))
+		v.evict(int(at.Index - first + 1))
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// TestAppliedEntriesAreKeptForOthers checks that the only replica of a Raft group soon forgets what it has applied, and that one
-// with followers does not.
-func TestAppliedEntriesAreKeptForOthers(t *testing.T) {
+// TestAppliedEntriesAreCachedForFollowers checks that the only replica of a Raft group soon evicts applied entries, and
+// that one with followers does not.
+func TestAppliedEntriesAreCachedForFollowers(t *testing.T) {
 	for _, c := range []struct {
 		applied uint64
 		alone   bool
@@ -19,7 +19,7 @@ func TestAppliedEntriesAreKeptForOthers(t *testing.T) {
 		for i := range uint64(100) {
 			v.append([]*raftpb.Entry{{Index: new(i + 1), Term: new(uint64(1)), Data: make([]byte, 10<<10)}})
 		}
-		v.noteApplied(c.applied, c.alone)
+		v.markApplied(c.applied, c.alone)
 		if v.recentBytes < c.least || v.recentBytes > c.most {
 			t.Errorf("applied up to %d, alone=%v: %d bytes in memory, want %d to %d", c.applied, c.alone, v.recentBytes, c.least, c.most)
 		}

@@ -18,8 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// damageImage returns what a power cut leaves of a store with tables, a manifest of several records and
-// a log of many batches; what is in it; and what was in it before the last batch.
+// damageImage returns the disk image, after a power loss, of a store with tables, a manifest of several records and a
+// log of many batches. It also returns the store's content, and its content before the last batch.
 func damageImage(t *testing.T, rng *rand.Rand) (image *vfs.MemFS, history []model) {
 	t.Helper()
 	fs := newFS(t)
@@ -124,12 +124,11 @@ func rejected(err error) string {
 	if errors.As(err, &f) && f.Kind() == fault.Corrupt {
 		return "corrupt"
 	}
-	return "refused: " + err.Error()
+	return "rejected: " + err.Error()
 }
 
-// TestDamage flips bits and zeroes sectors everywhere. What comes out is the whole log, an error of
-// kind Corrupt, or, from damage at the very end of the newest log file, the log without its last
-// batch, as after a power cut; never anything else.
+// TestDamage flips bits and zeroes sectors everywhere. The result must be the whole log, an error of kind Corrupt, or,
+// for damage at the very end of the newest log file, the log without its last batch, as after a power loss.
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	const seed = 1
@@ -160,7 +159,7 @@ func TestDamage(t *testing.T) {
 			counts[fmt.Sprintf("%s: %s", kind, strings.SplitN(got, ":", 2)[0])]++
 			tail := strings.HasSuffix(name, ".log") &&
 				(got == "last batch lost" || zero && got == "two batches lost") // a sector may hold the ends of both
-			settings := strings.HasPrefix(name, "OPTIONS") && strings.HasPrefix(got, "refused")
+			settings := strings.HasPrefix(name, "OPTIONS") && strings.HasPrefix(got, "rejected")
 			if got != "whole" && got != "corrupt" && !tail && !settings {
 				t.Errorf("%s damaged at %d of %d (zeroed: %v): %s", name, at, size, zero, got)
 			}
@@ -171,8 +170,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestATableOfAnotherSizeIsDamage cuts and lengthens tables, which Pebble notices before it reads them.
-func TestATableOfAnotherSizeIsDamage(t *testing.T) {
+// TestTableSizeMismatchIsCorruption truncates and extends tables, which Pebble detects before it reads them.
+func TestTableSizeMismatchIsCorruption(t *testing.T) {
 	t.Parallel()
 	image, history := damageImage(t, rand.New(rand.NewPCG(1, 2)))
 	tables := 0
@@ -212,8 +211,8 @@ func TestATableOfAnotherSizeIsDamage(t *testing.T) {
 	}
 }
 
-// TestAMissingFileIsDamage removes each file in turn, also the empty ones whose names show Pebble its format and manifest.
-func TestAMissingFileIsDamage(t *testing.T) {
+// TestMissingFileIsCorruption removes each file in turn, including the empty markers of Pebble's format and manifest.
+func TestMissingFileIsCorruption(t *testing.T) {
 	t.Parallel()
 	image, history := damageImage(t, rand.New(rand.NewPCG(1, 2)))
 	names, err := image.List("/node/log")
@@ -231,7 +230,7 @@ func TestAMissingFileIsDamage(t *testing.T) {
 	}
 }
 
-// stuckFlush is a file system on which nobody can create tables until it is released, so that logs stay in use.
+// stuckFlush is a file system that blocks the creation of tables until it is released, so that logs stay in use.
 type stuckFlush struct {
 	vfs.FS
 	stuck    *atomic.Bool
@@ -246,8 +245,8 @@ func (s stuckFlush) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 	return s.FS.Create(name, category)
 }
 
-// TestTheNewestOfSeveralLogsIsMissed removes the newest write-ahead log while an older one is still needed.
-func TestTheNewestOfSeveralLogsIsMissed(t *testing.T) {
+// TestMissingNewestWALIsDetected removes the newest write-ahead log while an older one is still needed.
+func TestMissingNewestWALIsDetected(t *testing.T) {
 	t.Parallel()
 	fs := newFS(t)
 	stuck := stuckFlush{fs, &atomic.Bool{}, make(chan struct{})}

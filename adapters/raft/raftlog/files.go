@@ -36,11 +36,11 @@ func (p privateFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	return private(name, f, err)
 }
 
-// Pebble reserves the size of a full write buffer for each write-ahead log, and keeps up to five logs to write into them again.
-// Those of a small node are flushed long before they are full, so that most of the space would be reserved for nothing.
+// Pebble preallocates a full memtable's size for each write-ahead log, and keeps up to five logs for reuse. The logs of
+// a small node are flushed long before they are full, so most of that space would be wasted.
 const (
 	logReservedBytesMax = 1 << 20
-	// logReusedBytesMax bounds what is kept of a log that is written again: after an import the logs become small, too.
+	// logReusedBytesMax bounds the size of a reused log, so that the logs also shrink after an import.
 	logReusedBytesMax = memtableBytesDefault
 )
 
@@ -121,20 +121,20 @@ const newestLogMarker = "newest-log"
 const logSuffix = ".log"
 
 // orderedFS syncs a directory before it creates or removes a marker in it. Pebble relies on the file system for that
-// order. Without it a power cut could leave the marker of a missing manifest, or no marker at all.
+// order. Without it a power loss could leave the marker of a missing manifest, or no marker at all.
 //
-// It notes the number of the newest write-ahead log in a marker, so that checkFiles sees when that log is missing. The
-// marker is moved once the log's name is durable: a power cut leaves one that is right or behind.
+// It records the number of the newest write-ahead log in a marker, so that checkFiles detects when that log is missing.
+// The marker is moved once the log's name is durable, so after a power loss it is either correct or behind.
 //
 // It also keeps the newest write-ahead log until there is a newer one. When Pebble opens a store it flushes the log and
-// removes it before it creates the next. A process that ended in between would leave no log at all, which checkFiles
-// could not distinguish from a lost one.
+// removes it before it creates the next. A crash in between would leave no log at all, which checkFiles could not
+// distinguish from a lost one.
 type orderedFS struct {
 	vfs.FS
 	kept *keptLogs
 }
 
-// keptLogs are the logs that Pebble has removed and that are still there.
+// keptLogs are the logs whose removal by Pebble has been postponed.
 type keptLogs struct {
 	mu struct {
 		sync.Mutex
@@ -173,7 +173,7 @@ func (o orderedFS) created(name string, f vfs.File, err error) (vfs.File, error)
 		err = errors.Join(marker.Move(strconv.FormatInt(number, 10)), marker.Close())
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("note the newest log %s: %w", name, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("record the newest log %s: %w", name, err), f.Close())
 	}
 	return f, nil
 }

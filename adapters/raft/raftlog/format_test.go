@@ -16,7 +16,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// TestGolden pins the bytes of every record for ever.
+// TestGolden pins the encoding of every record.
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	entry := &raftpb.Entry{Index: new(uint64(258)), Term: new(uint64(7)), Type: raftpb.EntryConfChangeV2.Enum(), Data: []byte("data")}

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 )
 
-// slowOpening is a file system on which, once a table was written, a write-ahead log is created only after
-// the one before was to be removed: Pebble leaves open which comes first. A process that is killed just
-// then leaves image.
+// slowOpening is a file system that, once a table was written, delays the creation of a write-ahead log until the
+// removal of the previous one was attempted; Pebble does not order the two. image is what a process killed at that
+// point leaves.
 type slowOpening struct {
 	vfs.FS
 	dir   string
@@ -34,9 +34,9 @@ func (s *slowOpening) Create(name string, category vfs.DiskWriteCategory) (vfs.F
 	if flushed && s.image == nil && strings.HasSuffix(name, ".log") {
 		select {
 		case <-s.mu.removing:
-		case <-time.After(10 * time.Second): // a bound, not what is waited for
+		case <-time.After(10 * time.Second): // only a timeout
 		}
-		image := vfs.NewMem() // what the system has, not what the disk has: only the process ends
+		image := vfs.NewMem() // includes unsynced data: only the process dies
 		if _, err := vfs.Clone(s.FS, image, s.dir, s.dir); err != nil {
 			return nil, err
 		}
@@ -67,8 +67,8 @@ func (s *slowOpening) removes() {
 	}
 }
 
-// TestKilledBetweenTwoLogs ends an opening after the old write-ahead log was to go and before the new one
-// is there: nothing is lost, and the store says so.
+// TestKilledBetweenTwoLogs kills Open after the removal of the old write-ahead log and before the creation of the new
+// one. Nothing is lost, and the store reports no corruption.
 func TestKilledBetweenTwoLogs(t *testing.T) {
 	mem := newFS(t)
 	store := open(t, mem)

@@ -77,7 +77,7 @@ func (s *Store) readState(group multiraft.GroupID) (state multiraft.LogState, er
 	if err := asFault(it.Error()); err != nil {
 		return state, err
 	}
-	return state, settle(&state, first, last)
+	return state, checkState(&state, first, last)
 }
 
 // checkEntry returns the index of the entry at key, which must follow previous unless that is 0.
@@ -107,8 +107,8 @@ func readRecord(state *multiraft.LogState, key, value []byte) (err error) {
 	return err
 }
 
-// settle checks that the records of a Raft group are consistent, and sets Last.
-func settle(state *multiraft.LogState, first, last uint64) error {
+// checkState checks that the records of a Raft group are consistent, and sets Last.
+func checkState(state *multiraft.LogState, first, last uint64) error {
 	state.Last = state.Truncated.Index
 	if last != 0 {
 		if first != state.First() {

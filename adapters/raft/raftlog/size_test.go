@@ -19,9 +19,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 )
 
-// TestTheLogOfASmallNodeIsSmall writes what a small node does in half an hour, after an import of 200 MB: two minutes of entries,
-// then a truncation of all shards, which Pebble flushes.
-func TestTheLogOfASmallNodeIsSmall(t *testing.T) {
+// TestSmallNodeKeepsLogSmall writes half an hour of a small node's load after an import of 200 MB: repeatedly two
+// minutes of entries, then a truncation of all shards, which Pebble flushes.
+func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	t.Parallel()
 	const groups = 8
 	dir := filepath.Join(t.TempDir(), "log")
@@ -93,7 +93,7 @@ func (r removals) Remove(name string) error {
 	return err
 }
 
-// diskUse returns what the files in dir take of the disk. Some may be removed meanwhile.
+// diskUse returns the disk space that the files in dir use. Some may be removed concurrently.
 func diskUse(t *testing.T, dir string) (bytes int64, files string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -125,8 +125,9 @@ func diskUse(t *testing.T, dir string) (bytes int64, files string) {
 	return bytes, files
 }
 
-// TestAnIdleStoreSleeps: what looks for work ten times a second takes a third of what an idle node takes.
-func TestAnIdleStoreSleeps(t *testing.T) {
+// TestIdleStoreDoesNotPoll guards against polling for work ten times a second, which is a third of an idle node's CPU
+// time.
+func TestIdleStoreDoesNotPoll(t *testing.T) {
 	s, err := Open(Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
 	if err != nil {
 		t.Fatal(err)

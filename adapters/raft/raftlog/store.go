@@ -1,9 +1,9 @@
-// Package raftlog stores the logs of all Raft groups of a node in one Pebble store, so that all writes that wait at a
-// time share one batch and one fsync.
+// Package raftlog stores the logs of all Raft groups of a node in one Pebble store, so that concurrent writes share one
+// batch and one fsync.
 //
 // Open a Store and pass it to multiraft as its Log. Every method checks what it reads: an error of kind Corrupt means
-// that the log lost something that it had acknowledged, and the replica must be replaced under a new id. format.go
-// draws the records, write.go and read.go use them, and verify.go finds corruption that Pebble itself would overlook.
+// that the log lost acknowledged data, and the replica must be replaced under a new id. format.go defines the records,
+// write.go and read.go use them, and verify.go detects corruption that Pebble itself would overlook.
 package raftlog
 
 import (
@@ -24,23 +24,23 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Sizes of the store. A log is written once, seldom read and truncated from its start. So memory goes to write buffers
-// rather than to caches, and only what stays long enough for a compaction is compressed.
+// Pebble tuning. A log is written once, rarely read and truncated from its start, so memory goes to memtables rather
+// than caches, and only data that lives long enough to be compacted is compressed.
 const (
-	memtableBytesDefault   = 2 << 20
-	memtableCountMax       = 32
-	blockCacheBytes        = 8 << 20
-	blockBytes             = 8 << 10
-	tableBytes             = 16 << 20
-	levelBaseBytes         = 256 << 20
-	tablesOverlapCompacted = 8   // of level 0; Pebble compacts from half as many on
-	tablesOverlapMax       = 256 // of level 0, before writes wait for a compaction
-	filesOpenMax           = 256
-	truncationFlushDelay   = 5 * time.Second
-	diskSlowThreshold      = 5 * time.Second
-	flushSplitBytes        = 4 << 20
-	compactionsBesidesMax  = 2
-	failuresLoggedEvery    = time.Minute
+	memtableBytesDefault     = 2 << 20
+	memtableCountMax         = 32
+	blockCacheBytes          = 8 << 20
+	blockBytes               = 8 << 10
+	tableBytes               = 16 << 20
+	levelBaseBytes           = 256 << 20
+	l0CompactionThreshold    = 8   // in level 0; Pebble starts compacting at half as many
+	l0StopWritesThreshold    = 256 // in level 0, before writes stall
+	filesOpenMax             = 256
+	truncationFlushDelay     = 5 * time.Second
+	diskSlowThreshold        = 5 * time.Second
+	flushSplitBytes          = 4 << 20
+	concurrentCompactionsMax = 2
+	failureLogInterval       = time.Minute
 )
 
 // Options configure a store.
@@ -51,13 +51,13 @@ type Options struct {
 	FS vfs.FS
 	// Log gets Pebble's reports of failed background work and slow disks.
 	Log zerolog.Logger
-	// Fatal is called when a write or fsync of the log failed, perhaps more than once and from any goroutine. The
-	// content of the disk is unknown then, so the process must end. The store refuses every call from then on.
+	// Fatal is called when a write or fsync of the log fails, possibly more than once and from any goroutine. The
+	// content of the disk is then unknown, so the process must exit. The store rejects every later call.
 	Fatal func(error)
 	// DiskFull, when not nil, is called when the disk is full. It may delete a ballast file: the operation that failed
 	// is retried once after it returns. It must be quick.
 	DiskFull func()
-	// MemtableBytes is the size of a write buffer; 0 means the default.
+	// MemtableBytes is the size of a memtable; 0 means the default.
 	MemtableBytes uint64
 }
 
@@ -124,8 +124,8 @@ func (s *Store) open(opts Options) (err error) {
 	return nil
 }
 
-// create makes an empty store next to opts.Dir and renames it. So a file that is missing in opts.Dir was lost, not cut
-// off by a crash during the creation.
+// create makes an empty store next to opts.Dir and renames it. A file missing from opts.Dir was therefore lost, not
+// omitted by a crash during creation.
 func create(opts Options) error {
 	dir, files := opts.Dir, opts.FS
 	opts.Dir += ".new"
@@ -155,8 +155,8 @@ func create(opts Options) error {
 
 func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 	log := opts.Log
-	// Pebble retries its background work at once, and reports every failure.
-	failures := log.Sample(&zerolog.BurstSampler{Burst: 1, Period: failuresLoggedEvery})
+	// Pebble retries failed background work without backoff, and reports every failure.
+	failures := log.Sample(&zerolog.BurstSampler{Burst: 1, Period: failureLogInterval})
 	options := &pebble.Options{
 		FS:                          opts.FS,
 		FormatMajorVersion:          pebble.FormatTableFormatV6, // sync offsets in the log, checksums in table footers
@@ -164,15 +164,15 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 		MaxOpenFiles:                filesOpenMax,
 		MemTableSize:                memtableBytesDefault,
 		MemTableStopWritesThreshold: memtableCountMax,
-		L0CompactionThreshold:       tablesOverlapCompacted,
-		L0StopWritesThreshold:       tablesOverlapMax,
+		L0CompactionThreshold:       l0CompactionThreshold,
+		L0StopWritesThreshold:       l0StopWritesThreshold,
 		LBaseMaxBytes:               levelBaseBytes,
 		FlushSplitBytes:             flushSplitBytes,
 		FlushDelayDeleteRange:       truncationFlushDelay,
-		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, compactionsBesidesMax },
+		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, concurrentCompactionsMax },
 		Logger:                      logger{store: s, log: log},
 		EventListener: &pebble.EventListener{
-			// Pebble's default ends the process. Here the reader gets an error of kind Corrupt.
+			// Pebble's default exits the process. Here the reader gets an error of kind Corrupt.
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				log.Error().Str("file", info.Path).Err(info.Details).Msg("the log is corrupt")
 			},
@@ -183,15 +183,15 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 				}
 			},
 			WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
-				log.Warn().Str("reason", info.Reason).Msg("the log waits for its compaction")
+				log.Warn().Str("reason", info.Reason).Msg("log writes are stalled until a compaction finishes")
 			},
 		},
 	}
 	if opts.MemtableBytes > 0 {
 		options.MemTableSize = opts.MemtableBytes
 	}
-	// Pebble's default looks for compactions ten times a second, for ever. Without that, one that has to wait begins when
-	// another ends, at the latest.
+	// Pebble's default scheduler polls for compactions ten times a second. Without polling, a waiting compaction starts
+	// at the latest when another one ends.
 	options.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	options.Levels[0].BlockSize = blockBytes
 	options.TargetFileSizes[0] = tableBytes
@@ -210,7 +210,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// checkLayout refuses a store that another version of this package wrote.
+// checkLayout rejects a store with a different layout version.
 func (s *Store) checkLayout() error {
 	value, found, err := s.get(appendKey(nil, storeGroup, kindLayout))
 	if err != nil {
@@ -263,7 +263,8 @@ func asFault(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, pebble.ErrDBNotPristine) {
 		return fault.Wrap(err, fault.Corrupt, "log_corrupt", "raft log: a file is missing")
 	}
-	// Pebble compares each table's size with its manifest's before it reads any, and does not call that corruption.
+	// Pebble compares each table's size with the manifest before it reads any, and does not classify a mismatch as
+	// corruption.
 	if err != nil && (pebble.IsCorruptionError(err) || strings.Contains(err.Error(), "object size mismatch")) {
 		return fault.Wrap(err, fault.Corrupt, "log_corrupt", "raft log: a file fails its check")
 	}
@@ -282,8 +283,8 @@ func (logger) Infof(string, ...any) {}
 // Errorf implements pebble.Logger.
 func (l logger) Errorf(format string, args ...any) { l.log.Error().Msgf(format, args...) }
 
-// Fatalf is called when Pebble cannot continue. Pebble expects it not to return. Here it does, but the store refuses
-// every call from then on, until the process has ended.
+// Fatalf is called when Pebble cannot continue. Pebble expects it not to return. Here it does, but the store rejects
+// every later call until the process exits.
 func (l logger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("raft log: "+format, args...)
 	l.store.failed.CompareAndSwap(nil, &err)

@@ -42,9 +42,9 @@ func create(tb testing.TB, store *raftlog.Store, groups int) {
 	}
 }
 
-// TestFailedDiskEndsTheStore lets a sync or write of the log fail once: Write fails, Fatal is called, and
-// every later call is refused, even when the disk works again.
-func TestFailedDiskEndsTheStore(t *testing.T) {
+// TestDiskFailureStopsStore fails one sync or write of the log. Write fails, Fatal is called, and every later call is
+// rejected, even when the disk works again.
+func TestDiskFailureStopsStore(t *testing.T) {
 	t.Parallel()
 	for name, op := range map[string]errorfs.OpKind{"sync": errorfs.OpFileSyncData, "write": errorfs.OpFileWrite} {
 		for errno, cause := range map[string]error{"EIO": syscall.EIO, "ENOSPC": syscall.ENOSPC} {
@@ -115,7 +115,7 @@ func TestDiskFullCallback(t *testing.T) {
 	}
 }
 
-// TestRejectedWrites: an invalid write changes nothing.
+// TestRejectedWrites checks that an invalid write changes nothing.
 func TestRejectedWrites(t *testing.T) {
 	t.Parallel()
 	store := open(t, newFS(t))
@@ -137,12 +137,12 @@ func TestRejectedWrites(t *testing.T) {
 			t.Errorf("%s: Write=nil, want an error", name)
 		}
 		if state, err := store.Load(0); err != nil || state.Last != 5 {
-			t.Errorf("%s: last entry %d, %v, want 5: a refused batch left something", name, state.Last, err)
+			t.Errorf("%s: last entry %d, %v, want 5: a rejected batch changed the log", name, state.Last, err)
 		}
 	}
 }
 
-// TestPrivateFiles: nobody else on the machine may read the log, and one process at a time opens it.
+// TestPrivateFiles checks that no other user may read the log, and that only one process at a time can open it.
 func TestPrivateFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "log")
@@ -175,7 +175,7 @@ func TestPrivateFiles(t *testing.T) {
 	}
 }
 
-// TestTruncationReturnsSpace writes many times what is kept, and the disk holds little more.
+// TestTruncationReturnsSpace writes many times the retained amount and checks that disk use stays close to that amount.
 func TestTruncationReturnsSpace(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewMem()

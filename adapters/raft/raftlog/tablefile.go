@@ -14,7 +14,7 @@ const (
 	tableWriteBytes = 128 << 10
 )
 
-// tableFile is a table that is being written. It must lie above vfs.OnDiskFull, which repeats writes but no syncs.
+// tableFile buffers the writes to a table. It must wrap vfs.OnDiskFull, which retries writes but not syncs.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer

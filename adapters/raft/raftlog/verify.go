@@ -82,13 +82,13 @@ func readChunk(b []byte) (chunk, bool) {
 
 // chunkRules are the differences between the two kinds of file.
 type chunkRules struct {
-	// belongs reports whether c was written to this file, and is not a rest of the file's former content.
+	// belongs reports whether c was written to this file, and is not left over from a reused file's previous content.
 	belongs func(c chunk) bool
 	// ends reports whether c marks a clean end.
 	ends func(c chunk) bool
 	// proves reports whether c, found after unreadable bytes at offset torn, proves that these were on disk.
 	proves func(c chunk, torn int64) bool
-	// padBytes is the most that a writer leaves empty at the end of a block.
+	// padBytes is the maximum padding that a writer leaves at the end of a block.
 	padBytes int
 }
 
@@ -180,12 +180,12 @@ func checkFiles(fs vfs.FS, dir string) error {
 	if !db.Exists || newest < 0 {
 		return corruptf("the manifest or the write-ahead log is missing")
 	}
-	noted, err := atomicfs.ReadMarker(fs, dir, newestLogMarker)
+	recorded, err := atomicfs.ReadMarker(fs, dir, newestLogMarker)
 	if err != nil {
 		return fmt.Errorf("find the newest log in %s: %w", dir, err)
 	}
-	if n, err := strconv.ParseInt(noted, 10, 64); noted != "" && (err != nil || n > newest) {
-		return corruptf("the newest write-ahead log, number %s, is missing", noted)
+	if n, err := strconv.ParseInt(recorded, 10, 64); recorded != "" && (err != nil || n > newest) {
+		return corruptf("the newest write-ahead log, number %s, is missing", recorded)
 	}
 	name := fs.PathJoin(dir, fmt.Sprintf("%06d", newest)+logSuffix)
 	if err := checkFile(fs, name, logRules(uint32(newest))); err != nil {

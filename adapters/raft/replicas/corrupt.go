@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// markedReplicas has Raft groups whose replica here has a defect, with the id of the replica if that is known. It is safe
-// for concurrent use.
+// markedReplicas is a set of Raft groups whose local replica is faulty, with the replica's id if known. It is safe for
+// concurrent use.
 type markedReplicas struct {
 	mu struct {
 		sync.Mutex
@@ -67,26 +67,27 @@ func (m *Manager) logLost(id multiraft.GroupID) {
 	m.corrupt.add(group, 0)
 }
 
-// setApart adds a replica to Apart. It is called by the Raft node.
-func (m *Manager) setApart(id multiraft.GroupID) {
-	m.apart.add(raftGroup(id), 0)
+// markDiverged adds a replica to Diverged. It is called by the Raft node.
+func (m *Manager) markDiverged(id multiraft.GroupID) {
+	m.diverged.add(raftGroup(id), 0)
 }
 
-// logShortened adds a replica to Shortened. It is called by the Raft node.
-func (m *Manager) logShortened(id multiraft.GroupID) {
+// logTailLost adds a replica to TailLost. It is called by the Raft node.
+func (m *Manager) logTailLost(id multiraft.GroupID) {
 	group := raftGroup(id)
 	m.c.Logger.Error().Stringer("raft_group", group).
-		Msg("the Raft log has lost its newest entries, as after a power cut with a disk that does not keep what it reports as written; the only replica goes on with its data, and the newest samples may be lost")
-	m.short.add(group, 0)
+		Msg("the Raft log has lost its newest entries, as after a power loss on a disk that ignores fsync; the only replica continues with its data, and the newest samples may be lost")
+	m.tailLost.add(group, 0)
 }
 
-// Shortened returns, at once and in no order, the Raft groups whose only replica has started without the end of its log.
-func (m *Manager) Shortened() []cluster.RaftGroup { return m.short.list() }
+// TailLost returns the Raft groups whose only replica started without the tail of its log, unordered. It does not
+// block.
+func (m *Manager) Shortened() []cluster.RaftGroup { return m.tailLost.list() }
 
-// Corrupt returns, at once and in no order, the Raft groups whose replica here is corrupt. They stay in the list until
-// the cluster has replaced the replica.
+// Corrupt returns the Raft groups whose local replica is corrupt, unordered. It does not block. They stay in the list
+// until the cluster has replaced the replica.
 func (m *Manager) Corrupt() []cluster.RaftGroup { return m.corrupt.list() }
 
-// Apart returns, at once and in no order, the Raft groups whose replica here has stopped because it alone has acknowledged
-// entries: a majority lost them. It is not replaced, so that they are not lost for good.
-func (m *Manager) Apart() []cluster.RaftGroup { return m.apart.list() }
+// Diverged returns the Raft groups whose local replica has stopped because it holds acknowledged entries that the
+// quorum lost, unordered. It does not block. Such a replica is not replaced, so that the entries are not lost for good.
+func (m *Manager) Apart() []cluster.RaftGroup { return m.diverged.list() }

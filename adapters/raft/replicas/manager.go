@@ -32,7 +32,7 @@ type Log interface {
 	Groups() (map[multiraft.GroupID]uint64, error)
 }
 
-// Storage keeps the data of the shards.
+// Storage stores the data of the shards.
 type Storage interface {
 	outbound.ShardKeeper
 	outbound.Snapshots
@@ -49,7 +49,7 @@ type StateMachine interface {
 	Forget(id shard.ID)
 }
 
-// MetaStore keeps the state of the meta group.
+// MetaStore stores the state of the meta group.
 type MetaStore interface {
 	outbound.StateStore
 	// ForgetMeta removes what SaveMeta stored.
@@ -65,9 +65,9 @@ type MetaMachine interface {
 	Install(ctx context.Context, state outbound.AppliedState) error
 }
 
-// Config is what a Manager needs. All fields but the last two must be set.
+// Config configures a Manager. All fields but the last two must be set.
 type Config struct {
-	// Raft configures the Raft node. New sets its Log, Applier, Snapshots, LogLost, Apart and Shortened.
+	// Raft configures the Raft node. New sets its Log, Applier, Snapshots, LogLost, Diverged and TailLost.
 	Raft    multiraft.Config
 	Log     Log
 	Storage Storage
@@ -82,7 +82,7 @@ type Config struct {
 	// Fetch copies a snapshot of a shard from another node to w, and commits or aborts w.
 	Fetch  func(ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error
 	Logger zerolog.Logger
-	// SingleNode is set when no other node has copies. A replica that lost data cannot be replaced then.
+	// SingleNode is set when no other node has replicas. A replica that lost data cannot be replaced then.
 	SingleNode bool
 	// RecreateLogs gives a replica without a log a new one that continues its data. Only a single node may do so: in
 	// a cluster, the lost log may have had votes that other replicas rely on.
@@ -91,11 +91,11 @@ type Config struct {
 
 // Manager runs the replicas of one node. It is safe for concurrent use.
 type Manager struct {
-	c       Config
-	raft    *multiraft.Node
-	corrupt markedReplicas
-	apart   markedReplicas
-	short   markedReplicas
+	c        Config
+	raft     *multiraft.Node
+	corrupt  markedReplicas
+	diverged markedReplicas
+	tailLost markedReplicas
 	// meta is nil when the node is not a member of the meta group. It is not under mu: Raft installs snapshots through
 	// it, and the holder of mu may be waiting for Raft.
 	meta atomic.Pointer[MetaMachine]
@@ -113,7 +113,7 @@ func New(c Config) (*Manager, error) {
 	m := &Manager{c: c}
 	m.mu.running = map[cluster.RaftGroup]cluster.ReplicaID{}
 	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
-	c.Raft.Apart, c.Raft.Shortened = m.setApart, m.logShortened
+	c.Raft.Diverged, c.Raft.TailLost = m.markDiverged, m.logTailLost
 	var err error
 	m.raft, err = multiraft.New(c.Raft)
 	return m, err
@@ -143,8 +143,8 @@ func (m *Manager) destroy(ctx context.Context, group cluster.RaftGroup) error {
 	m.raft.Remove(groupID(group))
 	delete(m.mu.running, group)
 	m.corrupt.remove(group)
-	m.apart.remove(group)
-	m.short.remove(group)
+	m.diverged.remove(group)
+	m.tailLost.remove(group)
 	if group.Meta {
 		m.meta.Store(nil)
 		if err := m.c.Meta.ForgetMeta(); err != nil {

@@ -58,8 +58,8 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestCorruptDataComesBackFromTheLog has a log that was never truncated.
-func TestCorruptDataComesBackFromTheLog(t *testing.T) {
+// TestCorruptDataIsRebuiltFromLog uses a log that was never truncated.
+func TestCorruptDataIsRebuiltFromLog(t *testing.T) {
 	r := newRig(t)
 	r.logged(t, 0, 1, 9)
 	r.store(t, 0, 5)
@@ -73,8 +73,8 @@ func TestCorruptDataComesBackFromTheLog(t *testing.T) {
 	}
 }
 
-// TestACorruptReplicaIsReplaced has a log that no longer has the entries of the corrupt data.
-func TestACorruptReplicaIsReplaced(t *testing.T) {
+// TestCorruptReplicaIsReplaced uses a log that no longer has the entries of the corrupt data.
+func TestCorruptReplicaIsReplaced(t *testing.T) {
 	r := newRig(t)
 	r.logged(t, 0, 5, 9)
 	r.store(t, 0, 7)
@@ -97,9 +97,9 @@ func TestACorruptReplicaIsReplaced(t *testing.T) {
 	}
 }
 
-// TestALogThatEndsBeforeTheData has a log that lost entries which are applied already. The only replica goes on with its
-// data, and another shard keeps what only its log has.
-func TestALogThatEndsBeforeTheData(t *testing.T) {
+// TestLogEndsBeforeData uses a log that lost entries which are already applied. The only replica continues with its
+// data, and another shard keeps the entries that are only in its log.
+func TestLogEndsBeforeData(t *testing.T) {
 	r := newRig(t)
 	r.logged(t, 0, 3, 5)
 	r.store(t, 0, 7)
@@ -124,8 +124,9 @@ func TestALogThatEndsBeforeTheData(t *testing.T) {
 	}
 }
 
-// TestOnlyAReplicaThatOthersCanFillIsReplaced has one log lose its end, and another replica be the only one with its entries.
-func TestOnlyAReplicaThatOthersCanFillIsReplaced(t *testing.T) {
+// TestOnlyRecoverableReplicaIsReplaced lets one log lose its tail, and makes another replica the only one with its
+// entries.
+func TestOnlyRecoverableReplicaIsReplaced(t *testing.T) {
 	r := newRig(t)
 	m := r.restart(t)
 	for id := range shard.ID(2) {
@@ -134,7 +135,7 @@ func TestOnlyAReplicaThatOthersCanFillIsReplaced(t *testing.T) {
 		}
 	}
 	m.logLost(multiraft.GroupOf(0))
-	m.setApart(multiraft.GroupOf(1))
+	m.markDiverged(multiraft.GroupOf(1))
 	if !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) || !slices.Equal(m.Apart(), []cluster.RaftGroup{cluster.ShardGroup(1)}) {
 		t.Errorf("Corrupt=%v, Apart=%v, want shard 0 and shard 1", m.Corrupt(), m.Apart())
 	}
@@ -148,7 +149,7 @@ func TestOnlyAReplicaThatOthersCanFillIsReplaced(t *testing.T) {
 	}
 }
 
-func TestASingleNodeAsksForABackup(t *testing.T) {
+func TestSingleNodeWithLostDataNeedsBackup(t *testing.T) {
 	r := newRig(t)
 	r.logged(t, 0, 5, 9)
 	m := r.restart(t, func(c *Config) { c.SingleNode = true })
@@ -160,8 +161,8 @@ func TestASingleNodeAsksForABackup(t *testing.T) {
 	}
 }
 
-// TestAnInterruptedDestroyIsRepeated fails between the removal of the data and that of the log.
-func TestAnInterruptedDestroyIsRepeated(t *testing.T) {
+// TestInterruptedDestroyIsRetried fails between the removal of the data and that of the log.
+func TestInterruptedDestroyIsRetried(t *testing.T) {
 	r := newRig(t)
 	m := r.restart(t)
 	if err := start(t, m, 0, 1); err != nil {
@@ -188,8 +189,8 @@ func TestAnInterruptedDestroyIsRepeated(t *testing.T) {
 	}
 }
 
-// TestALostLog has data without a log. In a cluster it must not get a new one.
-func TestALostLog(t *testing.T) {
+// TestLostLog starts with data but no log. In a cluster the replica must not get a new log.
+func TestLostLog(t *testing.T) {
 	r := newRig(t)
 	r.store(t, 0, 7)
 	m := r.restart(t)
@@ -213,7 +214,7 @@ func TestALostLog(t *testing.T) {
 	}
 }
 
-func TestOpenLogRecognisesALostLog(t *testing.T) {
+func TestOpenLogDetectsLostLog(t *testing.T) {
 	options := raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }}
 	if _, err := OpenLog(options, true); !errors.Is(err, ErrLogLost) {
 		t.Errorf("an empty log of a node that had replicas: %v, want ErrLogLost", err)

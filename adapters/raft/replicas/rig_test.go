@@ -129,7 +129,7 @@ func (l *failingLog) Write(writes []multiraft.LogWrite) error {
 	return l.Store.Write(writes)
 }
 
-// corruptibleStorage is a storage whose data can be corrupt until it is set aside.
+// corruptibleStorage is a storage whose data can be corrupt until it is quarantined.
 type corruptibleStorage struct {
 	*memory.Store
 	corrupt bool

@@ -108,8 +108,8 @@ func (m *Manager) finishInstall(
 	return m.c.Storage.InstallSnapshot(ctx, id, received.Manifest)
 }
 
-// openShard opens the shard's storage. It sets corrupt data aside and starts empty: the log, if it is complete, or the
-// other replicas have the data.
+// openShard opens the shard's storage. It quarantines corrupt data and starts empty; the data is recovered from the
+// log, if that is complete, or from the other replicas.
 func (m *Manager) openShard(ctx context.Context, id shard.ID) (outbound.AppliedState, error) {
 	state, err := m.c.Storage.Open(ctx, id)
 	if fault.KindOf(err) != fault.Corrupt {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// StoppedLogs are a copy of the logs of all replicas of a node.
+// StoppedLogs is a copy of the Raft logs of a stopped node.
 type StoppedLogs struct{ store *raftlog.Store }
 
 // OpenStoppedLogs copies the logs in folder to scratch, which must not exist, and opens the copy: opening logs writes to them. It
@@ -37,7 +37,7 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 // Close closes the copy.
 func (l *StoppedLogs) Close() error { return l.store.Close() }
 
-// Extent returns which entries the log of a shard has, and whether the node had a replica of the shard.
+// Extent returns the range of entries in a shard's log, and whether the node had a replica of the shard.
 func (l *StoppedLogs) Extent(id shard.ID) (extent outbound.LogExtent, has bool, err error) {
 	group := multiraft.GroupOf(id)
 	stored, err := l.store.Load(group)

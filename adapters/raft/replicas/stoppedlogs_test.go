@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestLogsOfANode reads the log of a replica that was founded and wrote nothing.
-func TestLogsOfANode(t *testing.T) {
+// TestStoppedLogs reads the log of a founding replica that wrote nothing.
+func TestStoppedLogs(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "log")
 	store, err := raftlog.Open(raftlog.Options{Dir: folder, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
 	if err != nil {
@@ -51,7 +51,7 @@ func TestLogsOfANode(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutLogs(t *testing.T) {
+func TestStoppedLogsMissing(t *testing.T) {
 	if _, err := replicas.OpenStoppedLogs(filepath.Join(t.TempDir(), "none"), t.TempDir()); fault.From(err).Code() != "log_lost" {
 		t.Errorf("Open=%v, want log_lost", err)
 	}

@@ -11,21 +11,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// TestOnlySpareEntriesWait follows a leader whose followers are quick, slow and gone.
-func TestOnlySpareEntriesWait(t *testing.T) {
+// TestOnlyEntriesOutsideQuorumAreDelayed observes a leader whose followers are fast, slow and unreachable.
+func TestOnlyEntriesOutsideQuorumAreDelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 1, Limits{})
 		defer net.close()
 		leader := net.leader(0)
 		followers := slices.Delete([]uint64{1, 2, 3}, leader, leader+1)
-		prompt, spare := followers[0], followers[1]
-		var delay time.Duration // of all to the prompt follower
+		quorum, deferred := followers[0], followers[1]
+		var delay time.Duration // of all messages to the quorum follower
 		waits := map[uint64]time.Duration{}
 		net.setDelay(func(m *raftpb.Message, wait time.Duration) time.Duration {
 			if len(m.GetEntries()) > 0 {
 				waits[m.GetTo()] = wait
 			}
-			if m.GetTo() == prompt {
+			if m.GetTo() == quorum {
 				return wait + delay
 			}
 			return wait
@@ -37,38 +37,38 @@ func TestOnlySpareEntriesWait(t *testing.T) {
 				t.Fatalf("%s: %v", when, err)
 			}
 			net.Lock()
-			if took := time.Since(began); waits[prompt] != 0 || waits[spare] != wantWait || took != wantTook {
-				t.Errorf("%s: entries wait %v and %v, and take %v; want 0 and %v, and %v", when, waits[prompt], waits[spare], took, wantWait, wantTook)
+			if took := time.Since(began); waits[quorum] != 0 || waits[deferred] != wantWait || took != wantTook {
+				t.Errorf("%s: entries wait %v and %v, and take %v; want 0 and %v, and %v", when, waits[quorum], waits[deferred], took, wantWait, wantTook)
 			}
 			net.Unlock()
-			time.Sleep(3 * spareWait) // fake time
+			time.Sleep(3 * deferredWait) // fake time
 		}
 		write("of a new leader", 0, 0)
 		time.Sleep(changeTicks * TickInterval) // fake time
 		write("before a measurement", 0, 0)
-		write("with a quick follower", spareWait, 0)
+		write("with a quick follower", deferredWait, 0)
 
 		net.Lock()
-		delay = 3 * promptMax
+		delay = 3 * ackLatencyMax
 		net.Unlock()
-		write("when it becomes slow", spareWait, 3*promptMax)
+		write("when it becomes slow", deferredWait, 3*ackLatencyMax)
 		write("while it is slow", 0, 0)
 		net.Lock()
 		delay = 0
 		net.Unlock()
 		write("when it is quick again", 0, 0)
-		write("while it is quick again", spareWait, 0)
+		write("while it is quick again", deferredWait, 0)
 
 		net.Lock()
 		delay = time.Hour
 		net.Unlock()
-		write("when it freezes", spareWait, spareWait)
+		write("when it freezes", deferredWait, deferredWait)
 		write("while it is frozen", 0, 0)
 	})
 }
 
-// thriftyNetwork returns a network in which each message waits as long as it may, and its leader, which is not new any more.
-func thriftyNetwork(t *testing.T) (*network, *Node) {
+// delayingNetwork returns a network that delays each message as long as allowed, and its established leader.
+func delayingNetwork(t *testing.T) (*network, *Node) {
 	t.Helper()
 	net := newNetwork(t, 1, Limits{})
 	leader := net.rigs[net.leader(0)].node
@@ -77,9 +77,9 @@ func thriftyNetwork(t *testing.T) (*network, *Node) {
 	return net, leader
 }
 
-func TestReadsDoNotWait(t *testing.T) {
+func TestReadsAreNotDelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net, leader := thriftyNetwork(t)
+		net, leader := delayingNetwork(t)
 		defer net.close()
 		began := time.Now()
 		if err := leader.Fence(t.Context(), []shard.ID{0}); err != nil || time.Since(began) != 0 {
@@ -88,10 +88,10 @@ func TestReadsDoNotWait(t *testing.T) {
 	})
 }
 
-// TestBusyShardsKeepAllFollowersNear writes more in a moment than Raft has in flight.
-func TestBusyShardsKeepAllFollowersNear(t *testing.T) {
+// TestBusyShardBoundsFollowerLag writes a burst of more entries than Raft allows in flight.
+func TestBusyShardBoundsFollowerLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net, leader := thriftyNetwork(t)
+		net, leader := delayingNetwork(t)
 		defer net.close()
 		for range 2 * messagesInFlightMax {
 			if _, err := leader.Propose(t.Context(), 0, []byte("x")); err != nil {
@@ -100,7 +100,7 @@ func TestBusyShardsKeepAllFollowersNear(t *testing.T) {
 			synctest.Wait()
 		}
 		for i, rig := range net.rigs {
-			if behind := 2*messagesInFlightMax - len(rig.applier.list(0)); behind > spareEntriesMax+1 {
+			if behind := 2*messagesInFlightMax - len(rig.applier.list(0)); behind > deferredEntriesMax+1 {
 				t.Errorf("node %d is %d entries behind", i, behind)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// proposeEach proposes an x to shards and returns how often each was answered, and with what error.
+// proposeEach proposes an x to each shard, checks that each completes once, and returns the errors.
 func proposeEach(ctx context.Context, t *testing.T, n *Node, shards ...shard.ID) (errs []error) {
 	t.Helper()
 	var commands []outbound.ShardCommand
@@ -20,20 +20,20 @@ func proposeEach(ctx context.Context, t *testing.T, n *Node, shards ...shard.ID)
 		commands = append(commands, outbound.ShardCommand{Shard: id, Command: []byte("x")})
 	}
 	errs = make([]error, len(shards))
-	answered := make([]int, len(shards))
+	completed := make([]int, len(shards))
 	n.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
-		answered[i]++
+		completed[i]++
 		if errs[i] = err; (err == nil) != (string(outcome) == "did x") {
 			t.Errorf("shard %d: %q, %v", shards[i], outcome, err)
 		}
 	})
-	if slices.Min(answered) != 1 || slices.Max(answered) != 1 {
-		t.Errorf("answered %v times, want each once", answered)
+	if slices.Min(completed) != 1 || slices.Max(completed) != 1 {
+		t.Errorf("completed %v times, want each once", completed)
 	}
 	return errs
 }
 
-func TestProposeEachAnswersForEveryShard(t *testing.T) {
+func TestProposeEachCompletesEveryShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(4)
 		rig.run(t, cfg)
@@ -62,7 +62,7 @@ func TestProposeEachAnswersForEveryShard(t *testing.T) {
 	})
 }
 
-// TestWritesWaitForOtherSteps looks at when the log writer is woken.
+// TestWritesWaitForOtherSteps checks when the log writer is woken.
 func TestWritesWaitForOtherSteps(t *testing.T) {
 	t.Parallel()
 	var n Node
@@ -72,7 +72,7 @@ func TestWritesWaitForOtherSteps(t *testing.T) {
 		if n.out.steps.Store(1); more {
 			n.out.steps.Add(1)
 		}
-		n.stepped()
+		n.finishStep()
 	}
 	woken := func() bool {
 		select {

@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// fenceMax bounds the wait for the writes that a snapshot must have.
-const fenceMax = 10 * time.Second
+// fenceTimeout bounds the wait for the writes that a snapshot must include.
+const fenceTimeout = 10 * time.Second
 
-// TakeSnapshot is that of outbound.Node.
+// TakeSnapshot implements the method of outbound.Node with the same name.
 func (m *Manager) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) (err error) {
 	if err := m.fence(ctx, id); err != nil {
 		return err
@@ -28,7 +28,7 @@ func (m *Manager) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbou
 		return err
 	}
 	defer func() { err = errors.Join(err, data.Close()) }()
-	// A backup may be read for hours. Until then the snapshot must not take the place of one for another replica.
+	// A backup may be read for hours. Meanwhile the snapshot must not block one that another replica needs.
 	m.c.Storage.ReleaseSnapshot(id, made.Manifest)
 	made.State = outbound.AppliedState{Index: made.State.Index, Term: made.State.Term}
 	return use(made, data)
@@ -39,7 +39,7 @@ func (m *Manager) fence(ctx context.Context, id shard.ID) error {
 	if _, here := m.raft.Shard(id); !here {
 		return errNoReplica
 	}
-	ctx, cancel := context.WithTimeout(ctx, fenceMax)
+	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
 	return m.raft.Fence(ctx, []shard.ID{id})
 }
