@@ -8,53 +8,54 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Aggregation is an aggregation: one of the constants below, or a quantile.
+// Aggregation is an aggregation function: one of the constants below, or a quantile.
 type Aggregation uint16
 
-// The aggregations without parameters that Go code names.
+// The aggregations without parameters.
 const (
 	Avg Aggregation = iota + 1
 	Min
 	Max
 	Sum
 	Count
-	// First and Last are the values with the least and the greatest timestamp. If timestamps are equal, the order in the
-	// log decides within a series, and the order of series keys across series.
+	// First and Last are the values with the earliest and the latest timestamp. Ties are broken by log order within a
+	// series, and by series key across series.
 	First
 	Last
-	// Stddev is the standard deviation of the population: the root of the mean squared deviation.
+	// Stddev is the population standard deviation: the root of the mean squared deviation.
 	Stddev
-	// Increase is the growth of counters: the sum of the steps between neighbouring samples of a series. A step belongs
-	// to the window of its later sample, and the first one may begin before the range, so that windows and ranges add up
-	// to the whole. A counter that falls was reset to zero: the step is then its new value.
+	// Increase is the growth of counters: the sum of the steps between adjacent samples of a series. A step belongs to
+	// the window of its later sample, and the first one may begin before the range, so that adjacent windows and ranges
+	// add up. A decrease is a counter reset to zero; the step is then the new value.
 	Increase
 	// Rate is Increase per second: divided by the window's width or, without windows, by the time between the series'
 	// last sample and the one before the range or, if there is none, the first. The rate of a group is the sum over its series.
 	Rate
-	// Delta is the sum of all steps, without resets: falling steps are negative. It is for gauges.
+	// Delta is the sum of all steps without reset handling, so decreases are negative. It is meant for gauges.
 	Delta
 )
 
-// quantileBase is the number of p0; a quantile counts hundredths of a percent.
+// A quantile is encoded as quantileBase, which stands for p0, plus its hundredths of a percent.
 const (
 	quantileBase  = 10_000
 	quantileUnits = 10_000
 )
 
-// aggregation describes one without parameters.
+// aggregation describes an aggregation without parameters.
 type aggregation struct {
 	name string
-	// evaluate computes it of a cell of q that has samples, with the sums of measure. If the result can leave the range of
-	// float64, it returns it through finite; a result that is not defined is NaN, which answers have as null.
+	// evaluate computes the aggregation for a non-empty cell of q, given the sums of measure. A result that can
+	// overflow float64 is returned through finite. An undefined result is NaN, which is reported as null.
 	evaluate func(q *Query, c *Cell, sums []Compensated) (float64, error)
-	measure  *Measure // that it needs besides count, sum, minimum and maximum
-	detail   Detail   // what else it needs
-	recorded bool     // windows without samples have none with FillZero either, as for values that must have been recorded
+	measure  *Measure // needed in addition to count, sum, minimum and maximum
+	detail   Detail   // other details that it needs
+	recorded bool     // empty windows stay null even with FillZero
 }
 
-// aggregations are all without parameters, in the order in which errors, the command line, openapi.yaml and the console list
-// them. To add one, add a line at the end, and a file with its functions and, if it needs one, its Measure with a new
-// Detail, as spread.go is for stddev. Tests compute aggregations naively, too: search_test.go, tests/contract/question.go, tests/e2e/naive_test.go.
+// aggregations lists all aggregations without parameters, in the order in which errors, the command line, openapi.yaml
+// and the console list them. To add one, append a line here and add a file with its functions and, if it needs one, its
+// Measure with a new Detail, as spread.go does for stddev. The naive reference implementations in search_test.go,
+// tests/contract and tests/e2e need it too.
 var aggregations = [...]aggregation{
 	Avg: {name: "avg"}, Min: {name: "min"}, Max: {name: "max"}, Sum: {name: "sum"}, Count: {name: "count"}, // see evaluate
 	First:    {name: "first", detail: DetailEnds, recorded: true, evaluate: first},
@@ -80,16 +81,16 @@ const AggregationsMax = 32
 // DefaultAggregations are the aggregations of a query that names none.
 func DefaultAggregations() []Aggregation { return []Aggregation{Avg, Min, Max, Count} }
 
-// Quantile returns the quantile as a share between 0 and 1, both exclusive, and whether f is one. The
-// quantile of n values is the ⌈share·n⌉-th least (nearest rank), so always a value that was recorded.
-func (f Aggregation) Quantile() (share float64, is bool) {
+// Quantile returns the quantile as a fraction between 0 and 1, both exclusive, and whether f is a quantile. The
+// quantile of n values is the ⌈fraction·n⌉-th smallest (nearest rank), so it is always a recorded value.
+func (f Aggregation) Quantile() (fraction float64, is bool) {
 	if f <= quantileBase {
 		return 0, false
 	}
 	return float64(f-quantileBase) / quantileUnits, true
 }
 
-// Rank returns the exact rank of the quantile f among count values: 1 is the least.
+// Rank returns the exact rank of the quantile f among count values, where 1 is the smallest.
 func (f Aggregation) Rank(count uint64) uint64 {
 	units := uint64(f - quantileBase)
 	// Split so that nothing overflows.
@@ -97,7 +98,7 @@ func (f Aggregation) Rank(count uint64) uint64 {
 	return max(1, rank)
 }
 
-// String returns the name used in queries and answers.
+// String returns the name used in queries and results.
 func (f Aggregation) String() string {
 	if int(f) < len(aggregations) {
 		return aggregations[f].name
@@ -105,7 +106,7 @@ func (f Aggregation) String() string {
 	return string(f.Append(nil))
 }
 
-// Append appends the name, which needs no escape anywhere, to b.
+// Append appends the name, which never needs escaping, to b.
 func (f Aggregation) Append(b []byte) []byte {
 	if int(f) < len(aggregations) {
 		return append(b, aggregations[f].name...)
@@ -113,10 +114,10 @@ func (f Aggregation) Append(b []byte) []byte {
 	return strconv.AppendFloat(append(b, 'p'), float64(f-quantileBase)/100, 'f', -1, 64)
 }
 
-// aggregationForm describes the text of a list of aggregations.
+// aggregationForm describes the syntax of a list of aggregations, for error messages.
 var aggregationForm = "a comma list of " + strings.Join(AggregationNames(), ", ") + ", p50 and other quantiles up to p99.99"
 
-// ParseAggregation reads the name of one aggregation.
+// ParseAggregation parses the name of one aggregation.
 func ParseAggregation(text string) (Aggregation, error) {
 	if i := slices.Index(AggregationNames(), text); i >= 0 {
 		return Aggregation(i + 1), nil
@@ -127,7 +128,7 @@ func ParseAggregation(text string) (Aggregation, error) {
 	return 0, fault.Field(FieldAggregations, "unknown aggregation "+strconv.Quote(text), aggregationForm)
 }
 
-// parseQuantile reads p and a percentage above 0 and below 100 with at most two decimals.
+// parseQuantile parses p followed by a percentage above 0 and below 100 with at most two decimals.
 func parseQuantile(text string) (Aggregation, bool) {
 	digits, ok := strings.CutPrefix(text, "p")
 	whole, fraction, _ := strings.Cut(digits, ".")
@@ -141,7 +142,7 @@ func parseQuantile(text string) (Aggregation, bool) {
 	return Aggregation(quantileBase + units), true
 }
 
-// ParseAggregations reads a comma list such as "avg,max"; each aggregation may stand once.
+// ParseAggregations parses a comma-separated list such as "avg,max". Each aggregation may occur once.
 func ParseAggregations(text string) ([]Aggregation, error) {
 	parts := strings.Split(text, ",")
 	if len(parts) > AggregationsMax {

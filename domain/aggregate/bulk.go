@@ -2,12 +2,12 @@ package aggregate
 
 import "math"
 
-// lanes is how many sums AddAll keeps at once: each addition waits for the one before it in its sum, so
-// that several side by side keep the processor busy.
+// lanes is the number of independent sums in AddAll. Each addition depends on the previous one in its sum, so several
+// sums keep the CPU's pipeline full.
 const lanes = 4
 
-// AddAll is Add of every value, in about a third of the time. Sums may differ from Add's in their
-// last bits, within the same bound.
+// AddAll is equivalent to calling Add for every value, in about a third of the time. Sums may differ from Add's in
+// their last bits, within the same error bound.
 func (p *Partial) AddAll(values []float64) {
 	if len(values) < 2*lanes {
 		for _, v := range values {
@@ -37,7 +37,7 @@ func (p *Partial) AddAll(values []float64) {
 		part.lo += err + lane[1]
 	}
 	if !isFinite(part.hi) || !isFinite(part.lo) {
-		for _, v := range values { // A sum left the range, or a value is not finite: Add knows what to do.
+		for _, v := range values { // A sum overflowed or a value is not finite; Add handles both.
 			p.Add(v)
 		}
 		return
@@ -65,12 +65,12 @@ func (p *Partial) addUnsummed(values []float64) {
 	}
 	if count > 0 {
 		p.count, p.min, p.max = p.Count()+uint64(count), least, greatest
-		p.lose()
+		p.markSumLost()
 	}
 }
 
-// extend returns the extremes of all. Comparisons that nearly always go one way cost less here than the
-// built-in functions, which look at signs of zero.
+// extend returns the minimum and maximum of its arguments. Predictable branches are cheaper here than the built-in
+// functions, which also handle signed zeros.
 func extend(least, greatest, v0, v1, v2, v3 float64) (lo, hi float64) {
 	if v0 < least {
 		least = v0

@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestAddAllEqualsAdd compares with one value after the other: numbers alike, sums within the bound.
+// TestAddAllEqualsAdd compares AddAll with repeated Add. Counts and extremes must be equal, and sums within the error
+// bound.
 func TestAddAllEqualsAdd(t *testing.T) {
 	value := rapid.OneOf(
 		rapid.Float64Range(-100, 100),

@@ -7,30 +7,30 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Detail selects what partials have in addition to count, sum, minimum and maximum. It is a set of bits. Nodes send
-// their values to each other.
+// Detail is a bit set that selects what partials carry in addition to count, sum, minimum and maximum. Its values are
+// part of the wire format.
 type Detail uint32
 
 // The details.
 const (
 	DetailEnds   Detail = 1 << iota // the first and the last sample
-	DetailSpread                    // what Stddev needs
-	DetailSteps                     // what Increase, Rate and Delta need
-	DetailNarrow                    // what the query's Narrowing needs; the sum may be missing
-	DetailLead                      // with DetailSteps: the step that leads into the range counts, too
+	DetailSpread                    // the sums for Stddev
+	DetailSteps                     // the sums for Increase, Rate and Delta
+	DetailNarrow                    // the counts for the query's Narrowing; the sum may be missing
+	DetailLead                      // with DetailSteps: include the step that leads into the range
 	DetailNewest                    // only the newest sample of each series counts
 
-	// modifiers say which samples count, and are not carried.
+	// modifiers select which samples count; partials do not carry them.
 	modifiers = DetailLead | DetailNewest
 )
 
-// ordered are the details for which a series' samples must be added in order.
+// ordered is the set of details that need a series' samples to be added in order.
 const ordered = DetailEnds | DetailSteps
 
 // DetailOf returns the details that aggregations need in the first round. Quantiles need none: their search starts from
 // count, minimum and maximum.
-func DetailOf(asked []Aggregation) (d Detail) {
-	for _, f := range asked {
+func DetailOf(requested []Aggregation) (d Detail) {
+	for _, f := range requested {
 		if int(f) >= len(aggregations) {
 			continue
 		}
@@ -45,7 +45,7 @@ func DetailOf(asked []Aggregation) (d Detail) {
 type End struct {
 	At     metric.Timestamp
 	Value  float64
-	Series string // the canonical key, orders samples with the same time
+	Series string // canonical key; breaks timestamp ties
 }
 
 // Details are the plain numbers of a Partial in addition to Parts, for adapters that send or compute them. A field is nil
@@ -83,8 +83,8 @@ func (p Partial) Details() Details {
 	return p.more.Details
 }
 
-// WithDetails returns p with d, which it owns afterwards. d must have the details that q asks for, of exactly the samples
-// of p. It returns Corrupt if d contradicts p or q.
+// WithDetails returns p with d, and takes ownership of d. d must have the details that q requests, for exactly the
+// samples of p. It returns Corrupt if d contradicts p or q.
 func (p Partial) WithDetails(q Query, start metric.Timestamp, group []string, d Details) (Partial, error) {
 	carried := q.detail &^ (DetailNarrow | modifiers)
 	has := bitIf(d.Ends != nil, DetailEnds) | bitIf(d.Steps != nil, DetailSteps)
@@ -113,7 +113,7 @@ func (e *Ends) valid() bool {
 // extra has the details of a Partial.
 type extra struct {
 	Details
-	detail Detail // whose measures Details.Sums has
+	detail Detail // selects the measures in Details.Sums
 	spans  []Span // the spans of Details.Spans
 }
 
@@ -130,7 +130,7 @@ func (s *extraSlabs) extra(detail Detail, spans []Span) *extra {
 	x := s.extras.one()
 	x.detail, x.spans = detail, spans
 	if n := detail.sums(); n > 0 {
-		x.Sums = s.sums.room(n)[:n]
+		x.Sums = s.sums.alloc(n)[:n]
 	}
 	if detail&DetailSteps != 0 {
 		x.Steps = s.steps.one()

@@ -7,22 +7,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// earlierMax bounds the different windows before a range that FillPrevious computes. The newest come first.
+// earlierMax bounds the distinct windows before a range that FillPrevious computes. The newest take priority.
 const earlierMax = 32
 
-// earlier finds what groups had in their last window with samples before the range, for FillPrevious.
+// earlier finds each group's values in its last non-empty window before the range, for FillPrevious.
 type earlier struct {
-	query   Request
+	request Request
 	windows map[string]metric.Timestamp // starts of these windows, by key of the group
 	starts  []metric.Timestamp          // of windows still to be computed, the newest first
 	search  *Search                     // of the first of them, or nil
 	values  map[string][]Value          // by key of the group
 }
 
-// looksBack reports whether FillPrevious needs what was before the range.
-func (s *Search) looksBack() bool {
-	q := &s.query.Query
-	if s.query.Fill != FillPrevious || s.query.WithoutLead || q.window.IsZero() || q.span.from == metric.TimestampMin {
+// needsLookback reports whether FillPrevious needs values from before the range.
+func (s *Search) needsLookback() bool {
+	q := &s.request.Query
+	if s.request.Fill != FillPrevious || s.request.WithoutLead || q.window.IsZero() || q.span.from == metric.TimestampMin {
 		return false
 	}
 	first := q.window.Start(q.span.from)
@@ -37,12 +37,12 @@ func (q Query) newestBefore() Query {
 }
 
 // newEarlier starts with the table of newestBefore.
-func newEarlier(query Request, newest Table) *earlier {
-	e := &earlier{query: query, windows: map[string]metric.Timestamp{}, values: map[string][]Value{}}
-	e.query.Fill, e.query.Ranking, e.query.Limit = FillNone, nil, GroupsComputedMax
+func newEarlier(request Request, newest Table) *earlier {
+	e := &earlier{request: request, windows: map[string]metric.Timestamp{}, values: map[string][]Value{}}
+	e.request.Fill, e.request.Ranking, e.request.Limit = FillNone, nil, GroupsComputedMax
 	for _, g := range newest.Groups {
 		last := g.Cells[0].Partial.Details().Ends.Last
-		e.windows[groupKey(g.Tags)] = query.Query.window.Start(last.At)
+		e.windows[groupKey(g.Tags)] = request.Query.window.Start(last.At)
 	}
 	e.starts = slices.Compact(slices.Sorted(maps.Values(e.windows)))
 	slices.Reverse(e.starts)
@@ -57,7 +57,7 @@ func (e *earlier) next() (q Query, more bool, err error) {
 			if len(e.starts) == 0 {
 				return Query{}, false, nil
 			}
-			query, start := e.query, e.starts[0]
+			query, start := e.request, e.starts[0]
 			end := min(query.Query.window.End(start), query.Query.span.from) - 1
 			query.Query.span = TimeRange{from: max(start, metric.TimestampMin), to: end, given: true}
 			e.search = NewSearch(query)

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// A search asks for one table in each round. Here the table is built from the samples of one series.
+// A search requests one table in each round. Here the table is built from the samples of one series.
 func ExampleSearch() {
 	name, _ := metric.New("cpu_usage")
 	series, _ := metric.NewSeries(name, metric.Tags{})

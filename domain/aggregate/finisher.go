@@ -2,44 +2,44 @@ package aggregate
 
 import "github.com/raftmetrics/raftmetrics/domain/metric"
 
-// finisher makes the answer to a question of its merged table.
+// finisher turns a query's merged table into its result.
 type finisher struct {
 	query        Query
 	aggregations []Aggregation
 	fill         Fill
-	exact        *quantiles         // what was found of exact quantiles, if any are asked for
-	places       []int              // of aggregations: which of exact's aggregations it is
+	exact        *quantiles         // the exact quantiles, if any were requested
+	exactIndexes []int              // for each aggregation, its index in exact
 	first, last  metric.Timestamp   // starts of the first and last window to fill
 	windows      int                // from first to last
 	empty        bool               // no window at all
-	answered     []Group            // that the answer has
-	before       map[string][]Value // of the last window with samples before the range, by group; for FillPrevious
+	resultGroups []Group            // the groups of the result
+	before       map[string][]Value // by group, the last non-empty window before the range; for FillPrevious
 }
 
-func newFinisher(qn Request) *finisher {
-	f := &finisher{query: qn.Query, aggregations: qn.Aggregations, fill: qn.Fill, places: make([]int, len(qn.Aggregations))}
+func newFinisher(req Request) *finisher {
+	f := &finisher{query: req.Query, aggregations: req.Aggregations, fill: req.Fill, exactIndexes: make([]int, len(req.Aggregations))}
 	place := 0
-	for i, fn := range qn.Aggregations {
+	for i, fn := range req.Aggregations {
 		if _, is := fn.Quantile(); is {
-			f.places[i] = place
+			f.exactIndexes[i] = place
 			place++
 		}
 	}
 	return f
 }
 
-// finish answers with the groups of t; windows to fill span those of all.
+// finish returns a result with the groups of t. The filled windows span those of all.
 func (f *finisher) finish(t, all Table) (Result, error) {
-	f.answered = t.Groups
-	if len(f.query.groupBy) == 0 && len(f.answered) == 0 {
-		f.answered = []Group{{}}
+	f.resultGroups = t.Groups
+	if len(f.query.groupBy) == 0 && len(f.resultGroups) == 0 {
+		f.resultGroups = []Group{{}}
 	}
 	if err := f.spanWindows(all); err != nil {
 		return Result{}, err
 	}
-	result := Result{Query: f.query, GroupCount: len(f.answered), finisher: f}
-	for i := range f.answered {
-		g := &f.answered[i]
+	result := Result{Query: f.query, GroupCount: len(f.resultGroups), finisher: f}
+	for i := range f.resultGroups {
+		g := &f.resultGroups[i]
 		n := f.windowCount(g)
 		result.CellCount += n
 		result.WindowsMost = max(result.WindowsMost, n)
@@ -52,13 +52,14 @@ func (f *finisher) finish(t, all Table) (Result, error) {
 	return result, nil
 }
 
-// check returns what evaluating the aggregations of a cell would: an answer that has begun cannot turn into an error.
+// check returns the error that evaluating a cell's aggregations would return, because a response that has started
+// cannot turn into an error.
 func (f *finisher) check(c *Cell) error {
 	for _, fn := range f.aggregations {
 		var err error
 		switch fn {
 		case Count, Min, Max:
-		case Sum, Avg: // by far the most cells, so they are not evaluated twice
+		case Sum, Avg: // the common case; avoid evaluating these twice
 			_, err = c.Partial.Sum()
 		default:
 			if _, quantile := fn.Quantile(); !quantile || f.exact == nil {
@@ -72,7 +73,7 @@ func (f *finisher) check(c *Cell) error {
 	return nil
 }
 
-// spanWindows finds which windows a filled answer spans.
+// spanWindows determines which windows a filled result spans.
 func (f *finisher) spanWindows(t Table) error {
 	w, r := f.query.window, f.query.span
 	if w.IsZero() || f.fill == FillNone {
@@ -100,13 +101,14 @@ func (f *finisher) spanWindows(t Table) error {
 	if err := CheckWindows(w, f.first, f.last); err != nil {
 		return err
 	}
-	if f.windows = w.count(f.first, f.last, WindowsMax); f.windows*len(f.answered) > CellsMax {
+	if f.windows = w.count(f.first, f.last, WindowsMax); f.windows*len(f.resultGroups) > CellsMax {
 		return ErrTooManyCells.WithDetail("limit", CellsMax)
 	}
 	return nil
 }
 
-// windowCount returns how many windows the answer has of g: filled, or those with samples; 1 without cutting.
+// windowCount returns the number of windows of g in the result: the filled ones, or those with samples. It is 1 for a
+// query without windows.
 func (f *finisher) windowCount(g *Group) int {
 	if f.query.window.IsZero() {
 		return 1
@@ -117,5 +119,5 @@ func (f *finisher) windowCount(g *Group) int {
 	return max(len(g.Cells), f.windows)
 }
 
-// fills reports whether windows without samples are part of the answer.
+// fills reports whether empty windows are part of the result.
 func (f *finisher) fills() bool { return f.fill != FillNone && !f.empty && !f.query.window.IsZero() }

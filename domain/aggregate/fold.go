@@ -5,16 +5,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// SamplesMax bounds the single samples that one node reads for a query with details. Samples in rollups do not count.
+// SamplesMax bounds the raw samples that one node reads for a query with details. Samples in rollups do not count.
 const SamplesMax = 500_000_000
 
-// ErrTooManySamples is the error of a query beyond SamplesMax.
+// ErrTooManySamples is returned for a query that exceeds SamplesMax.
 var ErrTooManySamples = fault.Newf(fault.Unprocessable, "too_many_samples",
-	"the question has to read more than %d samples one by one; narrow the range or filter by tags", SamplesMax)
+	"the query has to read more than %d raw samples; narrow the range or filter by tags", SamplesMax)
 
-// Fold adds the samples of one series to a Builder. Storage uses it for samples that it reads, whatever the query asks
-// for. A builder has one fold at a time: a fold ends when the next one starts or Table is called, and must not be used
-// afterwards. It is not safe for concurrent use: use one builder for each goroutine and merge their tables.
+// Fold adds the samples of one series to a Builder. Storage uses it for the samples that it reads, whatever the query's
+// aggregations. A builder has one fold at a time: a fold ends when the next one starts or Table is called, and must not
+// be used afterwards. It is not safe for concurrent use: use one builder per goroutine and merge their tables.
 type Fold struct {
 	group  GroupHandle
 	series metric.Series
@@ -32,8 +32,8 @@ type Fold struct {
 	firstAt, lastAt metric.Timestamp
 	value           float64     // the last
 	some            bool        // at least one passed
-	grown           Compensated // by how much the series grew before cell, as a counter
-	// In the cell: the value before the first step, and the sum of the values before falls.
+	grown           Compensated // the series' counter increase before cell
+	// For the current cell: the value before the first step, and the sum of the values before counter resets.
 	base   float64
 	resets Compensated
 }
@@ -49,11 +49,11 @@ func (b *Builder) Fold(series metric.Series) (*Fold, error) {
 	return f, nil
 }
 
-// FoldTags is Fold for queries that do not need the series (Query.NamesSeries), only its tags, so that storage does not
-// have to build one. It keeps the strings of tags.
+// FoldTags is Fold for queries that need only the tags of a series (see Query.NeedsSeries), so that storage does not
+// have to build one. It retains the strings of tags.
 func (b *Builder) FoldTags(tags metric.Tags) (*Fold, error) {
 	if b.query.NamesSeries() {
-		panic("aggregate: a fold that names series was begun without one")
+		panic("aggregate: FoldTags called for a query that needs the series")
 	}
 	return b.beginFold(tags)
 }
@@ -62,20 +62,20 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 	if b.endFold(); b.err != nil {
 		return nil, b.err
 	}
-	group := b.alone
+	group := b.lastGroup
 	if group.g == nil || len(b.query.groupBy) > 0 {
 		var err error
 		if group, err = b.GroupOf(tags); err != nil {
 			return nil, err
 		}
-		b.alone = group
+		b.lastGroup = group
 	}
 	b.fold = Fold{group: group, where: b.query.where, detail: b.query.detail &^ modifiers, active: true}
 	return &b.fold, nil
 }
 
-// Lead begins with the newest finite sample of the series before the range that passes the query's condition, see
-// Query.Leads. It must be called before samples are added.
+// Lead starts the fold with the series' newest finite sample before the range that passes the query's condition; see
+// Query.NeedsLead. It must be called before samples are added.
 func (f *Fold) Lead(at metric.Timestamp, value float64) {
 	f.some, f.firstAt, f.lastAt, f.value = true, at, at, value
 }
@@ -106,8 +106,8 @@ func (f *Fold) Add(at metric.Timestamp, value float64) error {
 // runMax bounds the samples that AddAll processes in one step.
 const runMax = 512
 
-// AddAll is Add for many samples, given as columns of equal length, which it does not change. It is much faster than Add
-// if neighbours are in the same window.
+// AddAll is Add for many samples, given as columns of equal length, which it does not modify. It is much faster than
+// Add if adjacent samples are in the same window.
 func (f *Fold) AddAll(times []int64, values []float64) error {
 	if f.detail&ordered != 0 && (f.where.op != 0 || !allFinite(values)) {
 		for i, at := range times {
@@ -127,7 +127,7 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 			start, end = b.query.window.bounds(at)
 		}
 		n := run(times[:min(len(times), runMax)], int64(start), int64(end))
-		if passed := f.passing(values[:n]); len(passed) > 0 {
+		if passed := f.filter(values[:n]); len(passed) > 0 {
 			if f.cell == nil || start != f.start {
 				if err := f.move(metric.Timestamp(times[0])); err != nil {
 					return err
@@ -168,15 +168,15 @@ func run(times []int64, start, end int64) int {
 	return len(times)
 }
 
-// passing returns those of at most runMax values that pass the condition, valid until the next call.
-func (f *Fold) passing(values []float64) []float64 {
+// filter returns those of at most runMax values that pass the condition. The result is valid until the next call.
+func (f *Fold) filter(values []float64) []float64 {
 	if f.where.op == 0 {
 		return values
 	}
 	return f.where.filter(f.group.b.scratch(), values)
 }
 
-// addPassed adds the result of passing to the cell, except to ordered details.
+// addPassed adds the result of filter to the cell, except to ordered details.
 func (f *Fold) addPassed(values []float64) {
 	before := f.cell.Count()
 	if f.detail == DetailNarrow {
@@ -187,8 +187,8 @@ func (f *Fold) addPassed(values []float64) {
 	if f.detail&^ordered == 0 {
 		return
 	}
-	if f.cell.Count()-before < uint64(len(values)) { // Partials ignore what is not finite; details must not see it.
-		finite := f.group.b.scratch()[:0] // may be where values are: it never overtakes them
+	if f.cell.Count()-before < uint64(len(values)) { // Partials ignore non-finite values; details must not see them.
+		finite := f.group.b.scratch()[:0] // may alias values; writes never overtake reads
 		for _, v := range values {
 			if isFinite(v) {
 				finite = append(finite, v)
@@ -199,7 +199,7 @@ func (f *Fold) addPassed(values []float64) {
 	f.cell.more.addAll(values)
 }
 
-// scratch returns room for runMax values.
+// scratch returns a buffer for runMax values.
 func (b *Builder) scratch() []float64 {
 	if b.passed == nil {
 		b.passed = make([]float64, runMax)

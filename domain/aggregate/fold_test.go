@@ -14,9 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestSpreadKeepsItsDigits checks deviations that are tiny next to the values, and values whose squares
-// leave float64's range, merged in parts.
-func TestSpreadKeepsItsDigits(t *testing.T) {
+// TestStddevPrecision checks deviations that are tiny relative to the values, and values whose squares leave float64's
+// range, merged in parts.
+func TestStddevPrecision(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		offset, width float64
@@ -41,12 +41,13 @@ func TestSpreadKeepsItsDigits(t *testing.T) {
 					one.times, one.values = append(one.times, int64(i)), append(one.values, v)
 				}
 				query := aggregate.Request{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: []aggregate.Aggregation{aggregate.Stddev}}
-				result, _, err := ask(r, query, &all, func() {})
+				result, _, err := execute(r, query, &all, func() {})
 				if err != nil {
 					r.Fatal(err)
 				}
 				got, want := only(r, result)[0].Number, naiveDeviation(values)
-				// What twice the precision of float64 leaves of the variance next to the mean square.
+				// The precision that remains for the variance, relative to the mean square, at twice the precision of
+				// float64.
 				far := math.Abs(c.offset/want) + 1
 				if math.Abs(got/want-1) > 1e-14+float64(len(values))*0x1p-104*far*far {
 					r.Fatalf("stddev=%v, want %v", got, want)
@@ -85,7 +86,7 @@ func TestFoldLimits(t *testing.T) {
 	t.Run("samples", func(t *testing.T) {
 		for _, all := range []bool{false, true} {
 			b := aggregate.NewBuilder(mustQuery(t, aggregate.QuerySpec{Detail: aggregate.DetailEnds}))
-			aggregate.LeaveSamples(b, 3)
+			aggregate.SetSamplesLeft(b, 3)
 			var err error
 			if f := mustFold(t, b, 0); all {
 				err = f.AddAll([]int64{1, 2, 3, 4}, []float64{1, 2, 3, 4})
@@ -104,7 +105,7 @@ func TestFoldLimits(t *testing.T) {
 	})
 	t.Run("samples of branches", func(t *testing.T) {
 		b := aggregate.NewBuilder(mustQuery(t, aggregate.QuerySpec{Detail: aggregate.DetailEnds}))
-		aggregate.LeaveSamples(b, 5)
+		aggregate.SetSamplesLeft(b, 5)
 		for i, want := range []error{nil, aggregate.ErrTooManySamples} {
 			branch := b.Branch()
 			if err := mustFold(t, branch, i).AddAll([]int64{1, 2, 3}, []float64{1, 2, 3}); want == nil && err != nil {
@@ -120,7 +121,7 @@ func TestFoldLimits(t *testing.T) {
 	})
 	t.Run("plain sums have none", func(t *testing.T) {
 		b := aggregate.NewBuilder(mustQuery(t, aggregate.QuerySpec{}))
-		aggregate.LeaveSamples(b, 5)
+		aggregate.SetSamplesLeft(b, 5)
 		for i := range 3 {
 			branch := b.Branch()
 			err := mustFold(t, branch, i).AddAll([]int64{1, 2, 3}, []float64{1, 2, 3})
@@ -143,7 +144,7 @@ func TestFoldLimits(t *testing.T) {
 		}
 		q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}, Detail: aggregate.DetailNarrow, Narrowing: narrowing})
 		b := aggregate.NewBuilder(q)
-		aggregate.LeaveRoom(b, 200)
+		aggregate.SetHeldLeft(b, 200)
 		for i := 0; err == nil && i < 10; i++ {
 			var f *aggregate.Fold
 			if f, err = b.Fold(seriesOf(t, strconv.Itoa(i), i)); err == nil {
@@ -156,8 +157,8 @@ func TestFoldLimits(t *testing.T) {
 	})
 }
 
-// TestDetailsThatStorageForgot checks that a missing detail is noticed rather than answered.
-func TestDetailsThatStorageForgot(t *testing.T) {
+// TestMissingDetailIsAnError checks that a missing detail yields an error rather than a wrong result.
+func TestMissingDetailIsAnError(t *testing.T) {
 	q := mustQuery(t, aggregate.QuerySpec{Detail: aggregate.DetailEnds})
 	b := aggregate.NewBuilder(q)
 	h, err := b.Group(nil)

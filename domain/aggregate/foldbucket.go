@@ -6,15 +6,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// AddWithin is AddAll for samples that all lie in the window of at, where no detail needs order: their
-// times are not looked at.
+// AddWithin is AddAll for samples that all lie in the window of at. It needs no timestamps, so the query must have no
+// ordered detail.
 func (f *Fold) AddWithin(at metric.Timestamp, values []float64) error {
 	if err := f.group.b.count(int64(len(values))); err != nil {
 		return err
 	}
 	for len(values) > 0 {
 		n := min(len(values), runMax)
-		if passed := f.passing(values[:n]); len(passed) > 0 {
+		if passed := f.filter(values[:n]); len(passed) > 0 {
 			if err := f.enter(at); err != nil {
 				return err
 			}
@@ -25,7 +25,7 @@ func (f *Fold) AddWithin(at metric.Timestamp, values []float64) error {
 	return nil
 }
 
-// enter makes sure that the fold is at the cell of the window of at.
+// enter moves the fold to the cell of the window that contains at, if it is not there yet.
 func (f *Fold) enter(at metric.Timestamp) error {
 	if f.cell != nil && at >= f.start && at < f.end {
 		return nil
@@ -33,8 +33,8 @@ func (f *Fold) enter(at metric.Timestamp) error {
 	return f.move(at)
 }
 
-// AddBucket adds samples that all lie in the window of at, given as their plain partial. If that is
-// not enough, it adds nothing and returns false: the caller must add the samples themselves.
+// AddBucket adds samples that all lie in the window of at, given as their plain partial. If the partial is not
+// sufficient, it adds nothing and returns false; the caller must then add the raw samples.
 func (f *Fold) AddBucket(at metric.Timestamp, p Partial) (enough bool, err error) {
 	if p.count == 0 {
 		return true, nil
@@ -69,7 +69,8 @@ func (f *Fold) AddBucket(at metric.Timestamp, p Partial) (enough bool, err error
 	return true, nil
 }
 
-// AddOpened is AddWithin for the values of a bucket that was not enough. Only the spans that its partial does not decide look at them.
+// AddOpened is AddWithin for the values of a bucket that AddBucket declined. The values are scanned only for the spans
+// that the partial p does not decide.
 func (f *Fold) AddOpened(at metric.Timestamp, p Partial, values []float64) error {
 	if all, _ := f.where.decide(p.min, p.max); !all || f.detail != DetailNarrow {
 		return f.AddWithin(at, values)
@@ -94,7 +95,7 @@ func (f *Fold) AddOpened(at metric.Timestamp, p Partial, values []float64) error
 	return nil
 }
 
-// decide reports whether all or none of values from least to greatest pass.
+// decide reports whether all or none of the values from least to greatest pass.
 func (w Where) decide(least, greatest float64) (all, none bool) {
 	switch w.op {
 	case Greater:
@@ -113,7 +114,7 @@ func (w Where) decide(least, greatest float64) (all, none bool) {
 	return true, false
 }
 
-// decides reports whether it is known how s counts values from least to greatest, both of which occur.
+// decides reports whether s can count values from their minimum and maximum alone.
 func (s *Span) decides(least, greatest float64) bool {
 	switch {
 	case greatest < s.Low, least > s.High:
@@ -124,7 +125,7 @@ func (s *Span) decides(least, greatest float64) bool {
 	return s.Bin(least) == s.Bin(greatest)
 }
 
-// addBucket takes all values of p, about which s decides.
+// addBucket counts all values of p, for which s.decides must be true.
 func (c *SpanCount) addBucket(s *Span, p Partial) {
 	switch {
 	case p.max < s.Low:

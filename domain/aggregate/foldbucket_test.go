@@ -94,7 +94,7 @@ func TestBucketsEqualSamples(t *testing.T) {
 	}
 }
 
-// equalCells compares cells, but for a sum that b is missing, as DetailNarrow allows.
+// equalCells compares cells, except for a sum that b lacks, as DetailNarrow allows.
 func equalCells(a, b Cell) bool {
 	x, y := a.Partial.Details().Spans, b.Partial.Details().Spans
 	p, q := a.Partial.Parts(), b.Partial.Parts()

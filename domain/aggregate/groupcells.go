@@ -7,14 +7,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// groupBuilder is the cells of one group as they come.
+// groupBuilder collects the cells of one group.
 type groupBuilder struct {
 	key  string
 	tags []string
-	// cells come mostly ascending, series by series, so most are where the one before was or next to it.
+	// cells arrive mostly in ascending order, series by series, so most lookups hit the previous cell or the next one.
 	cells   []*Cell
-	pieces  [][]Cell                 // where they are, in that order
-	recent  int                      // index of the cell asked for last
+	pieces  [][]Cell                 // backing memory of cells, in the same order
+	recent  int                      // index of the last cell looked up
 	byStart map[metric.Timestamp]int // index by start; nil while cells are ascending
 }
 
@@ -39,7 +39,7 @@ func (g *groupBuilder) find(start metric.Timestamp) int {
 
 func byStart(c *Cell, start metric.Timestamp) int { return cmp.Compare(c.Start, start) }
 
-// add adds a cell that find did not find; usual is how many groups have of them.
+// add adds a cell that find did not find; usual is the expected number of cells per group.
 func (g *groupBuilder) add(start metric.Timestamp, usual int, from *slabs) *Cell {
 	n, last := len(g.cells), len(g.pieces)-1
 	if n > 0 && g.byStart == nil && start < g.cells[n-1].Start {
@@ -53,10 +53,10 @@ func (g *groupBuilder) add(start metric.Timestamp, usual int, from *slabs) *Cell
 	}
 	if last < 0 || len(g.pieces[last]) == cap(g.pieces[last]) {
 		if last < 0 {
-			g.pieces = from.pieces.room(1)
+			g.pieces = from.pieces.alloc(1)
 		}
 		// Groups mostly have as many cells as the one before.
-		g.pieces = append(g.pieces, from.cells.room(min(slabMax, max(1, n, usual-n))))
+		g.pieces = append(g.pieces, from.cells.alloc(min(slabMax, max(1, n, usual-n))))
 		last++
 	}
 	at := len(g.pieces[last])

@@ -2,15 +2,15 @@ package aggregate
 
 import "slices"
 
-// Measure is a detail that is made of sums over samples, which may be added in any order. So measures merge by adding
-// their sums, and nodes send these. Aggregations name the one that they need.
+// Measure is a detail that consists of sums over samples, which may be added in any order. Measures therefore merge by
+// adding their sums, which nodes exchange. Each aggregation names the measure that it needs.
 type Measure struct {
-	Detail Detail // its bit. Nodes send it to each other, so it never changes
-	Sums   int    // how many
+	Detail Detail // its bit; part of the wire format, so it never changes
+	Sums   int    // number of sums
 	add    func(sums []Compensated, values []float64)
 }
 
-// measures are those of all aggregations, ascending by Detail.
+// measures holds the measures of all aggregations, ascending by Detail.
 var measures = func() (all []*Measure) {
 	for i := range aggregations {
 		if m := aggregations[i].measure; m != nil && !slices.Contains(all, m) {
@@ -21,7 +21,7 @@ var measures = func() (all []*Measure) {
 	return all
 }()
 
-// Measures returns those in d, in the order in which Details.Sums has their sums.
+// Measures returns the measures in d, in the order of their sums in Details.Sums.
 func (d Detail) Measures() (in []*Measure) {
 	for _, m := range measures {
 		if d&m.Detail != 0 {

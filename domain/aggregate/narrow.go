@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Limits on what finding quantiles may hold in memory.
+// Limits on the memory of a quantile search.
 const (
 	// PlannedCellsMax bounds the cells of a Narrowing.
 	PlannedCellsMax = 100_000
@@ -17,53 +17,54 @@ const (
 	PlannedSpansMax = 4 * PlannedCellsMax
 	// BinsMax bounds the bins of one span.
 	BinsMax = 4096
-	// SpanValuesMax bounds the values that one span keeps; of more it only keeps the number.
+	// SpanValuesMax bounds the values that one span keeps; beyond it, the span keeps only their count.
 	SpanValuesMax = 8192
 	// HeldMax bounds the numbers that one table holds for quantiles: values, and three for each bin.
 	HeldMax = 4 << 20
-	// binNumbers is what a bin counts as.
+	// binNumbers is how much a bin counts towards HeldMax.
 	binNumbers = 3
 )
 
-// ErrTooManyPlanned and ErrTooManyHeld are what quantiles of too many cells get.
+// ErrTooManyPlanned and ErrTooManyHeld are returned for quantiles over too many cells.
 var (
 	ErrTooManyPlanned = fault.Newf(fault.Unprocessable, "too_many_quantile_cells",
-		"exact quantiles of more than %d values of group and window; ask for fewer groups or wider windows", PlannedCellsMax)
+		"exact quantiles of more than %d values of group and window; use fewer groups or wider windows", PlannedCellsMax)
 	ErrTooManyHeld = fault.Newf(fault.Unprocessable, "too_many_held",
-		"quantiles would hold more than %d values and counters in memory; ask for fewer groups or wider windows", HeldMax)
+		"quantiles would hold more than %d values and counters in memory; use fewer groups or wider windows", HeldMax)
 )
 
-// Scale says how a Span is cut into bins.
+// Scale defines how a Span is divided into bins.
 type Scale uint8
 
-// The scales. The numbers travel between nodes.
+// The scales. The numbers are part of the wire format.
 const (
-	// Values: no bins; the values themselves are kept.
+	// Values uses no bins and keeps the values themselves.
 	Values Scale = iota
-	// Linear: bins of equal width: the bin of v is ⌊(v−Low)·Factor⌋, at most Bins−1.
+	// Linear uses bins of equal width: the bin of v is ⌊(v−Low)·Factor⌋, at most Bins−1.
 	Linear
-	// Ordinal: bins of equally many different floats: the bin of v is (Ordinal(v)−Ordinal(Low)) shifted
-	// right by Shift bits. It narrows any distribution in a few rounds.
+	// Ordinal uses bins with equally many representable floats: the bin of v is orderOf(v)−orderOf(Low), shifted right
+	// by Shift bits. It narrows any distribution in a few rounds.
 	Ordinal
 )
 
-// Span asks about the values from Low to High, both inclusive, of one cell: how many are below Low, how
-// many inside, and either the bins' counts or the values. Below and inside are decided by comparing
-// values with Low and High and nothing else; these decide the answer. Into which bin a value at a
-// bin's edge falls only guides the next round, so that storage may compute bins as it likes, SQL's
-// floor((value-low)*factor) included, as long as a greater value never falls into a lower bin.
+// Span requests counts for the values of one cell from Low to High, both inclusive: how many are below Low, how many
+// are inside, and either the counts per bin or the values themselves. Below and inside are decided only by comparing
+// values with Low and High, and they determine the result. The bin of a value at a bin's edge only guides the next
+// round, so storage may compute bins in any way, including SQL's floor((value-low)*factor), as long as a greater value
+// never falls into a lower bin.
 //
-// The frequent question, and the one worth a fast path, is one cell (no group, no window) with one
-// Linear span in the first round and then a few Values spans.
+// The common case, and the one worth a fast path, is one cell (no group, no window) with one Linear span in the first
+// round and then a few Values spans.
 type Span struct { //nolint:recvcheck // built by value, looked at in place by loops over values
 	Low, High float64 // finite, Low <= High
 	Scale     Scale
 	Bins      int     // with Linear and Ordinal
-	Factor    float64 // with Linear: bins a unit of value, finite and above 0
+	Factor    float64 // with Linear: bins per unit of value, finite and above 0
 	Shift     uint8   // with Ordinal
 }
 
-// Binned returns s cut into at most bins bins: linear ones, where its width allows, or ordinal ones.
+// Binned returns s divided into at most the given number of bins. They are linear if scale is Linear and the width
+// allows it, and ordinal otherwise.
 func (s Span) Binned(bins int, scale Scale) Span {
 	width := s.High - s.Low
 	factor := float64(bins) / width
@@ -80,7 +81,7 @@ func (s Span) Binned(bins int, scale Scale) Span {
 	return s
 }
 
-// orderOf numbers the floats so that a < b is orderOf(a) < orderOf(b); both zeros are 0.
+// orderOf maps floats to integers so that a < b exactly when orderOf(a) < orderOf(b); both zeros map to 0.
 func orderOf(v float64) int64 {
 	bits := int64(math.Float64bits(v))
 	if bits < 0 {
@@ -97,7 +98,7 @@ func (s *Span) Bin(v float64) int {
 	return min(int((uint64(orderOf(v))-uint64(orderOf(s.Low)))>>s.Shift), s.Bins-1)
 }
 
-// check refuses what no plan has.
+// check rejects an invalid span.
 func (s *Span) check() error {
 	ok := s.Low <= s.High && isFinite(s.Low) && isFinite(s.High)
 	switch s.Scale {
@@ -116,22 +117,21 @@ func (s *Span) check() error {
 	return nil
 }
 
-// PlannedCell names the spans of one cell.
+// PlannedCell lists the spans of one cell.
 type PlannedCell struct {
 	Tags  []string // the group: values of the query's GroupBy keys
 	Start metric.Timestamp
 	Spans []Span // disjoint, ascending
 }
 
-// Narrowing is what a round of finding exact quantiles asks: for each cell that it names, its spans.
-// Other cells are counted as always. It is immutable; the zero Narrowing names none. Build it with
-// NewNarrowing.
+// Narrowing is the request of one round of an exact quantile search: the spans for each listed cell. Other cells are
+// aggregated as usual. It is immutable; the zero Narrowing lists no cell. Build it with NewNarrowing.
 type Narrowing struct {
 	cells  []PlannedCell
 	groups map[string]map[metric.Timestamp][]Span
 }
 
-// NewNarrowing checks cells and takes them over. It returns ErrTooManyPlanned over the limit.
+// NewNarrowing validates cells and takes ownership of them. It returns ErrTooManyPlanned over the limit.
 func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
 	if len(cells) > PlannedCellsMax {
 		return Narrowing{}, ErrTooManyPlanned.WithDetail("limit", PlannedCellsMax)
@@ -172,13 +172,13 @@ func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
 	return n, nil
 }
 
-// IsZero reports whether no cell is named.
+// IsZero reports whether no cell is listed.
 func (n Narrowing) IsZero() bool { return len(n.cells) == 0 }
 
-// Cells returns the cells that are named; callers must not change them.
+// Cells returns the listed cells; callers must not change them.
 func (n Narrowing) Cells() []PlannedCell { return n.cells }
 
-// Spans returns those of one cell, nil where it is not named; callers must not change them.
+// Spans returns the spans of one cell, or nil if it is not listed; callers must not change them.
 func (n Narrowing) Spans(group []string, start metric.Timestamp) []Span {
 	return n.spans(groupKey(group), start)
 }

@@ -1,15 +1,15 @@
 // Package aggregate computes aggregations over the samples of a time range, by window and by group.
 //
-// Several nodes compute an answer together. A Partial is the mergeable result of some samples: count, sum, minimum,
-// maximum, and on demand more. A Table has one Partial for each group and window.
+// Several nodes compute a result together. A Partial is the mergeable aggregate of some samples: count, sum, minimum,
+// maximum, and more on demand. A Table has one Partial for each group and window.
 //
-//  1. The gateway makes a Request from the request and starts a Search. Search.Next returns a Query.
+//  1. The gateway builds a Request and starts a Search. Search.Next returns a Query.
 //  2. Each node folds the samples that the query selects into a Builder (see Fold) and returns its Table.
-//  3. The gateway merges the tables (Builder.Merge) and passes the result to Search.Take. Exact quantiles need a few
-//     more rounds of steps 1 to 3.
-//  4. Search.Answer returns the Answer. Answer.Read iterates over its values.
+//  3. The gateway merges the tables (Builder.Merge) and passes the merged one to Search.Take. Exact quantiles need a
+//     few more rounds of steps 1 to 3.
+//  4. Search.Result returns the Result. Result.Read iterates over its values.
 //
-// The package does no I/O. aggregation.go lists the steps to add an aggregation, DESIGN.md explains the algorithms.
+// The package does no I/O. aggregation.go lists the steps to add an aggregation, and DESIGN.md explains the algorithms.
 package aggregate
 
 import (
@@ -21,7 +21,7 @@ import (
 // ErrOverflow is returned for a result outside the range of float64. Sums may leave the range and return to it, in any
 // order, except for partial sums that storage computed itself and returned as infinite.
 var ErrOverflow = fault.New(fault.Unprocessable, "overflow",
-	"a result exceeds the range of a 64-bit float; narrow the range or ask for fewer aggregations")
+	"a result exceeds the range of a 64-bit float; narrow the range or request fewer aggregations")
 
 // Partial is the mergeable result of an aggregation over some samples. The zero Partial is the result of no
 // samples. The sum is kept as an unevaluated pair hi+lo (Neumaier's improved Kahan–Babuška
@@ -33,7 +33,7 @@ type Partial struct { //nolint:recvcheck // small value: read by copy, changed i
 	hi, lo float64 // without scaledFlag a hi that is not finite means that the sum is lost
 	min    float64
 	max    float64
-	more   *extra // what richer questions need; nil for the plain ones
+	more   *extra // details for richer queries; nil for plain ones
 }
 
 const (
@@ -51,8 +51,8 @@ type Parts struct {
 	Max          float64
 }
 
-// RestorePartial rebuilds a Partial from its parts. It refuses parts that no samples can have: an empty
-// one with numbers, min above max, or NaN in min or max. A sum that is not finite means overflow.
+// RestorePartial rebuilds a Partial from its parts. It rejects impossible parts: an empty one with numbers, min above
+// max, or NaN in min or max. A sum that is not finite means overflow.
 func RestorePartial(p Parts) (Partial, error) {
 	if p.Count == 0 {
 		if p != (Parts{}) {
@@ -86,12 +86,12 @@ func (p Partial) Parts() Parts {
 	return parts
 }
 
-// Add takes one more sample's value. It ignores one that is not finite.
+// Add adds a sample's value. It ignores values that are not finite.
 func (p *Partial) Add(v float64) {
 	sum, err := twoSum(p.hi, v)
 	lo := p.lo + err
-	if int64(p.count) <= 0 || lo != lo { // no sample yet, a scaled sum, or a NaN: the sum would leave the range
-		p.addRarely(v)
+	if int64(p.count) <= 0 || lo != lo { // no sample yet, a scaled sum, or NaN from an overflow
+		p.addSlow(v)
 		return
 	}
 	p.count++
@@ -100,8 +100,8 @@ func (p *Partial) Add(v float64) {
 	p.hi, p.lo = sum, lo
 }
 
-// addRarely is the slow path of Add.
-func (p *Partial) addRarely(v float64) {
+// addSlow is the slow path of Add.
+func (p *Partial) addSlow(v float64) {
 	if !isFinite(v) {
 		return
 	}
@@ -119,11 +119,11 @@ func (p *Partial) addRarely(v float64) {
 	p.addScaled(v*scale, 0)
 }
 
-// widen adds hi+lo to a sum that leaves the range by it: from now on the sum is scaled. Values that
-// scaling rounds are too small to matter in such sums.
+// widen adds hi+lo to a sum that would overflow, and switches to the scaled representation. Values that scaling rounds
+// are too small to matter in such sums.
 func (p *Partial) widen(hi, lo float64) {
 	if !isFinite(p.hi) || !isFinite(hi) {
-		p.lose()
+		p.markSumLost()
 		return
 	}
 	p.count |= scaledFlag
@@ -137,13 +137,13 @@ func (p *Partial) addScaled(hi, lo float64) {
 	p.lo += err + lo
 }
 
-// lose marks the sum as unknown and outside the range.
-func (p *Partial) lose() {
+// markSumLost marks the sum as unknown and out of range.
+func (p *Partial) markSumLost() {
 	p.count &^= scaledFlag
 	p.hi, p.lo = math.Inf(1), 0
 }
 
-// Merge takes all samples of o, which must not share samples with p. It keeps nothing of o's memory.
+// Merge adds all samples of o, which must not share samples with p. It retains none of o's memory.
 func (p *Partial) Merge(o Partial) {
 	switch {
 	case o.count == 0:
@@ -176,7 +176,7 @@ func (p *Partial) mergePlain(o Partial) {
 	}
 	sum, err := twoSum(p.hi, o.hi)
 	lo := p.lo + (err + o.lo)
-	if lo != lo { // NaN: the sum left the range
+	if lo != lo { // NaN: the sum overflowed
 		p.widen(o.hi, o.lo)
 		return
 	}
@@ -186,7 +186,7 @@ func (p *Partial) mergePlain(o Partial) {
 // mergeScaled merges sums of which at least one is scaled.
 func (p *Partial) mergeScaled(o Partial) {
 	if !isFinite(p.hi) || !isFinite(o.hi) {
-		p.lose()
+		p.markSumLost()
 		return
 	}
 	if o.count&scaledFlag == 0 {
@@ -201,7 +201,7 @@ func (p *Partial) mergeScaled(o Partial) {
 
 func isFinite(v float64) bool { return v-v == 0 }
 
-// allFinite reports whether all of values are finite. It has several sums for the reason that AddAll has.
+// allFinite reports whether all values are finite. It uses several sums for the same reason as AddAll.
 func allFinite(values []float64) bool {
 	var s0, s1, s2, s3 float64
 	for ; len(values) >= lanes; values = values[lanes:] {
@@ -224,7 +224,7 @@ func twoSum(a, b float64) (sum, err float64) {
 // Count returns the number of samples.
 func (p Partial) Count() uint64 { return p.count &^ scaledFlag }
 
-// Sum returns the compensated sum; 0 for no samples; ErrOverflow when it left float64's range.
+// Sum returns the compensated sum, which is 0 for no samples, or ErrOverflow if it is outside float64's range.
 func (p Partial) Sum() (float64, error) {
 	s := p.hi + p.lo
 	if p.count&scaledFlag != 0 {
@@ -239,8 +239,8 @@ func (p Partial) Sum() (float64, error) {
 // Min returns the least value; meaningless for no samples.
 func (p Partial) Min() float64 { return p.min }
 
-// scaledSum returns the sum times factor as two numbers, the second the rounding of the first. factor is
-// a power of two that brings it into float64's range; a sum that is lost is not finite.
+// scaledSum returns the sum times factor as two numbers, the second being the rounding error of the first. factor is a
+// power of two that brings it into float64's range. A lost sum is not finite.
 func (p Partial) scaledSum(factor float64) (hi, lo float64) {
 	if p.count&scaledFlag != 0 {
 		factor /= scale

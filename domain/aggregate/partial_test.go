@@ -74,7 +74,7 @@ func checkPartial(r *rapid.T, got aggregate.Partial, values []float64, bound flo
 	}
 }
 
-// TestPartialsInAnySplit holds promise 4 against exact arithmetic.
+// TestPartialsInAnySplit checks the error bound of sums against exact arithmetic.
 func TestPartialsInAnySplit(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -142,9 +142,9 @@ func TestOverflow(t *testing.T) {
 	}
 }
 
-// TestSumsThatComeBack checks that a sum within the range is found in any order and split, through
-// what adapters send too, however far it goes on the way.
-func TestSumsThatComeBack(t *testing.T) {
+// TestSumSurvivesIntermediateOverflow checks that a sum within range is recovered in any order and split, including
+// a round trip through Parts, however far it overflows on the way.
+func TestSumSurvivesIntermediateOverflow(t *testing.T) {
 	huge := math.MaxFloat64
 	rapid.Check(t, func(r *rapid.T) {
 		values := rapid.SliceOfN(rapid.SampledFrom([]float64{huge, huge / 2, 1e308, 1, 0.1, -3, 5e-324}), 0, 40).Draw(r, "values")
@@ -170,7 +170,7 @@ func TestSumsThatComeBack(t *testing.T) {
 		}
 		limit := newBig(huge)
 		if new(big.Float).Abs(exact).Cmp(limit.Mul(limit, newBig(1-1e-13))) > 0 {
-			return // so near the end that rounding decides
+			return // so close to the limit that rounding decides
 		}
 		for name, p := range map[string]aggregate.Partial{"whole": whole, "merged": merged, "sent": sent} {
 			sum, err := p.Sum()
@@ -186,7 +186,7 @@ func TestSumsThatComeBack(t *testing.T) {
 	})
 }
 
-func TestASumThatStorageLostStaysLost(t *testing.T) {
+func TestSumOverflowedInStorageStaysLost(t *testing.T) {
 	huge := math.MaxFloat64
 	for _, sum := range []float64{math.Inf(1), math.Inf(-1), math.NaN()} {
 		p, err := aggregate.RestorePartial(aggregate.Parts{Count: 2, Sum: sum, Min: -huge, Max: huge})

@@ -10,70 +10,69 @@ import (
 )
 
 const (
-	// roundsMax bounds the rounds of one search. Without writes in between a search of any values ends
-	// after two linear and at most eleven ordinal rounds.
+	// roundsMax bounds the rounds of one search. Without concurrent writes, any search ends after two linear and at
+	// most eleven ordinal rounds.
 	roundsMax = 24
-	// keepUsual is the most values that a span is usually asked for, below SpanValuesMax because more
-	// may be written meanwhile.
+	// keepUsual is the most values that are normally requested for a span. It is below SpanValuesMax because more may
+	// be written in the meantime.
 	keepUsual = SpanValuesMax / 2
-	// binsLeast is the least number of bins that is worth a round; binValues is how many values should
-	// be left in a bin.
-	binsLeast, binValues = 16, 1024
-	// valuesHeldMax and binsHeldMax share HeldMax.
+	// binsMin is the smallest number of bins that is worth a round; binValues is the target number of values per bin.
+	binsMin, binValues = 16, 1024
+	// valuesHeldMax and binsHeldMax split HeldMax between them.
 	valuesHeldMax, binsHeldMax = HeldMax / 2, HeldMax / 2 / binNumbers
 )
 
-// ErrQuantileUnsettled is the error of a search that concurrent writes kept from ending.
+// ErrQuantileUnsettled is returned when concurrent writes keep a search from converging.
 var ErrQuantileUnsettled = fault.Newf(fault.Unavailable, "quantile_unsettled",
-	"the values changed faster than their quantile could be found in %d rounds; try again, or ask for a range that ends in the past", roundsMax)
+	"the values changed faster than their quantile could be found in %d rounds; try again, or query a range that ends in the past", roundsMax)
 
-// quantiles finds exact quantiles of many cells in rounds. The first table's counts and extremes say
-// where to look; each round asks for spans in which the sought values lie, counted by comparison, until
-// the values themselves are few enough to be asked for. A round's answer is complete by itself: count,
-// values below a span, values inside. So samples that come or go between rounds can make the search
-// longer, never its result wrong: it is a quantile as of the cell's last round.
+// quantiles finds the exact quantiles of many cells in rounds. The counts and extremes of the first table give the
+// initial bounds. Each round requests counts for the spans that contain the target values, until few enough values
+// remain to fetch them. A round's result is self-contained: the count, and the values below and inside each span.
+// Samples added or removed between rounds can therefore prolong the search but never make it wrong: the result is the
+// quantile as of the cell's last round.
 type quantiles struct {
 	aggregations []Aggregation
 	cells        []quantileCell
-	index        map[string]map[metric.Timestamp]int // group and window to cells
-	open         int                                 // cells still sought in
+	index        map[string]map[metric.Timestamp]int // index into cells by group and window
+	open         int                                 // cells still being searched
 	rounds       int
 }
 
 type quantileCell struct {
 	tags    []string
 	start   metric.Timestamp
-	targets []target // of aggregations
+	targets []target // one per aggregation
 	open    int
-	planned []Span // of the round
+	planned []Span // for the current round
 }
 
-// target is one quantile of one cell, and what is known of where it lies.
+// target is one quantile of one cell, with its currently known bounds.
 type target struct {
-	found     bool
-	null      bool // the cell's samples went away
-	value     float64
-	low, high float64
-	inside    uint64 // about how many values from low to high
-	poor      int    // how many rounds have left most of them
-	span      int    // index into planned
+	found      bool
+	null       bool // the cell's samples were removed
+	value      float64
+	low, high  float64
+	inside     uint64 // approximate number of values from low to high
+	poorRounds int    // rounds that failed to exclude most of them
+	span       int    // index into planned
 }
 
-// bytes returns about what the search takes in memory.
+// bytes estimates the memory of the search.
 func (s *quantiles) bytes() int64 { return quantileBytes(len(s.cells), len(s.aggregations)) }
 
 func quantileBytes(cells, aggregations int) int64 {
 	return int64(cells) * int64(aggregations+1) * targetBytes
 }
 
-// newQuantiles begins a search for the quantiles aggregations of t's cells, in memory that q may take.
+// newQuantiles starts a search for the given quantiles of t's cells, charged to q's memory budget.
 func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, error) {
 	s := &quantiles{aggregations: aggregations, index: make(map[string]map[metric.Timestamp]int, len(t.Groups))}
 	total := 0
 	for i := range t.Groups {
 		total += len(t.Groups[i].Cells)
 	}
-	if err := q.take(quantileBytes(total, len(aggregations))); err != nil {
+	if err := q.reserve(quantileBytes(total, len(aggregations))); err != nil {
 		return nil, err
 	}
 	s.cells = make([]quantileCell, 0, total)
@@ -83,7 +82,7 @@ func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, err
 		s.index[groupKey(g.Tags)] = starts
 		for _, c := range g.Cells {
 			starts[c.Start] = len(s.cells)
-			cell := quantileCell{tags: g.Tags, start: c.Start, targets: targets.room(len(aggregations))[:len(aggregations)]}
+			cell := quantileCell{tags: g.Tags, start: c.Start, targets: targets.alloc(len(aggregations))[:len(aggregations)]}
 			for i, f := range aggregations {
 				t := &cell.targets[i]
 				t.low, t.high, t.inside = c.Partial.Min(), c.Partial.Max(), c.Partial.Count()
@@ -93,7 +92,7 @@ func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, err
 				case t.inside:
 					t.found, t.value = true, t.high
 				default:
-					t.settle(t.low, t.high, t.inside)
+					t.setBounds(t.low, t.high, t.inside)
 				}
 				if !t.found {
 					cell.open++
@@ -111,15 +110,15 @@ func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, err
 	return s, nil
 }
 
-// settle says that the sought value lies from low to high.
-func (t *target) settle(low, high float64, inside uint64) {
+// setBounds records that the target value lies between low and high.
+func (t *target) setBounds(low, high float64, inside uint64) {
 	t.low, t.high, t.inside = low, high, inside
 	if low == high {
 		t.found, t.value = true, low
 	}
 }
 
-// values returns what was found in a cell, in the order of the aggregations.
+// values returns the targets of a cell, in the order of the aggregations.
 func (s *quantiles) values(group string, start metric.Timestamp) []target {
 	if i, ok := s.index[group][start]; ok {
 		return s.cells[i].targets
@@ -127,7 +126,7 @@ func (s *quantiles) values(group string, start metric.Timestamp) []target {
 	return nil
 }
 
-// next plans a round; false when there is nothing left to find.
+// next plans a round. It returns false when all quantiles are found.
 func (s *quantiles) next() (Narrowing, bool, error) {
 	if s.open == 0 {
 		return Narrowing{}, false, nil
@@ -136,14 +135,14 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 		return Narrowing{}, false, ErrQuantileUnsettled
 	}
 	plan := make([]PlannedCell, 0, s.open)
-	var counts []uint64 // about how many values in each span of the plan
+	var counts []uint64 // approximate number of values in each span of the plan
 	for i := range s.cells {
 		if c := &s.cells[i]; c.open > 0 {
 			counts = c.plan(counts)
 			plan = append(plan, PlannedCell{Tags: c.tags, Start: c.start, Spans: c.planned})
 		}
 	}
-	keep, share, err := budget(counts)
+	keep, bins, err := budget(counts)
 	if err != nil {
 		return Narrowing{}, false, err
 	}
@@ -151,7 +150,7 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 	for _, c := range plan {
 		for j := range c.Spans {
 			if n := counts[i]; n > keep {
-				c.Spans[j] = c.Spans[j].Binned(binsFor(n, share), c.Spans[j].Scale)
+				c.Spans[j] = c.Spans[j].Binned(binsFor(n, bins), c.Spans[j].Scale)
 			} else {
 				c.Spans[j].Scale = Values
 			}
@@ -162,8 +161,8 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 	return n, true, err
 }
 
-// plan makes disjoint spans of what is sought, with the scale that bins would have, and appends to
-// counts about how many values each holds.
+// plan builds disjoint spans for the open targets, each with the scale that its bins would use, and appends their
+// approximate numbers of values to counts.
 func (c *quantileCell) plan(counts []uint64) []uint64 {
 	order := make([]*target, 0, c.open)
 	for i := range c.targets {
@@ -177,7 +176,7 @@ func (c *quantileCell) plan(counts []uint64) []uint64 {
 	for _, t := range order {
 		last := len(c.planned) - 1
 		scale := Linear
-		if t.poor > 1 {
+		if t.poorRounds > 1 {
 			scale = Ordinal
 		}
 		switch {
@@ -194,8 +193,8 @@ func (c *quantileCell) plan(counts []uint64) []uint64 {
 	return counts
 }
 
-// budget says, for spans with so many values, up to how many values they are kept, and how many bins the
-// others may have.
+// budget returns, for spans with the given numbers of values, the largest count for which values are kept, and how many
+// bins each other span may have.
 func budget(counts []uint64) (keep uint64, bins int, err error) {
 	keep = keepUsual
 	for ; ; keep /= 2 {
@@ -212,7 +211,7 @@ func budget(counts []uint64) (keep uint64, bins int, err error) {
 			break
 		}
 	}
-	if bins < binsLeast {
+	if bins < binsMin {
 		return 0, 0, ErrTooManyHeld.WithDetail("limit", HeldMax)
 	}
 	return keep, min(bins, BinsMax), nil
@@ -220,10 +219,10 @@ func budget(counts []uint64) (keep uint64, bins int, err error) {
 
 // binsFor returns how many bins suit n values.
 func binsFor(n uint64, most int) int {
-	return int(min(max(n/binValues, 4*binsLeast), uint64(most)))
+	return int(min(max(n/binValues, 4*binsMin), uint64(most)))
 }
 
-// take reads a round's answer.
+// take processes a round's table.
 func (s *quantiles) take(t Table) error {
 	found := 0
 	for _, g := range t.Groups {
@@ -247,7 +246,7 @@ func (s *quantiles) take(t Table) error {
 	return nil
 }
 
-// dropMissing ends the search in cells of which the round's answer had nothing: their samples are gone.
+// dropMissing ends the search in cells that are missing from the round's table, because their samples are gone.
 func (s *quantiles) dropMissing() {
 	for i := range s.cells {
 		c := &s.cells[i]
@@ -287,18 +286,18 @@ func (c *quantileCell) take(p Partial, aggregations []Aggregation) error {
 // and inside span.
 func (t *target) take(p Partial, rank uint64, span Span, count *SpanCount) {
 	switch upTo := count.Below + count.Inside; {
-	case rank <= count.Below: // values came below or went away since
-		t.poor = 0
-		t.settle(p.Min(), math.Nextafter(span.Low, math.Inf(-1)), count.Below)
+	case rank <= count.Below: // values were added below or removed since the last round
+		t.poorRounds = 0
+		t.setBounds(p.Min(), math.Nextafter(span.Low, math.Inf(-1)), count.Below)
 	case rank > upTo:
-		t.poor = 0
-		t.settle(math.Nextafter(span.High, math.Inf(1)), p.Max(), p.Count()-upTo)
+		t.poorRounds = 0
+		t.setBounds(math.Nextafter(span.High, math.Inf(1)), p.Max(), p.Count()-upTo)
 	case span.Low == span.High:
-		t.settle(span.Low, span.High, count.Inside)
+		t.setBounds(span.Low, span.High, count.Inside)
 	case count.Bins != nil:
 		t.takeBins(rank-count.Below, count)
-	case count.Values == nil: // more came than are kept
-		t.settle(span.Low, span.High, count.Inside)
+	case count.Values == nil: // it grew beyond SpanValuesMax
+		t.setBounds(span.Low, span.High, count.Inside)
 	default:
 		t.found, t.value = true, SelectRank(count.Values, int(rank-count.Below))
 	}
@@ -312,19 +311,19 @@ func (t *target) takeBins(rank uint64, count *SpanCount) {
 	}
 	bin := count.Bins[i]
 	if bin.Count > count.Inside/4 {
-		t.poor++
+		t.poorRounds++
 	}
-	if bin.Min == bin.Max && !apart(count.Bins, i) {
-		// Parts were not binned alike: only comparing decides, with a little room to look at.
+	if bin.Min == bin.Max && !isSeparated(count.Bins, i) {
+		// The nodes binned differently, so the bin's rank is uncertain. Check a slightly wider span by comparison.
 		t.low, t.high, t.inside = math.Nextafter(bin.Min, math.Inf(-1)), math.Nextafter(bin.Max, math.Inf(1)), bin.Count
 		return
 	}
-	t.settle(bin.Min, bin.Max, bin.Count)
+	t.setBounds(bin.Min, bin.Max, bin.Count)
 }
 
-// apart reports whether all values in lower bins are less, and all in higher bins greater, than those of
-// the i-th: then its place in the order is known.
-func apart(bins []Bin, i int) bool {
+// isSeparated reports whether all values in lower bins are less, and all in higher bins greater, than those of bin i,
+// so that its rank is known.
+func isSeparated(bins []Bin, i int) bool {
 	for j := range bins {
 		if j < i && bins[j].Max >= bins[i].Min || j > i && bins[j].Min <= bins[i].Max {
 			return false
@@ -333,8 +332,8 @@ func apart(bins []Bin, i int) bool {
 	return true
 }
 
-// SelectRank returns the rank-th least of values, from 1, and moves the greater ones behind it: Hoare's selection
-// (CACM 4, 1961) with the median of three as pivot. Where pivots turn out badly it sorts instead.
+// SelectRank returns the rank-th smallest of values, counted from 1, and moves the greater ones after it. It uses
+// quickselect (Hoare, CACM 4, 1961) with a median-of-three pivot, and falls back to sorting after too many bad pivots.
 func SelectRank(values []float64, rank int) float64 {
 	k := rank - 1
 	for tries := 0; len(values) > 12 && tries < 32; tries++ {

@@ -16,7 +16,7 @@ import (
 // distributions are shapes of values that a search has to narrow down.
 var distributions = []struct {
 	name   string
-	rounds int // the most that it may take, the first included
+	rounds int // upper bound, including the first round
 	draw   func(rnd *rand.Rand) float64
 }{
 	{"two decimals", 4, func(rnd *rand.Rand) float64 { return float64(rnd.IntN(10_000)) / 100 }},
@@ -74,7 +74,7 @@ func TestQuantilesOfManyValues(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				all := tracesOf(r, rapid.IntRange(4_500, 15_000).Draw(r, "n"), d.draw)
 				q := mustQuery(r, aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "by")})
-				result, rounds, err := ask(r, aggregate.Request{Query: q, Aggregations: quantileFunctions}, &all, func() {})
+				result, rounds, err := execute(r, aggregate.Request{Query: q, Aggregations: quantileFunctions}, &all, func() {})
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -100,9 +100,9 @@ func TestQuantilesOfManyValues(t *testing.T) {
 	}
 }
 
-// TestQuantilesWhileSamplesComeAndGo changes the samples between rounds: the quantile found must be one
-// as of some moment of the search, or the search must say that it found none.
-func TestQuantilesWhileSamplesComeAndGo(t *testing.T) {
+// TestQuantilesWithConcurrentWrites changes the samples between rounds. The result must be the quantile at some point
+// during the search, or the search must report that it did not converge.
+func TestQuantilesWithConcurrentWrites(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		d := rapid.SampledFrom(distributions).Draw(r, "distribution")
 		all := tracesOf(r, rapid.IntRange(5_000, 20_000).Draw(r, "n"), d.draw)
@@ -135,7 +135,7 @@ func TestQuantilesWhileSamplesComeAndGo(t *testing.T) {
 			}
 		}
 		query := aggregate.Request{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: aggregations}
-		result, _, err := ask(r, query, &all, change)
+		result, _, err := execute(r, query, &all, change)
 		if err != nil {
 			if !errors.Is(err, aggregate.ErrQuantileUnsettled) {
 				r.Fatal(err)
@@ -149,7 +149,7 @@ func TestQuantilesWhileSamplesComeAndGo(t *testing.T) {
 	})
 }
 
-// TestTooManyCellsForQuantiles checks that a search is refused before it asks for more than it may hold.
+// TestTooManyCellsForQuantiles checks that a search is rejected before it requests more than it may hold.
 func TestTooManyCellsForQuantiles(t *testing.T) {
 	window, err := aggregate.WindowOf(1)
 	if err != nil {
@@ -195,5 +195,5 @@ func TestTooManyCellsForQuantiles(t *testing.T) {
 	f(60_000, large, aggregate.ErrTooManyHeld)
 	var alike aggregate.Partial
 	alike.AddAll([]float64{7, 7, 7})
-	f(2*aggregate.PlannedCellsMax, alike, nil) // known at once
+	f(2*aggregate.PlannedCellsMax, alike, nil) // needs no further round
 }

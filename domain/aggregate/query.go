@@ -10,17 +10,17 @@ import (
 
 // Limits of one query.
 const (
-	// WindowsMax bounds the windows of one group in an answer, filled ones included.
+	// WindowsMax bounds the windows of one group in a result, including filled ones.
 	WindowsMax = 11_000
-	// GroupsMax bounds the groups of an answer.
+	// GroupsMax bounds the groups of a result.
 	GroupsMax = 10_000
-	// GroupsComputedMax bounds the computed groups if the answer has only some of them.
+	// GroupsComputedMax bounds the computed groups if the result keeps only some of them.
 	GroupsComputedMax = 1_000_000
-	// CellsMax bounds groups × windows of an answer, and so its memory.
+	// CellsMax bounds groups × windows of a result, and so its memory.
 	CellsMax = 1_000_000
 )
 
-// The fields of a query that adapters may call by another name in errors, see fault.Error.Renamed.
+// The query fields that adapters may rename in errors; see fault.Error.WithFieldNames.
 const (
 	FieldAggregations = "aggregations"
 	FieldGroupBy      = "grouping"
@@ -48,7 +48,7 @@ func NewTimeRange(from, to *metric.Timestamp) (TimeRange, error) {
 	return r, nil
 }
 
-// Everything is the range open at both ends.
+// AllTime returns the range that is open at both ends.
 func Everything() TimeRange {
 	return TimeRange{from: metric.TimestampMin, to: metric.TimestampMax, given: true}
 }
@@ -62,8 +62,8 @@ func (r TimeRange) To() metric.Timestamp { return r.to }
 // Contains reports whether t lies inside.
 func (r TimeRange) Contains(t metric.Timestamp) bool { return t >= r.from && t <= r.to }
 
-// Query asks for partials of one metric's samples inside Range, of the series that Matchers select,
-// cut into Window buckets and grouped by the values of the GroupBy tag keys. Build it with NewQuery.
+// Query requests partials of one metric's samples inside Range, for the series that Matchers select, divided into
+// Window buckets and grouped by the values of the GroupBy tag keys. Build it with NewQuery.
 type Query struct {
 	metric   metric.Metric
 	matchers metric.Matchers
@@ -75,21 +75,21 @@ type Query struct {
 
 	manyGroups bool
 	narrowing  Narrowing
-	allowance  Allowance
+	memory     Allowance
 }
 
-// QuerySpec are the parts of a Query by name.
+// QuerySpec holds the parameters of NewQuery.
 type QuerySpec struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
-	Range    TimeRange // zero: Everything
+	Range    TimeRange // zero: AllTime
 	Window   Window
 	GroupBy  []string // tag keys, each once
 	Where    Where    // zero: every sample
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
 	// ManyGroups allows GroupsComputedMax groups instead of GroupsMax.
 	ManyGroups bool
-	// Narrowing is what to find out of which cells; with DetailNarrow and only there.
+	// Narrowing lists the spans to count per cell. It must be set exactly when Detail has DetailNarrow.
 	Narrowing Narrowing
 }
 
@@ -129,39 +129,40 @@ func NewQuery(spec QuerySpec) (Query, error) {
 	return q, nil
 }
 
-// CheckWindows refuses more than WindowsMax windows between first and last.
+// CheckWindows returns an error for more than WindowsMax windows between first and last.
 func CheckWindows(w Window, first, last metric.Timestamp) error {
 	if w.IsZero() {
 		return nil
 	}
-	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax { // about, with a calendar
+	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax { // approximate for calendar windows
 		return ErrTooManyWindows.WithDetail("limit", WindowsMax)
 	}
 	return nil
 }
 
-// ErrTooManyWindows, ErrTooManyGroups, ErrTooManyComputed and ErrTooManyCells are what a query beyond the limits gets.
+// ErrTooManyWindows, ErrTooManyGroups, ErrTooManyComputed and ErrTooManyCells are returned for a query that exceeds the
+// limits.
 var (
 	ErrTooManyWindows = fault.Newf(fault.Unprocessable, "too_many_windows",
-		"the answer has more than %d windows; ask for wider windows or a shorter range", WindowsMax)
+		"the result has more than %d windows; use wider windows or a shorter range", WindowsMax)
 	ErrTooManyGroups = fault.Newf(fault.Unprocessable, "too_many_groups",
-		"the answer has more than %d groups; group by fewer tags or filter", GroupsMax)
+		"the result has more than %d groups; group by fewer tags or filter", GroupsMax)
 	ErrTooManyComputed = fault.Newf(fault.Unprocessable, "too_many_groups",
 		"there are more than %d groups to choose from; group by fewer tags or filter", GroupsComputedMax)
 	ErrTooManyCells = fault.Newf(fault.Unprocessable, "too_many_cells",
-		"there are more than %d values of group and window; ask for fewer groups or wider windows", CellsMax)
+		"there are more than %d values of group and window; use fewer groups or wider windows", CellsMax)
 )
 
 // Metric returns the metric's name.
 func (q Query) Metric() metric.Metric { return q.metric }
 
-// Matchers returns which series are asked for.
+// Matchers returns the matchers that select the series.
 func (q Query) Matchers() metric.Matchers { return q.matchers }
 
-// Range returns the span of time.
+// Range returns the time range.
 func (q Query) Range() TimeRange { return q.span }
 
-// Window returns how time is cut.
+// Window returns how time is divided into buckets.
 func (q Query) Window() Window { return q.window }
 
 // GroupBy returns the tag keys to group by; callers must not change it.
@@ -173,13 +174,13 @@ func (q Query) Where() Where { return q.where }
 // Detail returns what partials carry besides count, sum, minimum and maximum.
 func (q Query) Detail() Detail { return q.detail }
 
-// Narrowing returns what is to be found out of which cells.
+// Narrowing returns the spans to count per cell.
 func (q Query) Narrowing() Narrowing { return q.narrowing }
 
 // ManyGroups reports whether GroupsComputedMax groups are allowed instead of GroupsMax.
 func (q Query) ManyGroups() bool { return q.manyGroups }
 
-// CheckGroups refuses more groups than q allows.
+// CheckGroups returns an error for more groups than q allows.
 func (q Query) CheckGroups(groups int) error {
 	switch {
 	case groups <= GroupsMax, q.manyGroups && groups <= GroupsComputedMax:
@@ -190,25 +191,25 @@ func (q Query) CheckGroups(groups int) error {
 	return ErrTooManyGroups.WithDetail("limit", GroupsMax)
 }
 
-// OfPart returns q about only those series that are in p.
+// OfPart returns q restricted to the series in p.
 func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	q.matchers, err = p.Select(q.metric, q.matchers)
 	return q, err
 }
 
-// Narrowed returns q asking for what n says and no other detail.
+// Narrowed returns q with the narrowing n and no other detail.
 func (q Query) Narrowed(n Narrowing) Query {
 	q.detail, q.narrowing = DetailNarrow, n
 	return q
 }
 
-// asking returns q asking for detail, which is not DetailNarrow.
-func (q Query) asking(detail Detail) Query {
+// withDetail returns q with detail, which must not be DetailNarrow.
+func (q Query) withDetail(detail Detail) Query {
 	q.detail, q.narrowing = detail, Narrowing{}
 	return q
 }
 
-// Whole returns q without windows, asking for detail, which is not DetailNarrow.
+// WithoutWindows returns q without windows and with detail, which must not be DetailNarrow.
 func (q Query) Whole(detail Detail) Query {
 	q.window, q.detail, q.narrowing = Window{}, detail, Narrowing{}
 	return q
@@ -217,20 +218,20 @@ func (q Query) Whole(detail Detail) Query {
 // Ordered reports whether the samples of each series must be added in order, see Fold.
 func (q Query) Ordered() bool { return q.detail&ordered != 0 }
 
-// Leads reports whether folds need the newest sample of each series before the range, see Fold.Lead.
+// NeedsLead reports whether folds need the newest sample of each series before the range; see Fold.Lead.
 func (q Query) Leads() bool { return q.detail&DetailLead != 0 && q.span.from > metric.TimestampMin }
 
 // OnlyNewest reports whether only the newest sample of each series counts.
 func (q Query) OnlyNewest() bool { return q.detail&DetailNewest != 0 }
 
-// Earlier returns q about all samples before its range.
+// Earlier returns a query for all samples before the range of q.
 func (q Query) Earlier() Query {
 	q.span = TimeRange{from: metric.TimestampMin, to: q.span.from - 1, given: true}
 	q.window, q.narrowing, q.detail = Window{}, Narrowing{}, 0
 	return q
 }
 
-// NamesSeries reports whether partials name series, so that Builder.Fold needs more of them than their tags.
+// NeedsSeries reports whether partials record series keys, so that a fold needs the whole series and not only its tags.
 func (q Query) NamesSeries() bool { return q.detail&DetailEnds != 0 }
 
 // GroupTags returns the values of the GroupBy keys in tags, "" for a key that is not set.

@@ -111,7 +111,7 @@ func TestWindowLimit(t *testing.T) {
 		}
 	}
 	mustQuery(t, aggregate.QuerySpec{Range: mustRange(t, 0, metric.TimestampMax-1)})
-	mustQuery(t, aggregate.QuerySpec{Window: hour}) // How many windows an open range has, the samples say.
+	mustQuery(t, aggregate.QuerySpec{Window: hour}) // The number of windows in an open range depends on the samples.
 }
 
 func TestFunctions(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Ranking keeps the Count groups with the greatest or, if Least, the least first aggregation, in that
-// order; of equal ones those with the lesser tags. Groups without that aggregation come last. With
-// windows the aggregation over the whole range ranks.
+// Ranking keeps the Count groups whose first aggregation is greatest or, if Least is set, smallest, in that order. Ties
+// are broken by tags, and groups with a null value come last. With windows, groups are ranked by the aggregation over
+// the whole range.
 type Ranking struct {
 	Count int
 	Least bool
@@ -24,8 +24,8 @@ func NewRanking(field string, count int, least bool) (Ranking, error) {
 	return Ranking{Count: count, Least: least}, nil
 }
 
-// rank returns those of groups that the ranking keeps, in its order, by values, one for each group. It
-// allocates memory only for those that it keeps.
+// rank returns the groups that the ranking keeps, in ranked order; values has one value per group. It allocates memory
+// only for the groups that it keeps.
 func (r Ranking) rank(groups []Group, values []Value) []Group {
 	compare := func(i, j int) int {
 		a, b := &values[i], &values[j]
@@ -63,8 +63,9 @@ func (r Ranking) rank(groups []Group, values []Value) []Group {
 	return kept
 }
 
-// whole returns one cell for all of a group's windows: mergeable aggregations of it are those of the range.
-func whole(g Group) Partial {
+// mergeWindows merges all of a group's windows into one partial, which gives the mergeable aggregations over the whole
+// range.
+func mergeWindows(g Group) Partial {
 	if len(g.Cells) == 1 {
 		return g.Cells[0].Partial
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
-// TestSomeOfManyGroups chooses a few of 12,000 groups, each of which has a share of its samples on two nodes. Neither
-// node's own order is that of the whole: there the groups that count most are far behind.
-func TestSomeOfManyGroups(t *testing.T) {
+// TestTopOfManyGroups selects a few of 12,000 groups, each of which has its samples split over two nodes. Neither
+// node's local order matches the global one: the top groups rank far down on each node.
+func TestTopOfManyGroups(t *testing.T) {
 	const groups = 12_000
 	name := func(i int) string { return fmt.Sprintf("h%05d", i) }
 	nodes := func(q aggregate.Query) aggregate.Table {
@@ -21,7 +21,7 @@ func TestSomeOfManyGroups(t *testing.T) {
 		for node := range 2 {
 			b := aggregate.NewBuilder(q)
 			for _, i := range rand.New(rand.NewPCG(1, uint64(node))).Perm(groups) {
-				// The sums are i; what one node has more the other has less.
+				// The sums are i; one node's excess is the other's deficit.
 				apart := float64(i * 7919 % groups * 10)
 				if node == 1 {
 					apart = -apart
@@ -73,8 +73,8 @@ func TestSomeOfManyGroups(t *testing.T) {
 	f(aggregate.Request{Aggregations: median, Limit: 2}, name(0), name(1))
 }
 
-// TestManyGroupsOnlyToChooseFrom checks that no answer has more groups than it may.
-func TestManyGroupsOnlyToChooseFrom(t *testing.T) {
+// TestManyGroupsRequireRankingOrLimit checks that no result exceeds the group limit.
+func TestManyGroupsRequireRankingOrLimit(t *testing.T) {
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}})
 	for _, c := range []struct {
 		query  aggregate.Request
@@ -87,11 +87,11 @@ func TestManyGroupsOnlyToChooseFrom(t *testing.T) {
 		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax, nil},
 		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax + 1, aggregate.ErrTooManyComputed},
 	} {
-		asked, _, err := aggregate.NewSearch(c.query).Next()
+		requested, _, err := aggregate.NewSearch(c.query).Next()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := asked.CheckGroups(c.groups); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
+		if err := requested.CheckGroups(c.groups); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
 			t.Errorf("%d groups: %v, want %v", c.groups, err, c.want)
 		}
 	}

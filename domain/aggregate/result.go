@@ -6,18 +6,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Fill says what stands in windows without samples.
+// Fill selects the values of windows without samples.
 type Fill uint8
 
-// The ways to fill. In a filled window count is always 0, for it is a fact.
+// The fill modes. The count of a filled window is always 0.
 const (
-	FillNone     Fill = iota // leave the window out
+	FillNone     Fill = iota // omit the window
 	FillNull                 // null
 	FillZero                 // 0
-	FillPrevious             // what the last window with samples had, which may lie before the range
+	FillPrevious             // the values of the last non-empty window, which may precede the range
 )
 
-// ParseFill reads null, 0 or previous.
+// ParseFill parses null, 0 or previous.
 func ParseFill(text string) (Fill, error) {
 	switch text {
 	case "null":
@@ -30,36 +30,36 @@ func ParseFill(text string) (Fill, error) {
 	return FillNone, fault.Field("fill", "is "+strconv.Quote(text), "null, 0 or previous")
 }
 
-// Value is the result of one aggregation. Null stands where there were no samples.
+// Value is the result of one aggregation. It is Null if there were no samples.
 type Value struct {
 	Aggregation Aggregation
-	Null        bool    // before Number, which makes a value a third smaller
+	Null        bool    // placed before Number, which makes the struct a third smaller
 	Number      float64 // unless Null; for Count a whole number below 2^53
 }
 
-// Result is the finished result of a Query: what Read goes through, as often as it is called.
+// Result is the finished result of a Query. Read iterates over it and may be called repeatedly.
 type Result struct {
 	Query       Query
-	GroupCount  int   // 1 for a query without grouping, unless a ranking or limit says otherwise
+	GroupCount  int   // 1 for a query without grouping
 	CellCount   int   // groups × windows
-	WindowsMost int   // the most that a group has
-	SamplesRead int64 // read one by one for the answer, without those in rollups
+	WindowsMost int   // the largest number of windows in a group
+	SamplesRead int64 // raw samples read, excluding those in rollups
 
 	finisher *finisher
 	release  func()
 }
 
-// OnRelease has Release call f.
+// OnRelease sets the function that Release calls.
 func (a *Result) OnRelease(f func()) { a.release = f }
 
-// Release frees the answer's memory for other questions, once it is read. The zero Answer has none.
+// Release returns the result's memory to the query budget once it has been read. It does nothing for the zero Result.
 func (a *Result) Release() {
 	if a.release != nil {
 		a.release()
 	}
 }
 
-// Read begins to go through the answer.
+// Read returns a reader positioned before the first group.
 func (a *Result) Read() *ResultReader { return newResultReader(a.finisher) }
 
 // evaluate computes fn of a cell of q.
@@ -91,7 +91,7 @@ func evaluate(q *Query, fn Aggregation, c *Cell) (Value, error) {
 	return v, err
 }
 
-// evaluateDetail is for the aggregations that need more than plain numbers.
+// evaluateDetail computes the aggregations that need details.
 func evaluateDetail(q *Query, fn Aggregation, c *Cell) (float64, error) {
 	if int(fn) >= len(aggregations) {
 		return 0, ErrNoDetail
@@ -118,6 +118,8 @@ func last(_ *Query, c *Cell, _ []Compensated) (float64, error) {
 	return c.Partial.more.Ends.Last.Value, nil
 }
 
-// hasZero reports whether fill=0 answers 0 for a window without samples. Values that must have been recorded, such as
-// quantiles, and the deviation stay null there.
-func hasZero(fn Aggregation) bool { return int(fn) < len(aggregations) && !aggregations[fn].recorded }
+// fillsWithZero reports whether fill=0 yields 0 for an empty window. Aggregations that return a recorded value, such as
+// quantiles, and the standard deviation stay null.
+func fillsWithZero(fn Aggregation) bool {
+	return int(fn) < len(aggregations) && !aggregations[fn].recorded
+}

@@ -50,7 +50,7 @@ func show(values []aggregate.Value) string {
 	return strings.Join(parts, " ")
 }
 
-// lines prints an answer, one line a group or window.
+// lines prints a result, one line per group or window.
 func lines(a aggregate.Result) (out []string) {
 	for r := a.Read(); r.NextGroup(); {
 		var tags strings.Builder

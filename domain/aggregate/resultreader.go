@@ -6,11 +6,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// ResultReader goes through an answer, group by group and window by window. It evaluates each window into the
-// same memory, so an answer takes no more than the table that it is made of, however many aggregations and empty windows
-// it has. It is not safe for concurrent use.
+// ResultReader iterates over a result, group by group and window by window. It evaluates each window into the same
+// memory, so a result needs no more memory than its table, however many aggregations and empty windows it has. It is
+// not safe for concurrent use.
 //
-//	for r := answer.Read(); r.NextGroup(); {
+//	for r := result.Read(); r.NextGroup(); {
 //		for r.NextWindow() {
 //			…r.Tags, r.Start, r.Values
 //		}
@@ -18,33 +18,33 @@ import (
 type ResultReader struct {
 	// Tags are the keys of Query.GroupBy, in that order, and the group's values; "" where not set.
 	Tags []metric.Tag
-	// Start and End are those of the window, [Start, End); meaningless without cutting.
+	// Start and End delimit the window, [Start, End). They are meaningless for a query without windows.
 	Start, End metric.Timestamp
-	// Values are those of the window, one for each aggregation. They and Tags are valid until the next.
+	// Values has the window's value for each aggregation. Values and Tags are valid until the reader advances.
 	Values []Value
 
 	*finisher
-	groups  []Group // still to come
+	groups  []Group // remaining groups
 	group   Group
 	key     string           // of the group, for exact
-	cell    int              // of the group, the next
-	next    metric.Timestamp // start of the next window, where all are wanted
+	cell    int              // index of the group's next cell
+	next    metric.Timestamp // start of the next window, when filling
 	cells   []Value          // values of the last window with samples
-	filler  []Value          // and of those without
-	filling bool             // filler is that of the next window without samples
+	filler  []Value          // values of empty windows
+	filling bool             // filler is valid for the next empty window
 }
 
 func newResultReader(f *finisher) *ResultReader {
 	n := len(f.aggregations)
 	values := make([]Value, 2*n)
-	r := &ResultReader{finisher: f, groups: f.answered, cells: values[:n:n], filler: values[n:]}
+	r := &ResultReader{finisher: f, groups: f.resultGroups, cells: values[:n:n], filler: values[n:]}
 	if len(f.query.groupBy) > 0 {
 		r.Tags = make([]metric.Tag, len(f.query.groupBy))
 	}
 	return r
 }
 
-// NextGroup goes to the next group, before its first window; false when there is none.
+// NextGroup advances to the next group, before its first window. It returns false if there is none.
 func (r *ResultReader) NextGroup() bool {
 	if len(r.groups) == 0 {
 		return false
@@ -60,7 +60,8 @@ func (r *ResultReader) NextGroup() bool {
 	return true
 }
 
-// NextWindow goes to the next window of the group; false when there is none. Without cutting there is exactly one.
+// NextWindow advances to the group's next window. It returns false if there is none. A query without windows has
+// exactly one.
 func (r *ResultReader) NextWindow() bool {
 	w, more := r.query.window, r.cell < len(r.group.Cells)
 	switch {
@@ -84,7 +85,7 @@ func (r *ResultReader) NextWindow() bool {
 // aggregations.
 func (r *ResultReader) Ends() Ends { return *r.group.Cells[r.cell-1].Partial.more.Ends }
 
-// evaluate computes the values of the next cell, of which finish checked that they can be computed.
+// evaluate computes the values of the next cell. finish has already checked that this succeeds.
 func (r *ResultReader) evaluate(c *Cell) {
 	r.cell++
 	r.Values, r.filling = r.cells, false
@@ -94,12 +95,12 @@ func (r *ResultReader) evaluate(c *Cell) {
 	}
 	for i, fn := range r.aggregations {
 		if _, is := fn.Quantile(); is && found != nil {
-			t := &found[r.places[i]]
+			t := &found[r.exactIndexes[i]]
 			r.cells[i] = Value{Aggregation: fn, Number: t.value, Null: t.null}
 			continue
 		}
 		v, err := evaluate(&r.query, fn, c)
-		if err != nil { // a defect, which no reader takes for a number
+		if err != nil { // a bug; NaN cannot be mistaken for a valid number
 			v = Value{Aggregation: fn, Number: math.NaN()}
 		}
 		r.cells[i] = v
@@ -119,7 +120,7 @@ func (r *ResultReader) fillWindow() {
 	for i, fn := range r.aggregations {
 		v := Value{Aggregation: fn, Null: true}
 		switch {
-		case fn == Count, r.fill == FillZero && hasZero(fn):
+		case fn == Count, r.fill == FillZero && fillsWithZero(fn):
 			v.Null = false
 		case r.fill == FillPrevious && r.cell > 0:
 			v = r.cells[i]

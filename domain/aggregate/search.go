@@ -2,37 +2,38 @@ package aggregate
 
 import "github.com/raftmetrics/raftmetrics/domain/fault"
 
-// Request is a client's whole question: a query for partials, and how to compute the answer from them.
+// Request is a client's complete query: a Query for partials, and how to compute the result from them.
 type Request struct {
 	Query        Query
 	Aggregations []Aggregation // not empty, each once
 	Fill         Fill
 	Ranking      *Ranking // nil: groups are ordered by their tags
-	Limit        int      // greatest number of groups in the answer; 0: all
-	// WithoutLead leaves out the step that leads into the range, for nodes of 03c388b, which do not know DetailLead.
+	Limit        int      // maximum number of groups in the result; 0: all
+	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
+	// DetailLead.
 	WithoutLead bool
 }
 
 // first returns the query of the first round.
-func (qn *Request) first() Query {
-	detail := DetailOf(qn.Aggregations)
-	if qn.WithoutLead {
+func (req *Request) first() Query {
+	detail := DetailOf(req.Aggregations)
+	if req.WithoutLead {
 		detail &^= DetailLead
 	}
-	return qn.Query.asking(detail)
+	return req.Query.withDetail(detail)
 }
 
-// Search answers a question in rounds. In each round it needs the table of a query. Most questions take one round, exact
-// quantiles usually two or three more. Samples that are written between the rounds do no harm. It is not safe for
+// Search executes a Request in rounds, each of which needs the table of one Query. Most requests take one round; exact
+// quantiles usually take two or three more. Concurrent writes between rounds are safe. A Search is not safe for
 // concurrent use.
 //
-//	for s := NewSearch(question); ; {
+//	for s := NewSearch(request); ; {
 //		q, more, err := s.Next()
-//		…if !more { return s.Answer() }
+//		…if !more { return s.Result() }
 //		…err = s.Take(table of q)
 //	}
 type Search struct {
-	query   Request
+	request Request
 	stage   stage
 	all     Table // result of the first round
 	kept    []Group
@@ -49,34 +50,34 @@ const (
 	stageFirst   stage = iota // everything but exact quantiles
 	stageWhole                // groups without windows, to rank them by a quantile
 	stageRank                 // searches the quantile that ranks the groups
-	stageNarrow               // searches the answer's quantiles
+	stageNarrow               // searches the result's quantiles
 	stageSettled              // nothing more is needed of the range itself
 	stageBefore               // finds the newest sample before the range of each group
 	stageEarlier              // computes the window of that sample
-	stageDone                 // the answer is complete
+	stageDone                 // the result is complete
 )
 
 // NewSearch starts a search.
-func NewSearch(query Request) *Search {
-	query.Query.manyGroups = query.Ranking != nil || query.Limit > 0
-	return &Search{query: query}
+func NewSearch(request Request) *Search {
+	request.Query.manyGroups = request.Ranking != nil || request.Limit > 0
+	return &Search{request: request}
 }
 
-// Next returns the query whose table Take needs next. more is false once the answer is complete.
+// Next returns the query whose table Take needs next. more is false once the result is complete.
 func (s *Search) Next() (q Query, more bool, err error) {
 	for {
 		switch s.stage {
 		case stageFirst:
-			return s.query.first(), true, nil
+			return s.request.first(), true, nil
 		case stageWhole:
-			return s.query.Query.Whole(0), true, nil
+			return s.request.Query.Whole(0), true, nil
 		case stageSettled:
-			if s.stage = stageDone; s.looksBack() {
+			if s.stage = stageDone; s.needsLookback() {
 				s.stage = stageBefore
 			}
 			continue
 		case stageBefore:
-			return s.query.Query.newestBefore(), true, nil
+			return s.request.Query.newestBefore(), true, nil
 		case stageEarlier:
 			if q, more, err := s.earlier.next(); more || err != nil {
 				return q, more, err
@@ -94,7 +95,7 @@ func (s *Search) Next() (q Query, more bool, err error) {
 		if s.stage == stageRank {
 			s.rank(s.exactRanks())
 		}
-		if s.stage == stageRank && !s.query.Query.window.IsZero() {
+		if s.stage == stageRank && !s.request.Query.window.IsZero() {
 			if err := s.narrow(); err != nil {
 				return Query{}, false, err
 			}
@@ -110,7 +111,7 @@ func (s *Search) Bytes() int64 {
 	for i := range s.all.Groups {
 		cells += len(s.all.Groups[i].Cells)
 	}
-	q := s.query.first()
+	q := s.request.first()
 	bytes := q.tableBytes(len(s.all.Groups), cells)
 	if s.exact != nil {
 		bytes += s.exact.bytes()
@@ -132,13 +133,13 @@ func (s *Search) Take(t Table) (err error) {
 		s.all, s.kept = t, t.Groups
 		return s.choose()
 	case stageWhole:
-		s.stage, s.base = stageRank, s.query.Query.Whole(0)
-		s.exact, err = newQuantiles(s.base, t, s.query.Aggregations[:1])
+		s.stage, s.base = stageRank, s.request.Query.Whole(0)
+		s.exact, err = newQuantiles(s.base, t, s.request.Aggregations[:1])
 		return err
 	case stageRank, stageNarrow:
 		return s.exact.take(t)
 	case stageBefore:
-		s.stage, s.earlier = stageEarlier, newEarlier(s.query, t)
+		s.stage, s.earlier = stageEarlier, newEarlier(s.request, t)
 		return nil
 	case stageEarlier:
 		return s.earlier.search.Take(t)
@@ -147,16 +148,16 @@ func (s *Search) Take(t Table) (err error) {
 	return errSearch
 }
 
-// choose selects the groups of the answer from the first table, or starts the rounds that this needs.
+// choose selects the result's groups from the first table, or starts the rounds needed to select them.
 func (s *Search) choose() error {
-	r := s.query.Ranking
+	r := s.request.Ranking
 	if r == nil {
 		s.limit()
 		return s.narrow()
 	}
-	first := s.query.Aggregations[0]
+	first := s.request.Aggregations[0]
 	if _, is := first.Quantile(); is {
-		if !s.query.Query.window.IsZero() {
+		if !s.request.Query.window.IsZero() {
 			s.stage = stageWhole
 			return nil
 		}
@@ -166,10 +167,10 @@ func (s *Search) choose() error {
 		s.stage = stageRank
 		return nil
 	}
-	values, query := make([]Value, len(s.kept)), s.query.Query.Whole(0)
+	values, query := make([]Value, len(s.kept)), s.request.Query.Whole(0)
 	for i, g := range s.kept {
 		var err error
-		if values[i], err = evaluate(&query, first, &Cell{Partial: whole(g)}); err != nil {
+		if values[i], err = evaluate(&query, first, &Cell{Partial: mergeWindows(g)}); err != nil {
 			return err
 		}
 	}
@@ -177,13 +178,13 @@ func (s *Search) choose() error {
 	return s.narrow()
 }
 
-// exactRanks returns the quantile that ranks, for each group.
+// exactRanks returns each group's ranking quantile.
 func (s *Search) exactRanks() []Value {
 	values := make([]Value, len(s.kept))
 	for i, g := range s.kept {
 		values[i].Null = true
 		start := g.Cells[0].Start
-		if !s.query.Query.window.IsZero() {
+		if !s.request.Query.window.IsZero() {
 			start = 0
 		}
 		if found := s.exact.values(groupKey(g.Tags), start); found != nil {
@@ -194,41 +195,41 @@ func (s *Search) exactRanks() []Value {
 }
 
 func (s *Search) rank(values []Value) {
-	s.kept = s.query.Ranking.rank(s.kept, values)
+	s.kept = s.request.Ranking.rank(s.kept, values)
 	s.limit()
 }
 
 func (s *Search) limit() {
-	if n := s.query.Limit; n > 0 && n < len(s.kept) {
+	if n := s.request.Limit; n > 0 && n < len(s.kept) {
 		s.kept = s.kept[:n]
 	}
 }
 
-// narrow starts the search for the exact quantiles of the kept groups, if the question has any.
+// narrow starts the search for the exact quantiles of the kept groups, if the request has any.
 func (s *Search) narrow() (err error) {
-	var sought []Aggregation
-	for _, f := range s.query.Aggregations {
+	var naiveSample []Aggregation
+	for _, f := range s.request.Aggregations {
 		if _, is := f.Quantile(); is {
-			sought = append(sought, f)
+			naiveSample = append(naiveSample, f)
 		}
 	}
 	s.exact, s.stage = nil, stageSettled
-	if sought != nil {
-		s.stage, s.base = stageNarrow, s.query.Query
-		s.exact, err = newQuantiles(s.base, Table{Groups: s.kept}, sought)
+	if naiveSample != nil {
+		s.stage, s.base = stageNarrow, s.request.Query
+		s.exact, err = newQuantiles(s.base, Table{Groups: s.kept}, naiveSample)
 	}
 	return err
 }
 
 var errSearch = fault.New(fault.Internal, "search_order", "internal error: search steps called out of order; please report it")
 
-// Answer returns the answer once Next has returned more = false. It returns ErrOverflow for a sum or avg out
-// of range and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.
+// Result returns the result once Next has returned more = false. It returns ErrOverflow for a sum or avg out of range,
+// and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.
 func (s *Search) Answer() (Result, error) {
 	if s.stage != stageDone {
 		return Result{}, errSearch
 	}
-	f := newFinisher(s.query)
+	f := newFinisher(s.request)
 	f.exact = s.exact
 	if s.earlier != nil {
 		f.before = s.earlier.values

@@ -48,7 +48,7 @@ var anyTraces = rapid.Custom(func(r *rapid.T) (all []trace) {
 	return all
 })
 
-// fold answers q from traces: in parts by series, merged, as nodes do, with random ways to add.
+// fold computes the table of q from traces as nodes do: split by series, added in random ways, and merged.
 func fold(r *rapid.T, q aggregate.Query, all []trace) aggregate.Table {
 	builders := make([]*aggregate.Builder, rapid.IntRange(1, 3).Draw(r, "parts"))
 	for i := range builders {
@@ -82,8 +82,8 @@ func fold(r *rapid.T, q aggregate.Query, all []trace) aggregate.Table {
 	return merged.Table()
 }
 
-// sought is one sample in the naive computation.
-type sought struct {
+// naiveSample is one sample in the naive computation.
+type naiveSample struct {
 	at    int64
 	value float64
 	key   string
@@ -93,7 +93,7 @@ type sought struct {
 
 // naive computes fn of samples of one cell, in one pass over all of them; slopes are those of the series
 // that end in it.
-func naive(fn aggregate.Aggregation, cell []sought, width float64) aggregate.Value {
+func naive(fn aggregate.Aggregation, cell []naiveSample, width float64) aggregate.Value {
 	v := aggregate.Value{Aggregation: fn}
 	if fn == aggregate.Count {
 		v.Number = float64(len(cell))
@@ -118,7 +118,7 @@ func naive(fn aggregate.Aggregation, cell []sought, width float64) aggregate.Val
 	}
 	slices.Sort(values)
 	byTime := slices.Clone(cell)
-	slices.SortFunc(byTime, func(a, b sought) int {
+	slices.SortFunc(byTime, func(a, b naiveSample) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key), cmp.Compare(a.place, b.place))
 	})
 	switch fn {
@@ -168,8 +168,8 @@ func naiveDeviation(values []float64) float64 {
 }
 
 // naiveRate adds up the rates of the series of a cell that is the whole range.
-func naiveRate(cell []sought) float64 {
-	bySeries := map[string][]sought{}
+func naiveRate(cell []naiveSample) float64 {
+	bySeries := map[string][]naiveSample{}
 	for _, s := range cell {
 		bySeries[s.key] = append(bySeries[s.key], s)
 	}
@@ -189,9 +189,9 @@ func naiveRate(cell []sought) float64 {
 	return out
 }
 
-// cellsOf puts what passes into cells, by group and window.
-func cellsOf(q aggregate.Query, all []trace) map[string]map[int64][]sought {
-	cells := map[string]map[int64][]sought{}
+// cellsOf puts the samples that pass into cells, by group and window.
+func cellsOf(q aggregate.Query, all []trace) map[string]map[int64][]naiveSample {
+	cells := map[string]map[int64][]naiveSample{}
 	for _, one := range all {
 		group := strings.Join(q.GroupTags(one.series.Tags()), ",")
 		var prev *float64
@@ -200,10 +200,10 @@ func cellsOf(q aggregate.Query, all []trace) map[string]map[int64][]sought {
 				continue
 			}
 			if cells[group] == nil {
-				cells[group] = map[int64][]sought{}
+				cells[group] = map[int64][]naiveSample{}
 			}
 			start := int64(q.Window().Start(metric.Timestamp(one.times[i])))
-			cells[group][start] = append(cells[group][start], sought{one.times[i], v, one.series.Key(), i, prev})
+			cells[group][start] = append(cells[group][start], naiveSample{one.times[i], v, one.series.Key(), i, prev})
 			prev = &one.values[i]
 		}
 	}
@@ -225,8 +225,8 @@ func rounded(fn aggregate.Aggregation) bool {
 	}
 }
 
-// ask leads a question to its answer over traces; between rounds changes may come.
-func ask(r *rapid.T, query aggregate.Request, all *[]trace, between func()) (aggregate.Result, int, error) {
+// execute runs a request to completion over traces. The samples may change between rounds.
+func execute(r *rapid.T, query aggregate.Request, all *[]trace, between func()) (aggregate.Result, int, error) {
 	s := aggregate.NewSearch(query)
 	for rounds := 0; ; rounds++ {
 		q, more, err := s.Next()
@@ -278,12 +278,12 @@ var anyQuery = rapid.Custom(func(r *rapid.T) aggregate.Request {
 	return query
 })
 
-// TestEveryAnswerIsThatOfOneComputation holds all aggregations, in any split of samples, against one pass.
-func TestEveryAnswerIsThatOfOneComputation(t *testing.T) {
+// TestResultsMatchNaiveComputation compares all aggregations, for any split of the samples, with a single pass.
+func TestResultsMatchNaiveComputation(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		all := anyTraces.Draw(r, "traces")
-		query := anyQuery.Draw(r, "question")
-		result, _, err := ask(r, query, &all, func() {})
+		query := anyQuery.Draw(r, "request")
+		result, _, err := execute(r, query, &all, func() {})
 		if err != nil {
 			r.Fatal(err)
 		}
@@ -331,16 +331,16 @@ func checkResult(r *rapid.T, query aggregate.Request, result aggregate.Result, a
 	}
 }
 
-// only returns the values of an answer without groups and windows.
+// only returns the values of a result without groups and windows.
 func only(tb rapid.TB, result aggregate.Result) []aggregate.Value {
 	r := result.Read()
 	if result.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
-		tb.Fatalf("the answer has %d groups and windows, want one", result.CellCount)
+		tb.Fatalf("the result has %d groups and windows, want one", result.CellCount)
 	}
 	return r.Values
 }
 
-func checkValues(r *rapid.T, got []aggregate.Value, cell []sought, width float64, all []trace) {
+func checkValues(r *rapid.T, got []aggregate.Value, cell []naiveSample, width float64, all []trace) {
 	magnitude := 0.0
 	for _, s := range cell {
 		magnitude += math.Abs(s.value)
@@ -362,7 +362,7 @@ func checkValues(r *rapid.T, got []aggregate.Value, cell []sought, width float64
 	}
 }
 
-// naiveGroups returns the groups that the answer must have, in order.
+// naiveGroups returns the groups that the result must have, in order.
 func naiveGroups(query aggregate.Request, all []trace) (names []string) {
 	q := query.Query
 	if len(q.GroupBy()) == 0 {

@@ -1,34 +1,35 @@
 package aggregate
 
-// Questions with many groups would spend their time on one small allocation a group and a window: they take
-// memory for many at once instead.
+// Queries with many groups would spend their time on one small allocation per group and window, so they allocate in
+// bulk.
 
 const (
-	// slabMax bounds how much a slab takes at one time without knowing how much will be used.
+	// slabMax bounds one allocation of a slab when the demand is unknown.
 	slabMax = 256
-	// slabKnownMax bounds how much it takes where that is known, so that a huge answer is not one piece of memory.
+	// slabKnownMax bounds one allocation when the demand is known, so that a huge result is not one block of memory.
 	slabKnownMax = 1 << 16
 )
 
-// slab hands out pieces of arrays. The zero slab takes at most as much again as it has handed out; what was
-// handed out stays where it is, and is kept in memory as long as any of its array.
+// slab hands out slices of shared arrays. The zero slab at most doubles its memory with each allocation. Slices never
+// move, and each keeps its whole array alive.
 type slab[T any] struct {
 	free     []T
 	taken    int
-	expected int // how much more will be taken, as far as that is known
+	expected int // remaining demand, if known
 }
 
-// room returns an empty slice, never nil, with room for exactly n: appending more moves it, and never overruns another.
-func (s *slab[T]) room(n int) []T {
+// alloc returns an empty, non-nil slice with capacity exactly n, so that appending more reallocates it instead of
+// overwriting its neighbor.
+func (s *slab[T]) alloc(n int) []T {
 	if s.free == nil || len(s.free) < n {
 		s.free = make([]T, max(n, min(s.taken, slabMax), min(s.expected, slabKnownMax)))
 	}
 	s.taken += n
 	s.expected -= n
-	room := s.free[:0:n]
+	piece := s.free[:0:n]
 	s.free = s.free[n:]
-	return room
+	return piece
 }
 
-// one returns a zero value of its own.
-func (s *slab[T]) one() *T { return &s.room(1)[:1][0] }
+// one returns a pointer to a new zero value.
+func (s *slab[T]) one() *T { return &s.alloc(1)[:1][0] }

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestGroupsKeepApart checks what shares memory with its neighbours: each group answers as it does alone, and
-// appending to a part of a table or of an answer changes no other part.
-func TestGroupsKeepApart(t *testing.T) {
+// TestGroupsDoNotAlias checks the slices that share slabs: each group has the same result as it does alone, and
+// appending to one part of a table or result changes no other part.
+func TestGroupsDoNotAlias(t *testing.T) {
 	window, err := aggregate.WindowOf(7)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestGroupsKeepApart(t *testing.T) {
 			r.Fatalf("appending changed the table (-want +got):\n%s", diff)
 		}
 		if diff := cmp.Diff(want, lines(result)); diff != "" {
-			r.Fatalf("appending changed the answer (-want +got):\n%s", diff)
+			r.Fatalf("appending changed the result (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -72,9 +72,9 @@ func scribble(t aggregate.Table, a aggregate.Result) {
 	}
 }
 
-// TestTablesInTheOrderOfTags checks that groups by several keys, in whatever order they come, are in the order
-// of their tags.
-func TestTablesInTheOrderOfTags(t *testing.T) {
+// TestTablesAreSortedByTags checks that groups with several keys are sorted by their tags, whatever order they arrive
+// in.
+func TestTablesAreSortedByTags(t *testing.T) {
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"a", "b"}})
 	rapid.Check(t, func(r *rapid.T) {
 		value := rapid.SampledFrom([]string{"", " ", "a", "a ", "aa", "b", "ř", "\U0010FFFF"})

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// SpanCount is what a Span counts of a cell's values.
+// SpanCount holds the counts of a cell's values for one Span.
 type SpanCount struct {
 	Below  uint64    // values less than Low
 	Inside uint64    // values from Low to High
-	Bins   []Bin     // these by bins; nil with the scale Values
+	Bins   []Bin     // the inside values by bin; nil with the scale Values
 	Values []float64 // with the scale Values: these values in any order, or nil if more than SpanValuesMax
 }
 
-// Bin is what is known of the values in one bin. Min and Max are +Inf and −Inf in an empty one.
+// Bin summarizes the values in one bin. Min and Max are +Inf and −Inf in an empty one.
 type Bin struct {
 	Count    uint64
 	Min, Max float64
@@ -45,7 +45,7 @@ func newSpanCounts(spans []Span) []SpanCount {
 	return counts
 }
 
-// add takes a value of the cell.
+// add counts a value of the cell.
 func (c *SpanCount) add(s *Span, v float64) {
 	switch {
 	case v < s.Low:
@@ -96,10 +96,10 @@ func (c *SpanCount) addLinear(s *Span, values []float64) {
 	c.Inside += inside
 }
 
-// keep keeps the values inside s, for all of which there is room.
+// keep appends the values inside s. The caller has checked that they all fit.
 func (c *SpanCount) keep(s *Span, values []float64) {
 	low, high := s.Low, s.High
-	c.Values = slices.Grow(c.Values, len(values)) // mostly all of them or few
+	c.Values = slices.Grow(c.Values, len(values)) // usually all or few of them are inside
 	var below uint64
 	for _, v := range values {
 		if v < low {
@@ -130,7 +130,7 @@ func (c *SpanCount) merge(o *SpanCount) {
 	c.Values = append(c.Values, o.Values...)
 }
 
-// spansValid reports whether counts can be what spans count of a cell of count values.
+// spansValid reports whether counts are consistent with spans and with a cell of count values.
 func spansValid(spans []Span, counts []SpanCount, count uint64) bool {
 	for i := range counts {
 		c, s := &counts[i], &spans[i]

@@ -2,11 +2,11 @@ package aggregate
 
 import "math"
 
-// Spread is what the standard deviation needs besides count and sum: the sum of the squared values in
-// twice the precision of float64 (each square is exact by a fused multiply-add, their sum compensated).
-// That keeps what the mean takes away again, Σv²−(Σv)²/n, right in any order of adding and merging, where
-// running means (Welford) lose digits with each merge. As in BLAS' dnrm2 (Blue, TOMS 4, 1978) values whose
-// squares leave float64's range are summed up scaled: a Spread is three sums.
+// Spread holds what the standard deviation needs besides count and sum: the sum of the squared values in twice the
+// precision of float64 (a fused multiply-add makes each square exact, and the sum is compensated). This keeps
+// Σv²−(Σv)²/n accurate despite cancellation, in any order of adding and merging, whereas running means (Welford) lose
+// digits with each merge. As in BLAS' dnrm2 (Blue, TOMS 4, 1978), values whose squares would overflow or underflow are
+// summed in scaled form, so a Spread is three sums.
 type Spread [3]Compensated
 
 const (
@@ -22,23 +22,23 @@ func deviation(_ *Query, c *Cell, sums []Compensated) (float64, error) {
 }
 
 const (
-	spreadLeast  = 0x1p-400
-	spreadMost   = 0x1p400
+	spreadMin    = 0x1p-400
+	spreadMax    = 0x1p400
 	spreadFactor = 0x1p600
 )
 
 func (s *Spread) add(v float64) {
 	switch a := math.Abs(v); {
-	case a >= spreadLeast && a <= spreadMost:
+	case a >= spreadMin && a <= spreadMax:
 		addSquare(&s[squaresUsual], v)
-	case a > spreadMost:
+	case a > spreadMax:
 		addSquare(&s[squaresLarge], v/spreadFactor)
 	default:
 		addSquare(&s[squaresSmall], v*spreadFactor)
 	}
 }
 
-// addAll is add for many values. Two sums side by side keep the processor busy.
+// addAll is add for many values. Two independent sums keep the CPU's pipeline full.
 func (s *Spread) addAll(values []float64) {
 	var one, two Compensated
 	i := 0
@@ -60,7 +60,7 @@ func (s *Spread) addAll(values []float64) {
 	s[squaresUsual].add(two.High, two.Low)
 }
 
-func usual(v float64) bool { return math.Abs(v) >= spreadLeast && math.Abs(v) <= spreadMost }
+func usual(v float64) bool { return math.Abs(v) >= spreadMin && math.Abs(v) <= spreadMax }
 
 func addSquare(s *Compensated, v float64) {
 	square := v * v
@@ -70,7 +70,7 @@ func addSquare(s *Compensated, v float64) {
 // deviation returns the standard deviation of the population that p and s describe.
 func (s *Spread) deviation(p Partial) float64 {
 	if p.min == p.max {
-		return 0 // and no dust of rounding
+		return 0 // exactly, without rounding noise
 	}
 	// The largest class that has values sets the scale; the squares of the next smaller are added in it.
 	squares, next, factor := s[squaresUsual], s[squaresSmall], 1.0

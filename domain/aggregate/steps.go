@@ -2,8 +2,8 @@ package aggregate
 
 import "math"
 
-// Compensated is a sum kept as that of Partial is, as two plain numbers, but without its care for sums
-// beyond float64's range: one that left it is not finite.
+// Compensated is a compensated sum like that of Partial, as two plain numbers, but without overflow scaling: a sum that
+// overflowed is not finite.
 type Compensated struct{ High, Low float64 } //nolint:recvcheck // small value: read by copy, added to in place
 
 // Add adds another sum.
@@ -25,13 +25,13 @@ func finite(v float64) (float64, error) {
 	return v, nil
 }
 
-// Steps are what Increase, Delta and Rate need of a cell, each a sum over series.
+// Steps holds what Increase, Delta and Rate need for a cell. Each field is a sum over series.
 type Steps struct {
-	Increase Compensated // of the steps that end in the cell, resets taken into account
-	Delta    Compensated // of the steps that end in the cell, as they are
-	// Slope has for each series whose last sample in the range lies in the cell its increase over the
-	// whole range a second between its first and last sample; nothing for one without time between.
-	// So the cells of all windows together make the rate of the whole range.
+	Increase Compensated // of the steps that end in the cell, adjusted for resets
+	Delta    Compensated // of the steps that end in the cell, unadjusted
+	// Slope sums, over the series whose last sample in the range lies in the cell, the increase over the whole range
+	// divided by the seconds between the first and last sample. A series with no time between them adds nothing.
+	// Merging the cells of all windows therefore gives the rate of the whole range.
 	Slope Compensated
 }
 
@@ -41,9 +41,9 @@ func (s *Steps) merge(o Steps) {
 	s.Slope.add(o.Slope.High, o.Slope.Low)
 }
 
-// step adds the steps of a series from the value base to the value last, between which counters fell from
-// values that add up to resets. Between falls steps telescope; a fall from a to b counts b, so a more than
-// it is. It adds to grown what the series grew by.
+// step adds the steps of a series from the value base to the value last; resets is the sum of the values before each
+// counter reset in between. Steps telescope between resets, and a reset from a to b counts as b, which is a more than
+// the difference. step adds the series' increase to grown.
 func (s *Steps) step(base, last float64, resets Compensated, grown *Compensated) {
 	delta, err := twoSum(last, -base)
 	s.Delta.add(delta, err)

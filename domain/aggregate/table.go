@@ -20,7 +20,7 @@ type Group struct {
 }
 
 // Table is the mergeable result of a Query. Groups are ascending by Tags. SeriesKnown reports whether the metric has at
-// least one series, selected or not. SamplesRead is how many samples were read one by one, without those in rollups.
+// least one series, selected or not. SamplesRead is the number of raw samples read, excluding those in rollups.
 type Table struct {
 	SeriesKnown bool
 	Groups      []Group
@@ -38,18 +38,18 @@ type Builder struct {
 	slabs  slabs
 	key    []byte // scratch of GroupOf
 
-	fold  Fold        // the one in progress
-	alone GroupHandle // group of the last fold; without grouping there is only this one
-	left  int64       // number of samples that folds may still read; without details it only counts them
-	lent  int64       // initial value of left
-	read  int64       // number of samples that merged tables were read from
-	room  int         // number of values and counters that details may still hold
+	fold           Fold        // the one in progress
+	lastGroup      GroupHandle // group of the last fold; without grouping there is only this one
+	samplesLeft    int64       // number of samples that folds may still read; without details it only counts them
+	samplesInitial int64       // initial value of left
+	read           int64       // number of samples that merged tables were read from
+	heldLeft       int         // number of values and counters that details may still hold
 
-	credit, step int64 // of the query's allowance: taken but not used, and last amount taken
+	credit, step int64 // memory reserved but unused, and the last reservation step
 	perCell      int64 // memory of a cell
 	err          error // deferred error of the last fold; the next call returns it
 
-	passed []float64 // see Fold.passing
+	passed []float64 // see Fold.filter
 }
 
 // slabs allocate a builder's groups and cells.
@@ -62,16 +62,16 @@ type slabs struct {
 	extras extraSlabs
 }
 
-// NewBuilder returns an empty builder for the answers to q.
+// NewBuilder returns an empty builder for the table of q.
 func NewBuilder(q Query) *Builder {
-	return &Builder{query: q, groups: map[string]*groupBuilder{}, left: SamplesMax, lent: SamplesMax, room: HeldMax, perCell: q.tableBytes(0, 1)}
+	return &Builder{query: q, groups: map[string]*groupBuilder{}, samplesLeft: SamplesMax, samplesInitial: SamplesMax, heldLeft: HeldMax, perCell: q.tableBytes(0, 1)}
 }
 
 // expectedMax bounds the groups that Expect allocates for, since a few groups may have many series.
 const expectedMax = 256
 
-// Expect allocates for the groups of so many series, which is faster than growing with each of them. It must be called
-// before anything is added.
+// Expect preallocates the groups for the given number of series, which is faster than growing incrementally. It must be
+// called before anything is added.
 func (b *Builder) Expect(series int) {
 	groups := min(series, expectedMax)
 	if len(b.query.groupBy) == 0 || groups < 2 {
@@ -84,14 +84,14 @@ func (b *Builder) Expect(series int) {
 // Branch returns an empty builder for a part of the samples, which another goroutine may fill. Absorb merges it.
 func (b *Builder) Branch() *Builder {
 	branch := NewBuilder(b.query)
-	branch.left, branch.lent = b.left, b.left
+	branch.samplesLeft, branch.samplesInitial = b.samplesLeft, b.samplesLeft
 	return branch
 }
 
 // Absorb ends a Branch of b and merges its table. It returns the errors of Merge, and ErrTooManySamples if all
 // branches together read more than SamplesMax.
 func (b *Builder) Absorb(branch *Builder) error {
-	if err := b.count(branch.lent - branch.left); err != nil {
+	if err := b.count(branch.samplesInitial - branch.samplesLeft); err != nil {
 		return err
 	}
 	t := branch.Table()
@@ -101,7 +101,7 @@ func (b *Builder) Absorb(branch *Builder) error {
 
 // count accounts for samples that were read.
 func (b *Builder) count(n int64) error {
-	if b.left -= n; b.left < 0 && b.query.detail != 0 {
+	if b.samplesLeft -= n; b.samplesLeft < 0 && b.query.detail != 0 {
 		return ErrTooManySamples.WithDetail("limit", SamplesMax)
 	}
 	return nil
@@ -112,10 +112,10 @@ func (b *Builder) Query() Query { return b.query }
 
 // hold accounts for details that grew by n numbers.
 func (b *Builder) hold(n int) error {
-	if b.room -= n; b.room < 0 {
+	if b.heldLeft -= n; b.heldLeft < 0 {
 		return ErrTooManyHeld.WithDetail("limit", HeldMax)
 	}
-	return b.spend(int64(n) * heldBytes)
+	return b.charge(int64(n) * heldBytes)
 }
 
 // MarkKnown records that the metric has a series.
@@ -150,7 +150,7 @@ func (b *Builder) GroupOf(series metric.Tags) (GroupHandle, error) {
 	if g, ok := b.groups[string(b.key)]; ok {
 		return GroupHandle{b: b, g: g}, nil
 	}
-	tags := b.slabs.tags.room(len(b.query.groupBy))
+	tags := b.slabs.tags.alloc(len(b.query.groupBy))
 	for _, key := range b.query.groupBy {
 		value, _ := series.Get(key)
 		tags = append(tags, value)
@@ -163,14 +163,14 @@ func (b *Builder) add(key string, tags []string) (GroupHandle, error) {
 	if err := b.query.CheckGroups(len(b.order) + 1); err != nil {
 		return GroupHandle{}, err
 	}
-	if err := b.spend(groupBytes + int64(len(key))); err != nil {
+	if err := b.charge(groupBytes + int64(len(key))); err != nil {
 		return GroupHandle{}, err
 	}
 	if n := len(b.order); n > 0 {
 		b.usual = len(b.order[n-1].cells)
 	}
 	g := b.slabs.groups.one()
-	g.key, g.tags, g.cells = key, tags, b.slabs.index.room(b.usual)
+	g.key, g.tags, g.cells = key, tags, b.slabs.index.alloc(b.usual)
 	b.groups[key] = g
 	b.order = append(b.order, g)
 	return GroupHandle{b: b, g: g}, nil
@@ -190,7 +190,7 @@ func (h GroupHandle) Cell(start metric.Timestamp) (*Partial, error) {
 	if h.b.cells >= CellsMax {
 		return nil, ErrTooManyCells.WithDetail("limit", CellsMax)
 	}
-	if err := h.b.spend(h.b.perCell); err != nil {
+	if err := h.b.charge(h.b.perCell); err != nil {
 		return nil, err
 	}
 	h.b.cells++
@@ -198,7 +198,7 @@ func (h GroupHandle) Cell(start metric.Timestamp) (*Partial, error) {
 	return &g.add(start, h.b.usual, &h.b.slabs).Partial, nil
 }
 
-// Add takes one sample's value into the window that holds at.
+// Add adds a sample's value to the window that contains at.
 func (h GroupHandle) Add(at metric.Timestamp, value float64) error {
 	p, err := h.Cell(h.b.query.window.Start(at))
 	if err != nil {
@@ -259,7 +259,7 @@ func (b *Builder) expectTable(t Table) {
 	b.allocate(groups, cells)
 }
 
-// allocate makes room for groups that have so many cells together.
+// allocate preallocates the given total numbers of groups and cells.
 func (b *Builder) allocate(groups, cells int) {
 	b.groups, b.order = make(map[string]*groupBuilder, groups), make([]*groupBuilder, 0, groups)
 	b.slabs.groups.expected, b.slabs.pieces.expected = groups, groups
@@ -289,7 +289,7 @@ func (b *Builder) Table() Table {
 	b.endFold()
 	// The separator sorts before all characters of tags, so keys have the order of their tags.
 	slices.SortFunc(b.order, func(a, b *groupBuilder) int { return strings.Compare(a.key, b.key) })
-	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0, len(b.order)), SamplesRead: b.read + b.lent - b.left}
+	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0, len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
 	for _, g := range b.order {
 		cells := g.table()
 		if len(cells) == 0 {

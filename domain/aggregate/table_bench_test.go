@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// The shape of a question whose answer is mostly group and window: an average by hour and host.
+// The shape of a query dominated by its groups and windows: an average by hour and host.
 const (
 	benchGroups  = 1000
 	benchWindows = 3
@@ -41,7 +41,7 @@ func hosts(b *testing.B) []metric.Series {
 	return list
 }
 
-// foldHours adds hours of each series, as storage does that has them summed up.
+// foldHours adds hourly partials for each series, as storage does from rollups.
 func foldHours(b *testing.B, builder *aggregate.Builder, list []metric.Series, hour aggregate.Partial) {
 	b.Helper()
 	for _, s := range list {
@@ -57,8 +57,8 @@ func foldHours(b *testing.B, builder *aggregate.Builder, list []metric.Series, h
 	}
 }
 
-// BenchmarkManyGroups answers a question of 3,000 windows of groups from what storage folds, and from 8
-// tables that share no group or all of them.
+// BenchmarkManyGroups computes a result of 3,000 cells from storage folds, and from 8 tables that share no group or all
+// of them.
 func BenchmarkManyGroups(b *testing.B) {
 	q := byHostAndHour(b)
 	list, hour := hosts(b), partialOf(tenths[:])
@@ -84,7 +84,7 @@ func BenchmarkManyGroups(b *testing.B) {
 			for b.Loop() {
 				builder := aggregate.NewBuilder(q)
 				c.fill(builder)
-				answerOf(b, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, builder.Table(), benchGroups)
+				resultOf(b, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, builder.Table(), benchGroups)
 			}
 		})
 	}
@@ -99,8 +99,8 @@ func mergeAll(b *testing.B, builder *aggregate.Builder, tables []aggregate.Table
 	}
 }
 
-// answerOf leads a question of one round to its answer.
-func answerOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups int) {
+// resultOf runs a one-round request to completion.
+func resultOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups int) {
 	b.Helper()
 	search := aggregate.NewSearch(query)
 	if err := search.Take(t); err != nil {
@@ -121,7 +121,7 @@ func answerOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups i
 	}
 }
 
-// BenchmarkFilledWindows answers with 10,000 windows of which two have samples.
+// BenchmarkFilledWindows computes a result with 10,000 windows of which two have samples.
 func BenchmarkFilledWindows(b *testing.B) {
 	const windows = 10_000
 	second, err := aggregate.ParseWindow("1s")
@@ -142,6 +142,6 @@ func BenchmarkFilledWindows(b *testing.B) {
 	table := builder.Table()
 	b.ReportAllocs()
 	for b.Loop() {
-		answerOf(b, aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull}, table, 1)
+		resultOf(b, aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull}, table, 1)
 	}
 }

@@ -96,7 +96,7 @@ func TestTablesInAnySplit(t *testing.T) {
 	})
 }
 
-func TestBuilderLeavesEmptyOut(t *testing.T) {
+func TestBuilderOmitsEmptyCells(t *testing.T) {
 	b := aggregate.NewBuilder(mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"k"}}))
 	if _, err := b.Group([]string{"no cell"}); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Comparison compares a sample's value with a constant. The numbers travel between nodes.
+// Comparison compares a sample's value with a constant. The numbers are part of the wire format.
 type Comparison uint8
 
 // The comparisons.
@@ -21,15 +21,15 @@ const (
 	NotEqual
 )
 
-// comparisonTexts has the longer texts before those that they begin with.
-var comparisonTexts = []struct {
+// operators lists longer operators before their prefixes.
+var operators = []struct {
 	text string
 	op   Comparison
 }{{">=", GreaterOrEqual}, {"<=", LessOrEqual}, {"==", Equal}, {"!=", NotEqual}, {">", Greater}, {"<", Less}}
 
-// String returns the operator as queries and SQL's relatives write it.
+// String returns the operator as written in queries.
 func (c Comparison) String() string {
-	for _, t := range comparisonTexts {
+	for _, t := range operators {
 		if t.op == c {
 			return t.text
 		}
@@ -37,8 +37,8 @@ func (c Comparison) String() string {
 	return ""
 }
 
-// Where keeps the samples whose value compares so with a constant; what does not pass is not seen by
-// any aggregation. The zero Where keeps all.
+// Where filters samples by comparing their value with a constant. No aggregation sees the samples that fail. The zero
+// Where keeps all.
 type Where struct {
 	op    Comparison
 	value float64
@@ -56,14 +56,14 @@ func errWhere(problem string) error {
 	return fault.Field("where", problem, "value, one of > >= < <= == !=, and a number, such as value>90")
 }
 
-// ParseWhere reads a condition such as value>90.
+// ParseWhere parses a condition such as value>90.
 func ParseWhere(text string) (Where, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), "value")
 	if !ok {
 		return Where{}, errWhere("is " + strconv.Quote(text))
 	}
 	rest = strings.TrimSpace(rest)
-	for _, t := range comparisonTexts {
+	for _, t := range operators {
 		number, found := strings.CutPrefix(rest, t.text)
 		if !found {
 			continue
@@ -105,11 +105,11 @@ func (w Where) Passes(value float64) bool {
 	return true
 }
 
-// filter copies those of values that pass to the beginning of into, which is as long, and returns them.
+// filter copies the values that pass to the start of into, which must be at least as long, and returns them.
 func (w Where) filter(into, values []float64) []float64 {
 	n, limit := 0, w.value
 	into = into[:len(values)]
-	switch w.op { // a loop for each, for they see millions of values
+	switch w.op { // one loop per operator, since they see millions of values
 	case Greater:
 		for _, v := range values {
 			into[n] = v

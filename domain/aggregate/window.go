@@ -34,15 +34,16 @@ var windowUnits = []struct {
 
 const windowForm = "a whole number and a unit of ms, s, m, h, d, w, such as 5m or 1h, at most 100 years"
 
-// Window cuts time into buckets: of one width, aligned in UTC, or as the calendar of a time zone does, of 23 to 25 hours a
-// day where its clocks change. The zero Window means no cutting: one bucket holds everything.
+// Window divides time into buckets. They either have a fixed width and are aligned in UTC, or follow the calendar of a
+// time zone, where a day has 23 to 25 hours around clock changes. The zero Window means no windowing: one bucket holds
+// everything.
 type Window struct {
-	width    int64 // with a calendar the usual one
+	width    int64 // nominal, for calendar windows
 	text     string
-	calendar *calendar // nil: all buckets have the width
+	calendar *calendar // nil for fixed-width buckets
 }
 
-// ParseWindow reads a duration such as 30s, 5m, 1h, 1d or 1w.
+// ParseWindow parses a duration such as 30s, 5m, 1h, 1d or 1w.
 func ParseWindow(text string) (Window, error) {
 	for _, unit := range windowUnits {
 		digits, ok := strings.CutSuffix(text, unit.suffix)
@@ -70,13 +71,13 @@ var calendarUnits = []struct {
 const (
 	calendarForm = "a whole number and a unit of ms, s, m, h, d, w, mo (months), y, such as 5m or 1mo, at most 100 years"
 	monthsMax    = 1200
-	// localWidthMin is the width from which on windows follow the clocks of a zone. Narrower ones are the same in most
-	// zones, and would be twice as long where clocks are set back.
+	// localWidthMin is the smallest width at which windows follow a zone's local time. Narrower ones are the same in
+	// most zones, and would be twice as long where clocks are set back.
 	localWidthMin = 2 * 3600 * microsPerSecond
 )
 
-// ParseWindowIn reads a window as ParseWindow does, and months and years, such as 1mo or 1y. Windows of two hours and more
-// are those of zone; in UTC all but months and years have one width.
+// ParseWindowIn is like ParseWindow, but also accepts months and years, such as 1mo or 1y. Windows of two hours or more
+// follow the local time of zone; in UTC, all but months and years have a fixed width.
 func ParseWindowIn(text string, zone Zone) (Window, error) {
 	for _, unit := range calendarUnits {
 		digits, ok := strings.CutSuffix(text, unit.suffix)
@@ -98,8 +99,8 @@ func ParseWindowIn(text string, zone Zone) (Window, error) {
 	return local, err
 }
 
-// CalendarWindow returns windows of so many microseconds of local time or so many months, for adapters that carry them as
-// numbers. shifts, ascending, are those of the zone; it keeps them.
+// CalendarWindow returns windows of span microseconds of local time, or of the given number of months, for adapters
+// that carry them as numbers. shifts are the zone's transitions in ascending order; the window retains them.
 func CalendarWindow(span, months int64, shifts []Shift) (Window, error) {
 	sorted := slices.IsSortedFunc(shifts, func(a, b Shift) int { return cmp.Compare(a.At, b.At) })
 	inside := !slices.ContainsFunc(shifts, func(s Shift) bool { return max(s.Offset, -s.Offset) > offsetMax })
@@ -110,7 +111,7 @@ func CalendarWindow(span, months int64, shifts []Shift) (Window, error) {
 	return Window{width: usual, calendar: &calendar{span: span, months: months, zone: Zone{shifts: shifts}}}, nil
 }
 
-// Calendar returns what CalendarWindow takes; is is false for windows of one width.
+// Calendar returns the arguments of CalendarWindow. The last result is false for fixed-width windows.
 func (w Window) Calendar() (span, months int64, shifts []Shift, is bool) {
 	if w.calendar == nil {
 		return 0, 0, nil, false
@@ -126,21 +127,22 @@ func WindowOf(width int64) (Window, error) {
 	return Window{width: width}, nil
 }
 
-// IsZero reports whether there is no cutting.
+// IsZero reports whether there is no windowing.
 func (w Window) IsZero() bool { return w.width == 0 }
 
-// Width returns the length of a bucket in microseconds, with a calendar the usual one, and 0 without cutting.
+// Width returns the length of a bucket in microseconds. It is nominal for calendar windows, and 0 without windowing.
 func (w Window) Width() int64 { return w.width }
 
-// Whole reports whether each of the hours, minutes or seconds from from to to, as width says, lies in one bucket.
+// IsAligned reports whether each epoch-aligned interval of the given width (an hour, minute or second) between from and
+// to lies within one bucket.
 func (w Window) Whole(width int64, from, to metric.Timestamp) bool {
 	if w.calendar != nil {
-		return w.calendar.whole(width, int64(from), int64(to))
+		return w.calendar.isAligned(width, int64(from), int64(to))
 	}
 	return w.width%width == 0
 }
 
-// count returns the number of buckets from the one that starts at first to the one that starts at last, at most most.
+// count returns the number of buckets from the one that starts at first to the one that starts at last, capped at most.
 func (w Window) count(first, last metric.Timestamp, most int) int {
 	if w.calendar == nil {
 		return int(min(int64(last-first)/w.width+1, int64(most)))
@@ -152,14 +154,14 @@ func (w Window) count(first, last metric.Timestamp, most int) int {
 	return n
 }
 
-// Origin returns a time at which a bucket of every width starts; not with a calendar.
+// Origin returns a time at which a bucket of every fixed width starts. It does not apply to calendar windows.
 func (w Window) Origin() int64 { return windowOrigin }
 
-// String returns the text the window was parsed from.
+// String returns the string that the window was parsed from.
 func (w Window) String() string { return w.text }
 
-// Start returns the start of the bucket that holds t; the zero Timestamp without cutting. It may lie
-// before metric.TimestampMin for a t at the very beginning of time.
+// Start returns the start of the bucket that contains t, or the zero Timestamp without windowing. It may lie before
+// metric.TimestampMin for a t close to that limit.
 func (w Window) Start(t metric.Timestamp) metric.Timestamp {
 	if w.width == 0 {
 		return 0
@@ -180,7 +182,7 @@ func (w Window) End(start metric.Timestamp) metric.Timestamp {
 	return start + metric.Timestamp(w.width)
 }
 
-// bounds returns the start and the end, exclusive, of the bucket that holds t; without cutting those of all time.
+// bounds returns the start and the exclusive end of the bucket that contains t. Without windowing they span all time.
 func (w Window) bounds(t metric.Timestamp) (start, end metric.Timestamp) {
 	if w.width == 0 {
 		return metric.TimestampMin, metric.TimestampMax + 1

@@ -120,7 +120,7 @@ func TestCalendarWindows(t *testing.T) {
 		{"UTC", "1y", "1969-12-31T23:59:59Z", "1969-01-01T00:00:00Z", "1970-01-01T00:00:00Z"},
 		{"Africa/Cairo", "1d", "2024-04-26T12:00:00Z", "2024-04-25T22:00:00Z", "2024-04-26T21:00:00Z"},   // no midnight
 		{"America/Havana", "1d", "2024-11-03T04:30:00Z", "2024-11-03T04:00:00Z", "2024-11-04T05:00:00Z"}, // two midnights
-		{"Pacific/Apia", "1d", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},   // a day was left out
+		{"Pacific/Apia", "1d", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},   // a day was skipped
 		{"Asia/Kolkata", "1d", "2024-08-01T12:00:00Z", "2024-07-31T18:30:00Z", "2024-08-01T18:30:00Z"},
 	} {
 		w, err := aggregate.ParseWindowIn(c.window, zoneOf(t, c.zone))
@@ -139,7 +139,7 @@ func TestCalendarWindows(t *testing.T) {
 	}
 }
 
-// TestCalendarWindowsTileTime draws moments, most of them near changes of clocks.
+// TestCalendarWindowsTileTime draws instants, most of them near clock changes.
 func TestCalendarWindowsTileTime(t *testing.T) {
 	var zones []aggregate.Zone
 	for _, name := range []string{"Europe/Rome", "America/Havana", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "Africa/Casablanca", "America/Scoresbysund"} {

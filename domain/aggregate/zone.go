@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Shift is a moment from which on the clocks of a time zone show another time.
-type Shift struct{ At, Offset int64 } // microseconds since 1970, and to be added to UTC
+// Shift is a time zone transition: the instant from which a new UTC offset applies.
+type Shift struct{ At, Offset int64 } // both in microseconds: since 1970, and ahead of UTC
 
 // ShiftsMax bounds the shifts of a zone.
 const ShiftsMax = 4096
 
-// Zone is how the clocks of a place differ from UTC. Nodes get the shifts, not the name, so that they agree whatever data of
-// time zones they have. The zero Zone is UTC.
+// Zone is a time zone, given by its transitions. Nodes receive the transitions rather than the name, so that they agree
+// regardless of their time zone databases. The zero Zone is UTC.
 type Zone struct { //nolint:recvcheck // the others are called for each window
 	name   string
-	shifts []Shift // ascending; the first offset also holds before
+	shifts []Shift // ascending; the first offset also applies earlier
 }
 
 const (
@@ -42,15 +42,15 @@ func NewZone(location *time.Location) Zone {
 	return z
 }
 
-// String returns the name by which the zone was asked for.
+// String returns the name that the zone was loaded with.
 func (z Zone) String() string { return z.name }
 
-// index returns the index of the shift that holds at t.
+// index returns the index of the shift in effect at t.
 func (z *Zone) index(t int64) int {
 	return max(0, sort.Search(len(z.shifts), func(i int) bool { return z.shifts[i].At > t })-1)
 }
 
-// local returns what clocks show at t, as if it were UTC.
+// local returns the wall-clock time at t, as if it were UTC.
 func (z *Zone) local(t int64) int64 {
 	if len(z.shifts) == 0 {
 		return t
@@ -58,10 +58,10 @@ func (z *Zone) local(t int64) int64 {
 	return t + z.shifts[z.index(t)].Offset
 }
 
-// offsetMax is more than any clock differs from UTC.
+// offsetMax exceeds every real UTC offset.
 const offsetMax = 36 * 3600 * microsPerSecond
 
-// utc returns the first moment at which clocks show local or later.
+// utc returns the first instant whose wall-clock time is local or later.
 func (z *Zone) utc(local int64) int64 {
 	for i := z.index(local - offsetMax); i < len(z.shifts); i++ {
 		begin, end := int64(math.MinInt64), int64(math.MaxInt64)
@@ -78,7 +78,7 @@ func (z *Zone) utc(local int64) int64 {
 	return local
 }
 
-// calendar cuts time as a calendar and a clock on the wall do. One of span and months is 0.
+// calendar divides time by the calendar and wall clock of a zone. One of span and months is 0.
 type calendar struct {
 	span   int64 // of local time, from windowOrigin on, in microseconds
 	months int64
@@ -121,8 +121,8 @@ func (c *calendar) bounds(t int64) (start, end int64) {
 	return start, end
 }
 
-// whole reports whether every bucket of width from the epoch on lies in one window, where it is between from and to.
-func (c *calendar) whole(width, from, to int64) bool {
+// isAligned reports whether every epoch-aligned interval of the given width between from and to lies within one window.
+func (c *calendar) isAligned(width, from, to int64) bool {
 	if c.span%width != 0 {
 		return false
 	}

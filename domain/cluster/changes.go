@@ -22,8 +22,8 @@ func (s *State) AddNode(n Node) error {
 	return nil
 }
 
-// CanTurn reports whether a member may get another role: a single node becomes the first one of a larger cluster, and the
-// last node of a cluster a single one.
+// CanChangeRole reports whether a member may take another role: a single node may become the first node of a larger
+// cluster, and the last node of a cluster may become a single node.
 func (s *State) CanTurn(n Node, role Role) bool {
 	return roleNames[role] != "" && n.role != role && (n.role == Embedded || len(s.nodes) == 1)
 }
@@ -84,16 +84,16 @@ func (s *State) SetDraining(id NodeID, draining bool) error {
 	return nil
 }
 
-// Holding counts the replicas on a node, including the departing ones.
+// ReplicaCount counts the replicas on a node, including the departing ones.
 func (s *State) Holding(id NodeID) int {
-	count := s.meta.holding(id)
+	count := s.meta.replicaCount(id)
 	for _, p := range s.shards {
-		count += p.holding(id)
+		count += p.replicaCount(id)
 	}
 	return count
 }
 
-func (p Placement) holding(id NodeID) int {
+func (p Placement) replicaCount(id NodeID) int {
 	count := 0
 	for _, replicas := range [][]Replica{p.Replicas, p.Departing} {
 		for _, r := range replicas {
@@ -119,16 +119,16 @@ func (s *State) RemoveNode(id NodeID) error {
 	return nil
 }
 
-// Apply carries out one move of the planner. It refuses the move if the placement has changed since it was planned. While
-// the placement is changing, only a move that removes or replaces a replica is accepted: that is how a change whose target
-// was lost is planned again.
+// Apply carries out one move of the planner. It rejects the move if the placement has changed since it was planned.
+// While the placement is changing, only a move that removes or replaces a replica is accepted, so that a change whose
+// target was lost can be replanned.
 func (s *State) Apply(m Move) error {
 	p, err := s.at(m.Group, m.Epoch)
 	if err != nil {
 		return err
 	}
 	if !p.Settled && m.From.IsZero() {
-		return fault.New(fault.Conflict, "placement_unsettled", "the placement's last change is still under way")
+		return fault.New(fault.Conflict, "placement_unsettled", "the placement's last change is still in progress")
 	}
 	if !m.To.IsZero() {
 		if _, ok := s.find(m.To); !ok {

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// PreferredLeader returns the replica that should lead a shard: one on a living worker if there is one, chosen by the shard's
-// number to spread the load. It returns false if no replica is alive.
+// PreferredLeader returns the replica that should lead a shard: one on a live worker if there is one, chosen by the
+// shard's number to spread the load. It returns false if no replica is alive.
 func (s *State) PreferredLeader(id shard.ID, alive func(NodeID) bool) (Replica, bool) {
 	var candidates []Replica
 	workers := false
@@ -32,7 +32,7 @@ func (s *State) PreferredLeader(id shard.ID, alive func(NodeID) bool) (Replica, 
 	return candidates[int(id)%len(candidates)], true
 }
 
-// PreferredMetaLeader returns the replica that should lead the meta group: one on a living control node, because control
+// PreferredMetaLeader returns the replica that should lead the meta group: one on a live control node, because control
 // nodes know the hosts to recruit. It returns false if there is none.
 func (s *State) PreferredMetaLeader(alive func(NodeID) bool) (Replica, bool) {
 	for _, r := range s.meta.Replicas {

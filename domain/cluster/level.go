@@ -2,18 +2,19 @@ package cluster
 
 import "github.com/raftmetrics/raftmetrics/domain/fault"
 
-// FormatLevel numbers the formats that a cluster writes: commands, files and messages between nodes. Every version reads all
-// levels up to its own. The cluster writes the formats of a level only after an operator has switched it on, and until then
-// each node can return to the version before.
+// FormatLevel numbers the formats that a cluster writes: commands, files and messages between nodes. Every version
+// reads all levels up to its own. The cluster writes the formats of a level only after an operator has enabled it;
+// until then each node can be downgraded to the previous version.
 type FormatLevel uint16
 
-// firstLevel is the level of clusters that are older than levels.
+// firstLevel is the level of clusters that predate format levels.
 const firstLevel FormatLevel = 1
 
 // FormatLevel returns the level whose formats the cluster writes.
 func (s *State) FormatLevel() FormatLevel { return max(s.level, firstLevel) }
 
-// LevelOfAll returns the highest level that this node, which reads up to own, and others with these settings all read.
+// CommonFormatLevel returns the highest level supported both by this node, which reads up to own, and by all nodes with
+// the given settings.
 func LevelOfAll(own FormatLevel, others []Settings) FormatLevel {
 	for _, s := range others {
 		own = min(own, max(s.FormatLevel, firstLevel))
@@ -21,8 +22,8 @@ func LevelOfAll(own FormatLevel, others []Settings) FormatLevel {
 	return own
 }
 
-// SetFormatLevel switches a level on. It returns an error for a lower level than the present one. The caller must check
-// first that all members can read the new one.
+// SetFormatLevel enables a level. It returns an error for a level below the current one. The caller must check first
+// that all members can read the new one.
 func (s *State) SetFormatLevel(level FormatLevel) error {
 	if level < s.FormatLevel() {
 		return fault.Newf(fault.Conflict, "level_passed", "the cluster has format level %d and cannot return to %d", s.FormatLevel(), level)

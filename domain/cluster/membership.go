@@ -13,7 +13,7 @@ type Member struct {
 // Configuration is a group's Raft configuration as its leader sees it.
 type Configuration struct {
 	Leader  ReplicaID
-	Joint   bool     // a change is under way or not yet known to the members; nothing may be changed meanwhile
+	Joint   bool     // a change is in progress or not yet known to the members; no other may start
 	Members []Member // ascending by ID
 }
 
@@ -22,9 +22,9 @@ type StepKind uint8
 
 // The kinds of steps.
 const (
-	// StepWait: nothing can be done until something happens elsewhere.
+	// StepWait means that no step is possible yet.
 	StepWait StepKind = iota
-	// StepSettled: the configuration holds exactly the placement's replicas, all voters.
+	// StepSettled means that the configuration holds exactly the placement's replicas, all as voters.
 	StepSettled
 	// StepAddLearner adds Replica as a learner.
 	StepAddLearner
@@ -62,7 +62,7 @@ func NextStep(p Placement, c Configuration) Step {
 		return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.ID == id })
 	}
 	var ready, behind, unwanted []ReplicaID
-	var heir ReplicaID
+	var successor ReplicaID
 	for _, m := range c.Members {
 		switch {
 		case m.Learner && !wanted(m.ID):
@@ -72,11 +72,11 @@ func NextStep(p Placement, c Configuration) Step {
 		case m.Learner:
 			behind = append(behind, m.ID)
 		case !wanted(m.ID) && !m.Active:
-			unwanted = slices.Insert(unwanted, 0, m.ID) // the dead go first
+			unwanted = slices.Insert(unwanted, 0, m.ID) // remove inactive voters first
 		case !wanted(m.ID):
 			unwanted = append(unwanted, m.ID)
-		case m.Active && m.CaughtUp && heir == 0:
-			heir = m.ID
+		case m.Active && m.CaughtUp && successor == 0:
+			successor = m.ID
 		}
 	}
 	for _, r := range p.Replicas {
@@ -94,8 +94,8 @@ func NextStep(p Placement, c Configuration) Step {
 	default:
 		return Step{Kind: StepSettled}
 	}
-	if slices.Contains(unwanted, c.Leader) && heir != 0 {
-		return Step{Kind: StepTransfer, Replica: heir}
+	if slices.Contains(unwanted, c.Leader) && successor != 0 {
+		return Step{Kind: StepTransfer, Replica: successor}
 	}
 	return Step{Kind: StepSwap, Promote: ready, Remove: unwanted}
 }

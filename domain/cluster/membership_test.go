@@ -100,7 +100,7 @@ func TestNextStepWaits(t *testing.T) {
 	}
 }
 
-func TestADepartingReplicaStaysReachableUntilSettled(t *testing.T) {
+func TestDepartingReplicaStaysReachableUntilSettled(t *testing.T) {
 	s := mustFound(t, 1, 2, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
 	p := s.Shard(0)
 	var spare cluster.NodeID

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// wantedMeta returns the nodes that the meta group should have: control nodes before workers, and present members before
-// others, to avoid needless moves.
+// wantedMeta returns the nodes that the meta group should have. It prefers control nodes to workers, and current
+// members to others, to avoid needless moves.
 func (s *State) wantedMeta(usable func(NodeID) bool) []NodeID {
 	candidates := slices.DeleteFunc(slices.Clone(s.nodes), func(n Node) bool { return !usable(n.id) })
 	rank := func(n Node) int {
@@ -33,12 +33,12 @@ func (s *State) planMeta(liveness Liveness) (Move, bool) {
 	wanted := s.wantedMeta(func(id NodeID) bool {
 		n, _ := s.Node(id)
 		_, member := s.meta.On(id)
-		return s.open(n, liveness) || member && s.usable(n, liveness)
+		return s.acceptsReplicas(n, liveness) || member && s.isUsable(n, liveness)
 	})
 	m := Move{Group: MetaGroup(), Epoch: s.meta.Epoch}
 	for _, r := range slices.Backward(s.meta.Replicas) { // as planRepair does
 		n, _ := s.Node(r.Node)
-		if !slices.Contains(wanted, r.Node) && (s.meta.Settled || !s.usable(n, liveness)) {
+		if !slices.Contains(wanted, r.Node) && (s.meta.Settled || !s.isUsable(n, liveness)) {
 			m.From = r.Node
 			break
 		}

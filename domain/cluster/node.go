@@ -45,7 +45,7 @@ func errNodeID(text string) error {
 	return fault.Field("node id", "is "+strconv.Quote(text), "1 to 63 letters, digits, '-', '_' or '.', beginning with a letter or digit")
 }
 
-// String returns the text.
+// String returns the id as a string.
 func (id NodeID) String() string { return id.text }
 
 // IsZero reports whether id is the zero value, which names no node.
@@ -60,7 +60,7 @@ func (id *NodeID) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// Role is what a node is for.
+// Role is a node's function in the cluster.
 type Role uint8
 
 // The roles. An Embedded node is a whole cluster of one: control and worker at once.
@@ -72,7 +72,7 @@ const (
 
 var roleNames = map[Role]string{Embedded: "embedded", Control: "control", Worker: "worker"}
 
-// String returns the role's name in answers and messages.
+// String returns the role's name in responses and messages.
 func (r Role) String() string { return roleNames[r] }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -84,7 +84,7 @@ func (r *Role) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// ParseRole returns the role of this name. Empty text means Embedded.
+// ParseRole returns the role with this name. The empty string means Embedded.
 func ParseRole(text string) (Role, error) {
 	switch text {
 	case "", "embedded":
@@ -101,8 +101,8 @@ func ParseRole(text string) (Role, error) {
 // It is never 0.
 type Incarnation uint64
 
-// NodeKey is the public key (Ed25519) of a node's data directory. By the private one the node proves its identity to
-// others. The zero NodeKey means that the cluster does not know the node's key yet.
+// NodeKey is the public key (Ed25519) of a node's data directory. The node proves its identity to others with the
+// private key. The zero NodeKey means that the cluster does not know the node's key yet.
 type NodeKey [32]byte
 
 // IsZero reports whether no key is known.
@@ -150,13 +150,13 @@ func isHostPort(address string) bool {
 // ID returns the node's name.
 func (n Node) ID() NodeID { return n.id }
 
-// Role returns what the node is for.
+// Role returns the node's role.
 func (n Node) Role() Role { return n.role }
 
 // Address returns host:port as peers reach it.
 func (n Node) Address() string { return n.address }
 
-// At returns the node with another address. It returns an error if the address is not host:port.
+// WithAddress returns the node with another address. It returns an error if the address is not host:port.
 func (n Node) At(address string) (Node, error) {
 	if !isHostPort(address) {
 		return Node{}, errAddress(address)
@@ -187,10 +187,10 @@ func (n Node) WithKey(key NodeKey) Node {
 	return n
 }
 
-// Draining reports that the node is to give its replicas away.
+// Draining reports whether the node's replicas are being moved to other nodes.
 func (n Node) Draining() bool { return n.draining }
 
-// WithDraining returns the node marked, or not, to give its replicas away.
+// WithDraining returns the node with its draining flag set or cleared.
 func (n Node) WithDraining(draining bool) Node {
 	n.draining = draining
 	return n

@@ -17,9 +17,10 @@ type Move struct {
 
 // Liveness is what the meta group's leader knows about the nodes from their reports.
 type Liveness struct {
-	// Lost reports whether a node has been silent for so long that its replicas are replaced.
+	// Lost reports whether a node has been unreachable for so long that its replicas are replaced.
 	Lost func(NodeID) bool
-	// Silent reports whether a node does not report now. It keeps its replicas until it is lost, but gets no new ones.
+	// Unreachable reports whether a node is currently not reporting. It keeps its replicas until it is lost, but gets
+	// no new ones.
 	Silent func(NodeID) bool
 }
 
@@ -63,35 +64,35 @@ func (s *State) loads() map[NodeID]int {
 	return load
 }
 
-// usable reports whether a node may keep its replicas.
-func (s *State) usable(n Node, liveness Liveness) bool { return !n.draining && !liveness.Lost(n.id) }
+// isUsable reports whether a node may keep its replicas.
+func (s *State) isUsable(n Node, liveness Liveness) bool { return !n.draining && !liveness.Lost(n.id) }
 
-// open reports whether a node may get new replicas.
-func (s *State) open(n Node, liveness Liveness) bool {
-	return s.usable(n, liveness) && !liveness.Silent(n.id)
+// acceptsReplicas reports whether a node may get new replicas.
+func (s *State) acceptsReplicas(n Node, liveness Liveness) bool {
+	return s.isUsable(n, liveness) && !liveness.Silent(n.id)
 }
 
-// planRepair moves a replica off a lost or draining node. If no other node can get it, the replica of a draining node is
-// removed without a successor, so that the node can be removed. That waits while another replica's node is silent: the
-// replicas that stay might not be a majority. The newest replica comes first: if it never got its data, the whole change
-// waits for it.
+// planRepair moves a replica off a lost or draining node. If no other node can take it, the replica of a draining node
+// is removed without a successor, so that the node can be removed. That removal waits while another replica's node is
+// unreachable, because the remaining replicas might not form a quorum. The newest replica comes first: if it never got
+// its data, it blocks the whole change.
 func (s *State) planRepair(id shard.ID, liveness Liveness, load map[NodeID]int) (Move, bool) {
 	p := s.shards[id]
 	for _, r := range slices.Backward(p.Replicas) {
 		n, _ := s.Node(r.Node)
-		if s.usable(n, liveness) {
+		if s.isUsable(n, liveness) {
 			continue
 		}
 		target, found := s.bestTarget(id, liveness, load)
-		if found || n.draining && s.onAllUsable(p, liveness) && othersReport(p, r, liveness) {
+		if found || n.draining && s.onAllUsable(p, liveness) && othersReachable(p, r, liveness) {
 			return Move{Group: ShardGroup(id), From: r.Node, To: target, Epoch: p.Epoch}, true
 		}
 	}
 	return Move{}, false
 }
 
-// othersReport reports whether no replica but r is on a silent node.
-func othersReport(p Placement, r Replica, liveness Liveness) bool {
+// othersReachable reports whether all replicas other than r are on reachable nodes.
+func othersReachable(p Placement, r Replica, liveness Liveness) bool {
 	return !slices.ContainsFunc(p.Replicas, func(o Replica) bool { return o.ID != r.ID && liveness.Silent(o.Node) })
 }
 
@@ -99,7 +100,7 @@ func othersReport(p Placement, r Replica, liveness Liveness) bool {
 func (s *State) onAllUsable(p Placement, liveness Liveness) bool {
 	count := 0
 	for _, n := range s.nodes {
-		if !s.usable(n, liveness) {
+		if !s.isUsable(n, liveness) {
 			continue
 		}
 		if _, holds := p.On(n.id); !holds {
@@ -159,7 +160,7 @@ func (s *State) bestTarget(id shard.ID, liveness Liveness, load map[NodeID]int) 
 	p := s.shards[id]
 	var best Node
 	for _, n := range s.nodes {
-		if _, holds := p.On(n.id); holds || !s.open(n, liveness) {
+		if _, holds := p.On(n.id); holds || !s.acceptsReplicas(n, liveness) {
 			continue
 		}
 		if slices.ContainsFunc(p.Departing, func(r Replica) bool { return r.Node == n.id }) {

@@ -11,21 +11,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// raft is what the groups of a state make of its placements: leaders take every step that they can.
+// raft models the Raft groups of a state. Their leaders take every possible step towards the placements.
 type raft struct {
-	state  *cluster.State
-	lost   map[cluster.NodeID]bool
-	groups map[cluster.RaftGroup][]cluster.Member
-	homes  map[cluster.ReplicaID]cluster.NodeID
-	wiped  map[cluster.ReplicaID]bool
-	heirs  map[cluster.RaftGroup]cluster.ReplicaID // who leads, where that one lives
+	state   *cluster.State
+	lost    map[cluster.NodeID]bool
+	groups  map[cluster.RaftGroup][]cluster.Member
+	homes   map[cluster.ReplicaID]cluster.NodeID
+	wiped   map[cluster.ReplicaID]bool
+	leaders map[cluster.RaftGroup]cluster.ReplicaID // the leader, if it is alive
 }
 
 func newRaft(s *cluster.State) *raft {
 	r := &raft{
 		state: s, lost: map[cluster.NodeID]bool{}, groups: map[cluster.RaftGroup][]cluster.Member{},
 		homes: map[cluster.ReplicaID]cluster.NodeID{}, wiped: map[cluster.ReplicaID]bool{},
-		heirs: map[cluster.RaftGroup]cluster.ReplicaID{},
+		leaders: map[cluster.RaftGroup]cluster.ReplicaID{},
 	}
 	r.each(func(group cluster.RaftGroup, p cluster.Placement) {
 		for _, replica := range p.Replicas {
@@ -43,7 +43,7 @@ func (r *raft) each(do func(cluster.RaftGroup, cluster.Placement)) {
 	}
 }
 
-// configuration returns a group as its leader sees it; false when a majority of its voters is missing.
+// configuration returns a group as its leader sees it, or false if it has no quorum.
 func (r *raft) configuration(group cluster.RaftGroup) (c cluster.Configuration, led bool) {
 	voters, live := 0, 0
 	for _, m := range r.groups[group] {
@@ -55,7 +55,7 @@ func (r *raft) configuration(group cluster.RaftGroup) (c cluster.Configuration, 
 		}
 		voters++
 		if m.Active {
-			if live++; c.Leader != r.heirs[group] {
+			if live++; c.Leader != r.leaders[group] {
 				c.Leader = m.ID
 			}
 		}
@@ -75,7 +75,7 @@ func (r *raft) change(group cluster.RaftGroup, step cluster.Step) {
 		r.groups[group] = append(r.groups[group], cluster.Member{ID: step.Replica, Learner: true})
 		return
 	case cluster.StepTransfer:
-		r.heirs[group] = step.Replica
+		r.leaders[group] = step.Replica
 		return
 	default:
 	}
@@ -87,26 +87,26 @@ func (r *raft) change(group cluster.RaftGroup, step cluster.Step) {
 	r.groups[group] = members
 }
 
-// wipe takes a node's replicas away and has it join again.
+// wipe deletes a node's replicas and lets it rejoin.
 func (r *raft) wipe(t *testing.T, n cluster.Node, incarnation int) {
 	t.Helper()
 	for id, node := range r.homes {
 		r.wiped[id] = r.wiped[id] || node == n.ID()
 	}
-	delete(r.lost, n.ID()) // for its new life answers
+	delete(r.lost, n.ID()) // the new incarnation is reachable
 	if err := r.state.Readmit(mustNode(t, n.ID().String(), n.Role(), cluster.Incarnation(incarnation))); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (r *raft) see() cluster.Liveness {
+func (r *raft) liveness() cluster.Liveness {
 	isLost := func(id cluster.NodeID) bool { return r.lost[id] }
 	return cluster.Liveness{Lost: isLost, Silent: isLost}
 }
 
 // begin applies the next moves, which all need time, and reports whether there were any.
 func (r *raft) begin(rt *rapid.T) bool {
-	moves := r.state.Plan(r.see(), 4)
+	moves := r.state.Plan(r.liveness(), 4)
 	for _, m := range moves {
 		if err := r.state.Apply(m); err != nil {
 			rt.Fatalf("Apply(%+v): %v", m, err)
@@ -115,7 +115,7 @@ func (r *raft) begin(rt *rapid.T) bool {
 	return len(moves) > 0
 }
 
-// settle lets changes end that can, and reports whether there were any.
+// settle completes the changes that can complete, and reports whether there were any.
 func (r *raft) settle(rt *rapid.T) (ended bool) {
 	r.each(func(group cluster.RaftGroup, p cluster.Placement) {
 		for _, replica := range p.Replicas {
@@ -142,8 +142,8 @@ func (r *raft) settle(rt *rapid.T) (ended bool) {
 	return ended
 }
 
-// rest lets the planner and the groups work until neither has anything to do.
-func (r *raft) rest(rt *rapid.T) {
+// quiesce runs the planner and the groups until neither has anything to do.
+func (r *raft) quiesce(rt *rapid.T) {
 	for range 1000 {
 		begun, ended := r.begin(rt), r.settle(rt)
 		if !begun && !ended {
@@ -153,9 +153,9 @@ func (r *raft) rest(rt *rapid.T) {
 	rt.Fatal("the planner does not come to rest")
 }
 
-// TestPlannerConverges runs random histories of joining, losing, returning and draining nodes, also while
-// replicas are on their way to them, and checks that the planner comes to rest in a placement that is
-// complete, distinct, worker-first and balanced within one.
+// TestPlannerConverges runs random histories of joining, lost, returning and draining nodes, also while replicas are
+// moving to them. It checks that the planner converges on a placement that is complete, distinct, worker-first and
+// balanced within one.
 func TestPlannerConverges(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		factor := rapid.IntRange(1, 4).Draw(rt, "factor")
@@ -196,10 +196,10 @@ func TestPlannerConverges(t *testing.T) {
 				}
 			}
 			if r.begin(rt); rapid.Bool().Draw(rt, "rests") {
-				r.rest(rt)
+				r.quiesce(rt)
 			}
 		}
-		r.rest(rt)
+		r.quiesce(rt)
 		checkPlacement(rt, r, factor)
 		if _, err := cluster.Restore(s.Record()); err != nil {
 			rt.Fatal(err)

@@ -17,7 +17,7 @@ type Record struct {
 	Meta        Placement
 	Shards      []Placement
 	Retention   metric.RetentionPolicy
-	FormatLevel FormatLevel // 0 on clusters that are older than levels
+	FormatLevel FormatLevel // 0 on clusters that predate format levels
 	Keys        SharedKeys
 	Documents   []Document
 }
@@ -28,21 +28,21 @@ func (s *State) Record() Record {
 	return Record{
 		Blueprint: c.blueprint, Epoch: c.epoch, NextReplica: c.nextReplica,
 		Nodes: c.nodes, Meta: c.meta, Shards: c.shards, Retention: c.retention, FormatLevel: c.level, Keys: c.keys,
-		Documents: slices.Clone(c.documents),
+		Documents: slices.Clone(c.objects),
 	}
 }
 
-// Restore rebuilds a state from its record, or refuses one that contradicts itself as Corrupt.
+// Restore rebuilds a state from its record. It returns Corrupt for an inconsistent one.
 func Restore(r Record) (*State, error) {
 	s := &State{
 		blueprint: r.Blueprint, epoch: r.Epoch, nextReplica: r.NextReplica,
 		nodes: slices.Clone(r.Nodes), meta: r.Meta, shards: slices.Clone(r.Shards), retention: r.Retention, level: r.FormatLevel, keys: r.Keys,
-		documents: slices.Clone(r.Documents),
+		objects: slices.Clone(r.Documents),
 	}
 	if r.Retention.Check("retention") != nil {
 		return nil, errRecord("its retention")
 	}
-	if checkDocuments(s.documents) != nil || !slices.IsSortedFunc(s.documents, compareDocuments) {
+	if checkConfigObjects(s.objects) != nil || !slices.IsSortedFunc(s.objects, compareConfigObjects) {
 		return nil, errRecord("its documents")
 	}
 	if len(s.shards) != s.blueprint.Shards.Count() || len(s.shards) == 0 || s.blueprint.ClusterID == "" {

@@ -4,7 +4,7 @@ import "github.com/raftmetrics/raftmetrics/domain/shard"
 
 // UnderReplicated returns the shards with fewer live replicas than wanted, ascending. Wanted is the replication factor, or
 // the number of nodes that are not draining if that is lower.
-func (s *State) UnderReplicated(silent func(NodeID) bool) []shard.ID {
+func (s *State) UnderReplicated(unreachable func(NodeID) bool) []shard.ID {
 	wanted := 0
 	for _, n := range s.nodes {
 		if !n.draining {
@@ -12,26 +12,26 @@ func (s *State) UnderReplicated(silent func(NodeID) bool) []shard.ID {
 		}
 	}
 	wanted = min(wanted, s.blueprint.ReplicationFactor)
-	return s.shardsWith(func(p Placement) bool { return p.live(silent) < wanted })
+	return s.shardsWith(func(p Placement) bool { return p.live(unreachable) < wanted })
 }
 
-// WithoutMajority returns the shards with too few live replicas to elect a leader, ascending.
-func (s *State) WithoutMajority(silent func(NodeID) bool) []shard.ID {
+// WithoutQuorum returns the shards with too few live replicas to elect a leader, ascending.
+func (s *State) WithoutMajority(unreachable func(NodeID) bool) []shard.ID {
 	return s.shardsWith(func(p Placement) bool {
-		return alive(p.Replicas, silent)+alive(p.Departing, silent) <= len(p.Replicas)/2
+		return alive(p.Replicas, unreachable)+alive(p.Departing, unreachable) <= len(p.Replicas)/2
 	})
 }
 
-// Moving returns the shards whose placement is changing, ascending. It leaves out those that wait for a silent node, either
-// for a new replica or for a majority.
-func (s *State) Moving(silent func(NodeID) bool) []shard.ID {
+// Moving returns the shards whose placement is changing, ascending. It omits those that wait for an unreachable node,
+// either for a new replica or for a quorum.
+func (s *State) Moving(unreachable func(NodeID) bool) []shard.ID {
 	return s.shardsWith(func(p Placement) bool {
 		if p.Settled {
 			return false
 		}
-		added := p.Replicas[max(0, len(p.Replicas)-p.filling()):]
-		voters := len(p.Replicas) + len(p.Departing) - p.filling()
-		return alive(added, silent) == len(added) && p.live(silent) > voters/2
+		added := p.Replicas[max(0, len(p.Replicas)-p.catchingUp()):]
+		voters := len(p.Replicas) + len(p.Departing) - p.catchingUp()
+		return alive(added, unreachable) == len(added) && p.live(unreachable) > voters/2
 	})
 }
 
@@ -45,23 +45,23 @@ func (s *State) shardsWith(property func(Placement) bool) []shard.ID {
 	return ids
 }
 
-// live counts the replicas on living nodes that have the shard's data.
-func (p Placement) live(silent func(NodeID) bool) int {
-	return alive(p.Replicas, silent) + alive(p.Departing, silent) - p.filling()
+// live counts the replicas on reachable nodes that have the shard's data.
+func (p Placement) live(unreachable func(NodeID) bool) int {
+	return alive(p.Replicas, unreachable) + alive(p.Departing, unreachable) - p.catchingUp()
 }
 
-// filling returns how many replicas may not have their data yet: one for each change that has not settled.
-func (p Placement) filling() int {
+// catchingUp returns how many replicas may not have their data yet: one for each change that has not settled.
+func (p Placement) catchingUp() int {
 	if p.Settled {
 		return 0
 	}
 	return max(1, len(p.Departing))
 }
 
-func alive(replicas []Replica, silent func(NodeID) bool) int {
+func alive(replicas []Replica, unreachable func(NodeID) bool) int {
 	count := 0
 	for _, r := range replicas {
-		if !silent(r.Node) {
+		if !unreachable(r.Node) {
 			count++
 		}
 	}

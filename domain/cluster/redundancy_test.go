@@ -9,24 +9,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-func silent(names ...string) func(cluster.NodeID) bool {
+func unreachable(names ...string) func(cluster.NodeID) bool {
 	return func(id cluster.NodeID) bool { return slices.Contains(names, id.String()) }
 }
 
 func TestRedundancy(t *testing.T) {
 	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
-	f := func(when string, silent func(cluster.NodeID) bool, under, lost bool) {
+	f := func(when string, unreachable func(cluster.NodeID) bool, under, lost bool) {
 		t.Helper()
-		if got := len(s.UnderReplicated(silent)) == 1; got != under {
+		if got := len(s.UnderReplicated(unreachable)) == 1; got != under {
 			t.Errorf("%s: under-replicated %v, want %v", when, got, under)
 		}
-		if got := len(s.WithoutMajority(silent)) == 1; got != lost {
+		if got := len(s.WithoutMajority(unreachable)) == 1; got != lost {
 			t.Errorf("%s: without majority %v, want %v", when, got, lost)
 		}
 	}
-	f("all live", silent(), false, false)
-	f("one silent", silent("b"), true, false)
-	f("two silent", silent("a", "b"), true, true)
+	f("all live", unreachable(), false, false)
+	f("one unreachable", unreachable("b"), true, false)
+	f("two unreachable", unreachable("a", "b"), true, true)
 	if err := s.AddNode(mustNode(t, "d", cluster.Worker, 4)); err != nil {
 		t.Fatal(err)
 	}
@@ -38,24 +38,24 @@ func TestRedundancy(t *testing.T) {
 		}
 	}
 	apply(cluster.Move{From: mustID(t, "c"), To: mustID(t, "d")})
-	f("moving away from a living node", silent(), false, false)
-	f("moving away from a silent node", silent("c"), true, false)
+	f("moving away from a living node", unreachable(), false, false)
+	f("moving away from an unreachable node", unreachable("c"), true, false)
 	if err := s.Settle(cluster.ShardGroup(0), s.Shard(0).Epoch); err != nil {
 		t.Fatal(err)
 	}
-	f("moved", silent("c"), false, false)
+	f("moved", unreachable("c"), false, false)
 	for _, name := range []string{"c", "d"} {
 		if err := s.SetDraining(mustID(t, name), true); err != nil {
 			t.Fatal(err)
 		}
 	}
-	f("two nodes stay", silent(), false, false)
+	f("two nodes stay", unreachable(), false, false)
 	apply(cluster.Move{From: mustID(t, "d")})
-	f("the third goes", silent(), false, false)
-	f("and another is silent", silent("a"), true, false)
+	f("the third goes", unreachable(), false, false)
+	f("and another is unreachable", unreachable("a"), true, false)
 }
 
-func TestANodeStaysWhileItsReplicaDeparts(t *testing.T) {
+func TestNodeStaysWhileItsReplicaDeparts(t *testing.T) {
 	s := mustFound(t, 1, 1, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2))
 	from := s.Shard(0).Replicas[0].Node
 	to := mustID(t, "a")

@@ -22,15 +22,15 @@ func moved(t *testing.T) (s *cluster.State, before []cluster.Replica) {
 	return s, before
 }
 
-// planned returns the next moves, but for those of the meta group.
-func planned(s *cluster.State, see cluster.Liveness) []cluster.Move {
-	return slices.DeleteFunc(s.Plan(see, 10), func(m cluster.Move) bool { return m.Group.Meta })
+// planned returns the next moves, except those of the meta group.
+func planned(s *cluster.State, liveness cluster.Liveness) []cluster.Move {
+	return slices.DeleteFunc(s.Plan(liveness, 10), func(m cluster.Move) bool { return m.Group.Meta })
 }
 
 // replan applies the shard's next move and returns the replicas that are wanted then.
-func replan(t *testing.T, s *cluster.State, see cluster.Liveness) []cluster.Replica {
+func replan(t *testing.T, s *cluster.State, liveness cluster.Liveness) []cluster.Replica {
 	t.Helper()
-	moves := planned(s, see)
+	moves := planned(s, liveness)
 	if len(moves) != 1 {
 		t.Fatalf("moves %+v, want one", moves)
 	}
@@ -40,12 +40,12 @@ func replan(t *testing.T, s *cluster.State, see cluster.Liveness) []cluster.Repl
 	return s.Shard(0).Replicas
 }
 
-func TestAMoveToALostNodeIsTakenBack(t *testing.T) {
+func TestMoveToLostNodeIsReverted(t *testing.T) {
 	s, before := moved(t)
-	if moves := planned(s, calm()); len(moves) != 0 {
-		t.Fatalf("a move under way is planned anew: %+v", moves)
+	if moves := planned(s, lostNodes()); len(moves) != 0 {
+		t.Fatalf("a move in progress is planned again: %+v", moves)
 	}
-	if got := replan(t, s, calm("d")); !slices.Equal(got, before) {
+	if got := replan(t, s, lostNodes("d")); !slices.Equal(got, before) {
 		t.Errorf("replicas %v, want those before, %v", got, before)
 	}
 	if p := s.Shard(0); len(p.Departing) != 1 || p.Departing[0].Node != mustID(t, "d") {
@@ -53,21 +53,23 @@ func TestAMoveToALostNodeIsTakenBack(t *testing.T) {
 	}
 }
 
-// TestAWipedReplicaIsNotTakenBack: under its old id it could vote against what it has forgotten.
-func TestAWipedReplicaIsNotTakenBack(t *testing.T) {
+// TestWipedReplicaIsNotReused checks that a wiped replica never returns under its old id, where it could contradict its
+// forgotten votes.
+func TestWipedReplicaIsNotReused(t *testing.T) {
 	s, before := moved(t)
 	if err := s.Readmit(mustNode(t, "c", cluster.Worker, 99)); err != nil {
 		t.Fatal(err)
 	}
-	got := replan(t, s, calm("d"))
+	got := replan(t, s, lostNodes("d"))
 	last := got[len(got)-1]
 	if last.Node != mustID(t, "c") || slices.Contains(before, last) {
 		t.Fatalf("replicas %v, want a new one on c, unlike those before, %v", got, before)
 	}
 }
 
-// TestASilentNodeGetsNothing: it may be lost soon. A draining node's replica waits for it all the same.
-func TestASilentNodeGetsNothing(t *testing.T) {
+// TestUnreachableNodeGetsNoReplicas checks that a node that may soon be lost gets no replicas. A draining node's
+// replica still waits for it.
+func TestUnreachableNodeGetsNoReplicas(t *testing.T) {
 	s, _ := moved(t)
 	if err := s.Settle(cluster.ShardGroup(0), 2); err != nil {
 		t.Fatal(err)
@@ -75,20 +77,20 @@ func TestASilentNodeGetsNothing(t *testing.T) {
 	if err := s.SetDraining(mustID(t, "a"), true); err != nil {
 		t.Fatal(err)
 	}
-	see := cluster.Liveness{Lost: silent(), Silent: silent("c")}
-	if moves := planned(s, see); len(moves) != 0 {
-		t.Fatalf("moves %+v while the only node for them is silent", moves)
+	liveness := cluster.Liveness{Lost: unreachable(), Silent: unreachable("c")}
+	if moves := planned(s, liveness); len(moves) != 0 {
+		t.Fatalf("moves %+v while the only node for them is unreachable", moves)
 	}
-	if got := replan(t, s, calm()); !slices.ContainsFunc(got, func(r cluster.Replica) bool { return r.Node == mustID(t, "c") }) {
+	if got := replan(t, s, lostNodes()); !slices.ContainsFunc(got, func(r cluster.Replica) bool { return r.Node == mustID(t, "c") }) {
 		t.Fatalf("replicas %v, want one on c", got)
 	}
 }
 
-func TestMovesThatWaitForADeadNodeAreNotUnderWay(t *testing.T) {
+func TestMovingOmitsMovesBlockedByDeadNode(t *testing.T) {
 	s, _ := moved(t)
 	for _, tc := range []struct {
-		silent []string
-		moving bool
+		unreachable []string
+		moving      bool
 	}{
 		{nil, true},
 		{[]string{"c"}, true},
@@ -97,20 +99,20 @@ func TestMovesThatWaitForADeadNodeAreNotUnderWay(t *testing.T) {
 		{[]string{"a", "b"}, false},
 		{[]string{"a", "c"}, false},
 	} {
-		if got := len(s.Moving(silent(tc.silent...))) == 1; got != tc.moving {
-			t.Errorf("with %v silent the move is under way: %v, want %v", tc.silent, got, tc.moving)
+		if got := len(s.Moving(unreachable(tc.unreachable...))) == 1; got != tc.moving {
+			t.Errorf("with %v unreachable the move is in progress: %v, want %v", tc.unreachable, got, tc.moving)
 		}
 	}
 	if err := s.Settle(cluster.ShardGroup(0), 2); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.Moving(silent()); len(got) != 0 {
+	if got := s.Moving(unreachable()); len(got) != 0 {
 		t.Errorf("shards %v are moving, want none", got)
 	}
 }
 
-// TestAMoveWaitsForEachNewReplica has two changes of one placement, the first of which waits for a node that died.
-func TestAMoveWaitsForEachNewReplica(t *testing.T) {
+// TestMoveWaitsForEachNewReplica has two changes of one placement, the first of which waits for a node that died.
+func TestMoveWaitsForEachNewReplica(t *testing.T) {
 	s, _ := moved(t)
 	if err := s.AddNode(mustNode(t, "e", cluster.Worker, 5)); err != nil {
 		t.Fatal(err)
@@ -119,14 +121,14 @@ func TestAMoveWaitsForEachNewReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	for node, moving := range map[string]bool{"d": false, "e": false, "b": true} {
-		if got := len(s.Moving(silent(node))) == 1; got != moving {
-			t.Errorf("with %s silent the move is under way: %v, want %v; replicas %v", node, got, moving, s.Shard(0).Replicas)
+		if got := len(s.Moving(unreachable(node))) == 1; got != moving {
+			t.Errorf("with %s unreachable the move is in progress: %v, want %v; replicas %v", node, got, moving, s.Shard(0).Replicas)
 		}
 	}
 }
 
-// TestADeadLearnerKeepsNoOtherWaiting has one of two new replicas never come up.
-func TestADeadLearnerKeepsNoOtherWaiting(t *testing.T) {
+// TestDeadLearnerDoesNotBlockOthers adds two replicas, one of which never comes up.
+func TestDeadLearnerDoesNotBlockOthers(t *testing.T) {
 	p := cluster.Placement{Replicas: []cluster.Replica{{ID: 1}, {ID: 4}, {ID: 5}}}
 	c := cluster.Configuration{Leader: 1, Members: []cluster.Member{
 		{ID: 1, Active: true, CaughtUp: true},
@@ -145,17 +147,17 @@ func TestADeadLearnerKeepsNoOtherWaiting(t *testing.T) {
 	}
 }
 
-// TestADrainedReplicaStaysWhileAnotherIsSilent: without a successor for it, the replicas that stay would be two, and one of
-// them may be dead, so that the shard could lose its majority for good.
-func TestADrainedReplicaStaysWhileAnotherIsSilent(t *testing.T) {
+// TestDrainedReplicaStaysWhileAnotherIsUnreachable checks that a replica without a successor is kept. Only two replicas
+// would remain, one of which may be dead, so the shard could lose its quorum for good.
+func TestDrainedReplicaStaysWhileAnotherIsUnreachable(t *testing.T) {
 	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
 	if err := s.SetDraining(mustID(t, "a"), true); err != nil {
 		t.Fatal(err)
 	}
-	if moves := planned(s, cluster.Liveness{Lost: silent(), Silent: silent("c")}); len(moves) != 0 {
-		t.Fatalf("moves %+v while c is silent", moves)
+	if moves := planned(s, cluster.Liveness{Lost: unreachable(), Silent: unreachable("c")}); len(moves) != 0 {
+		t.Fatalf("moves %+v while c is unreachable", moves)
 	}
-	if got := replan(t, s, calm()); len(got) != 2 {
+	if got := replan(t, s, lostNodes()); len(got) != 2 {
 		t.Errorf("replicas %v once all report, want those on b and c", got)
 	}
 }

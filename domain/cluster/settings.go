@@ -2,9 +2,9 @@ package cluster
 
 import "strconv"
 
-// Settings are the options of a node that must equal those of its cluster. A zero value means that the option was not set,
-// and the node uses the value of the cluster. FormatLevel is no option: the node reads formats up to it. It is 0 on versions
-// that read only the first level.
+// Settings are the options of a node that must equal those of its cluster. A zero value means that the option was not
+// set, and the node uses the cluster's value. FormatLevel is not an option, but the highest level that the node reads.
+// It is 0 on versions that read only the first level.
 type Settings struct {
 	Shards            int
 	MetricSpread      int
@@ -13,7 +13,7 @@ type Settings struct {
 	FormatLevel       FormatLevel
 }
 
-// The names of settings in a Difference. Their options have the same names in capital letters.
+// The names of settings in a Difference. Their options have the same names in upper case.
 const (
 	SettingShards            = "shards"
 	SettingMetricSpread      = "metric_spread"

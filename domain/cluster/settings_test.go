@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-func TestSettingsThatDoNotFit(t *testing.T) {
+func TestMismatchedSettings(t *testing.T) {
 	shards, err := shard.NewMap(64, 16)
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ const (
 // cannot vote again under its old id.
 type ReplicaID uint64
 
-// Replica is one node's copy of a Raft group.
+// Replica is a member of a Raft group on one node.
 type Replica struct {
 	ID   ReplicaID `json:"id"`
 	Node NodeID    `json:"node"`
@@ -72,7 +72,7 @@ func (g RaftGroup) String() string {
 	return "shard " + g.Shard.String()
 }
 
-// Blueprint is what is chosen when a cluster is founded. It never changes.
+// Blueprint holds the parameters chosen when a cluster is founded. It never changes.
 type Blueprint struct {
 	ClusterID         string // 128 random bits in hexadecimal
 	Shards            shard.Map
@@ -83,15 +83,15 @@ type Blueprint struct {
 // nothing.
 type State struct {
 	blueprint   Blueprint
-	epoch       uint64 // grows with every change of anything
+	epoch       uint64 // incremented by every change
 	nextReplica ReplicaID
 	nodes       []Node // ascending by id
 	meta        Placement
 	shards      []Placement // index: shard.ID
 	retention   metric.RetentionPolicy
-	level       FormatLevel // 0 on clusters that are older than levels
+	level       FormatLevel // 0 on clusters that predate format levels
 	keys        SharedKeys
-	documents   []Document // ascending by kind and name
+	objects     []Document // ascending by kind and name
 }
 
 // NewState returns the state of a new cluster with its first placements. The nodes must have different ids.
@@ -142,7 +142,7 @@ func (s *State) place(nodes []NodeID) Placement {
 	return p
 }
 
-// Blueprint returns what was chosen at founding.
+// Blueprint returns the parameters chosen when the cluster was founded.
 func (s *State) Blueprint() Blueprint { return s.blueprint }
 
 // Epoch returns a number that grows with every change.
@@ -202,7 +202,7 @@ func (s *State) Unsettled() int {
 	return count
 }
 
-// ShardsOn returns the shards of which node is wanted to hold a replica, ascending.
+// ShardsOn returns the shards whose placement has a replica on node, ascending.
 func (s *State) ShardsOn(node NodeID) []shard.ID {
 	var ids []shard.ID
 	for i, p := range s.shards {

@@ -52,16 +52,16 @@ func nodesOf(p cluster.Placement) []string {
 	return names
 }
 
-// calm sees a cluster in which every configuration is settled and the named nodes are lost.
-func calm(lost ...string) cluster.Liveness {
-	return cluster.Liveness{Lost: silent(lost...), Silent: silent(lost...)}
+// lostNodes returns a Liveness in which the named nodes are lost.
+func lostNodes(lost ...string) cluster.Liveness {
+	return cluster.Liveness{Lost: unreachable(lost...), Silent: unreachable(lost...)}
 }
 
 // converge applies moves until there are none and returns how many there were.
-func converge(t *testing.T, s *cluster.State, see cluster.Liveness) int {
+func converge(t *testing.T, s *cluster.State, liveness cluster.Liveness) int {
 	t.Helper()
 	for total := 0; ; {
-		moves := s.Plan(see, 4)
+		moves := s.Plan(liveness, 4)
 		if len(moves) == 0 {
 			return total
 		}
@@ -89,17 +89,17 @@ func TestFoundingPlacesTheThirdReplicaOnTheControlNode(t *testing.T) {
 			t.Fatalf("shard %d is on %v", i, got)
 		}
 	}
-	if moves := s.Plan(calm(), 100); len(moves) != 0 {
+	if moves := s.Plan(lostNodes(), 100); len(moves) != 0 {
 		t.Fatalf("a fresh cluster wants to move: %v", moves)
 	}
 }
 
-func TestAThirdWorkerTakesTheControlNodesReplicas(t *testing.T) {
+func TestThirdWorkerTakesOverControlNodeReplicas(t *testing.T) {
 	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2), mustNode(t, "w2", cluster.Worker, 3))
 	if err := s.AddNode(mustNode(t, "w3", cluster.Worker, 4)); err != nil {
 		t.Fatal(err)
 	}
-	if n := converge(t, s, calm()); n != 8 {
+	if n := converge(t, s, lostNodes()); n != 8 {
 		t.Fatalf("%d moves, want 8: one a shard", n)
 	}
 	for i := range 8 {
@@ -109,7 +109,7 @@ func TestAThirdWorkerTakesTheControlNodesReplicas(t *testing.T) {
 	}
 }
 
-func TestAWipedNodeGetsNewReplicaIDs(t *testing.T) {
+func TestWipedNodeGetsNewReplicaIDs(t *testing.T) {
 	s := mustFound(t, 4, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
 	before, _ := s.Shard(0).On(mustID(t, "b"))
 	if err := s.Readmit(mustNode(t, "b", cluster.Worker, 99)); err != nil {
@@ -150,11 +150,11 @@ func TestRejections(t *testing.T) {
 		}
 	}
 	if s.Epoch() != epoch {
-		t.Fatalf("a refused change moved the epoch from %d to %d", epoch, s.Epoch())
+		t.Fatalf("a rejected change moved the epoch from %d to %d", epoch, s.Epoch())
 	}
 }
 
-func TestADrainedNodeEmptiesAndGoes(t *testing.T) {
+func TestDrainedNodeIsEmptiedAndRemoved(t *testing.T) {
 	var nodes []cluster.Node
 	for i := range 4 {
 		nodes = append(nodes, mustNode(t, fmt.Sprint("w", i), cluster.Worker, cluster.Incarnation(i+1)))
@@ -164,7 +164,7 @@ func TestADrainedNodeEmptiesAndGoes(t *testing.T) {
 	if err := s.SetDraining(id, true); err != nil {
 		t.Fatal(err)
 	}
-	converge(t, s, calm())
+	converge(t, s, lostNodes())
 	if err := s.RemoveNode(id); err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ func TestRetentionIsPartOfTheState(t *testing.T) {
 	if err := s.SetRetention(policy); err != nil {
 		t.Fatal(err)
 	}
-	policy.Rules[0].Keep = 7 * time.Hour // the state keeps no slice of its caller's
+	policy.Rules[0].Keep = 7 * time.Hour // the state must not retain the caller's slice
 	if got := s.Retention().String(); got != "2d,debug_*=1h" || s.Epoch() != before.Epoch()+1 {
 		t.Fatalf("retention %s at epoch %d, want what was set, one epoch after %d", got, s.Epoch(), before.Epoch())
 	}
@@ -227,9 +227,9 @@ func TestRetentionIsPartOfTheState(t *testing.T) {
 		t.Fatalf("restored with %v, %v", restored.Retention(), err)
 	}
 	r := s.Record()
-	r.Retention.Epoch = 0 // as of versions that had none
+	r.Retention.Epoch = 0 // as stored by versions without one
 	if old, err := cluster.Restore(r); err != nil || old.SetRetention(r.Retention) != nil || old.Retention().Epoch != r.Epoch+1 {
-		t.Fatalf("the same policy, set anew, has epoch %d, %v, want %d", old.Retention().Epoch, err, r.Epoch+1)
+		t.Fatalf("the same policy, set again, has epoch %d, %v, want %d", old.Retention().Epoch, err, r.Epoch+1)
 	}
 	r.Retention.Default = time.Minute
 	if _, err := cluster.Restore(r); fault.KindOf(err) != fault.Corrupt {

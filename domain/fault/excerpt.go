@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// excerptBytesMax bounds the text shown.
+// excerptBytesMax bounds the length of an excerpt.
 const excerptBytesMax = 64
 
 // Excerpt returns the beginning of text as valid UTF-8, with quotes and control characters escaped.

@@ -1,5 +1,5 @@
-// Package fault defines the error type of the application. Each error has a kind, which adapters map to their protocol in
-// one table, a code for programs and a message for people.
+// Package fault defines the error type of the application. Each error has a kind, which adapters map to their protocol
+// in one table, a machine-readable code and a human-readable message.
 package fault
 
 import (
@@ -15,39 +15,39 @@ type Kind uint8
 
 // The kinds. Adapters map each of them in exactly one table (for HTTP: a status code).
 const (
-	// Internal is a defect or an unclassified failure; it is also the kind of every foreign error.
+	// Internal is a bug or an unclassified failure. It is also the kind of every error from another package.
 	Internal Kind = iota
 	// Invalid is a request that can never succeed as it is written.
 	Invalid
 	// Unauthenticated is a request without valid credentials.
 	Unauthenticated
-	// Forbidden is a request whose credentials do not allow what it asks.
+	// Forbidden is a request that its credentials do not permit.
 	Forbidden
 	// NotFound names something that does not exist.
 	NotFound
-	// Conflict contradicts the present state of the system.
+	// Conflict is a request that contradicts the current state of the system.
 	Conflict
 	// TooLarge exceeds a limit on size.
 	TooLarge
 	// Unsupported is a media type or encoding that is not understood.
 	Unsupported
-	// Unprocessable is well-formed but asks for what cannot be given (a limit, an overflow).
+	// Unprocessable is a well-formed request that cannot be served, because of a limit or an overflow.
 	Unprocessable
-	// Exhausted is refused because a limited resource is in use; it may be retried later.
+	// Exhausted is a request rejected because a limited resource is in use; it may be retried later.
 	Exhausted
-	// Unavailable has no majority, no leader or no node to answer; it may be retried.
+	// Unavailable means that there is no quorum, leader or node to serve the request; it may be retried.
 	Unavailable
-	// Timeout ran out of its deadline.
+	// Timeout is a request that exceeded its deadline.
 	Timeout
-	// DiskFull is a write refused because the disk is nearly full.
+	// DiskFull is a write rejected because the disk is nearly full.
 	DiskFull
 	// Corrupt is stored data that fails its check; the replica that holds it must not serve.
 	Corrupt
-	// Canceled was canceled by its caller.
+	// Canceled is a request that its caller canceled.
 	Canceled
 )
 
-// Detail is one machine-readable member that travels with an error's message.
+// Detail is a machine-readable field that accompanies an error's message.
 type Detail struct {
 	Name  string
 	Value any
@@ -64,8 +64,7 @@ type Error struct {
 	cause      error
 }
 
-// New makes an error of kind with a stable machine-readable code and a message for people that says
-// what to do.
+// New returns an error of kind with a stable machine-readable code and a human-readable message that says what to do.
 func New(kind Kind, code, message string) *Error {
 	return &Error{kind: kind, code: code, message: message}
 }
@@ -104,30 +103,30 @@ func (e *Error) Kind() Kind { return e.kind }
 // Code returns the stable machine-readable code.
 func (e *Error) Code() string { return e.code }
 
-// Message returns the text for people, without the cause.
+// Message returns the human-readable message, without the cause.
 func (e *Error) Message() string { return e.message }
 
-// RetryAfter returns how long a client should wait before it tries again; zero means no advice.
+// RetryAfter returns how long a client should wait before it retries, or zero if unspecified.
 func (e *Error) RetryAfter() time.Duration { return e.retryAfter }
 
-// Details returns the machine-readable members in the order they were added; callers must not change it.
+// Details returns the machine-readable fields in the order they were added; callers must not change them.
 func (e *Error) Details() []Detail { return e.details }
 
-// WithRetryAfter returns a copy that advises to wait d.
+// WithRetryAfter returns a copy that advises clients to wait for d.
 func (e *Error) WithRetryAfter(d time.Duration) *Error {
 	c := *e
 	c.retryAfter = d
 	return &c
 }
 
-// WithDetail returns a copy with one more machine-readable member.
+// WithDetail returns a copy with one more machine-readable field.
 func (e *Error) WithDetail(name string, value any) *Error {
 	c := *e
 	c.details = append(slices.Clip(e.details), Detail{Name: name, Value: value})
 	return &c
 }
 
-// Restated returns a copy of another kind, with another text for people.
+// WithKindAndMessage returns a copy with another kind and message.
 func (e *Error) Restated(kind Kind, message string) *Error {
 	c := *e
 	c.kind, c.message = kind, message
@@ -149,8 +148,8 @@ func Field(field, problem, expected string) *Error {
 	return Newf(Invalid, "invalid_argument", "%s: %s; expected %s", field, problem, expected).WithDetail(detailField, field)
 }
 
-// Renamed returns an error made by Field that calls the field by the name that the receiver knows: names has it by the
-// field's own name. Other errors stay as they are.
+// WithFieldNames returns an error made by Field with its field renamed for the receiver; names maps internal field
+// names to external ones. Other errors are returned unchanged.
 func (e *Error) Renamed(names map[string]string) *Error {
 	i := slices.IndexFunc(e.details, func(d Detail) bool { return d.Name == detailField })
 	if i < 0 {
@@ -180,7 +179,7 @@ func From(err error) *Error {
 	return Wrap(err, Internal, "internal", "internal error")
 }
 
-// KindOf returns the kind of the first fault in err's chain; a foreign error, and nil, is Internal.
+// KindOf returns the kind of the first fault in err's chain. Other errors, and nil, are Internal.
 func KindOf(err error) Kind {
 	if err == nil {
 		return Internal

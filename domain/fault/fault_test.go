@@ -84,7 +84,7 @@ func TestField(t *testing.T) {
 	}
 }
 
-func TestRenamed(t *testing.T) {
+func TestWithFieldNames(t *testing.T) {
 	names := map[string]string{"keep": "RETENTION", "sample": "row"}
 	f := fault.Field("keep", "is keep: 0", "a keep: at least 1h").WithDetail("limit", 1)
 	got := f.Renamed(names)

@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// alternatives returns the texts between which a pattern such as (web-1|web-2\.lan) chooses, as dashboards write the values of
-// a variable. ok is false for patterns that say more.
-func alternatives(pattern string) (texts []string, ok bool) {
+// alternatives returns the literals of a pattern such as (web-1|web-2\.lan), which is how dashboards write the values
+// of a variable. ok is false for any more complex pattern.
+func alternatives(pattern string) (literals []string, ok bool) {
 	if strings.HasPrefix(pattern, "(") && strings.HasSuffix(pattern, ")") {
 		pattern = strings.TrimPrefix(pattern[1:len(pattern)-1], "?:")
 	}
@@ -18,7 +18,7 @@ func alternatives(pattern string) (texts []string, ok bool) {
 	for i := 0; i < len(pattern); i++ {
 		switch c := pattern[i]; {
 		case c == '|':
-			texts, text = append(texts, string(text)), text[:0]
+			literals, text = append(literals, string(text)), text[:0]
 		case c == '\\':
 			if i++; i == len(pattern) || !isLiteral(pattern[i]) { // \d, \pL and the like
 				return nil, false
@@ -30,7 +30,7 @@ func alternatives(pattern string) (texts []string, ok bool) {
 			text = append(text, c)
 		}
 	}
-	return append(texts, string(text)), true
+	return append(literals, string(text)), true
 }
 
 // isLiteral reports whether c stands for itself after a backslash.

@@ -2,17 +2,17 @@ package metric
 
 import "time"
 
-// Batches and answers hold hundreds of thousands of timestamps. This file reads and writes them several times as
-// fast as package time.
+// Batches and responses hold hundreds of thousands of timestamps. This file parses and formats them several times
+// faster than package time.
 
-// text is what timestamps are read from, without copying it.
+// text is the input of timestamp parsing, which avoids a copy.
 type text interface{ string | []byte }
 
 const (
 	microsPerSecond = 1_000_000
 	secondsPerDay   = 86_400
 	fractionDigits  = 6 // of a Timestamp
-	fractionRead    = 9 // what programs write: nanoseconds
+	fractionRead    = 9 // accepted on input: nanoseconds
 
 	// The Gregorian calendar repeats itself every 400 years. Counted from March on, leap days come last in their year.
 	daysPerCycle = 146_097
@@ -42,7 +42,7 @@ func (t Timestamp) AppendText(b []byte) ([]byte, error) {
 	return append(b, 'Z'), nil
 }
 
-// readTimestamp reads YYYY-MM-DDThh:mm:ss, optionally a fraction of one to nine digits, and Z or ±hh:mm. It returns
+// readTimestamp parses YYYY-MM-DDThh:mm:ss, an optional fraction of one to nine digits, and Z or ±hh:mm. It returns
 // microseconds since 1970, which may lie just outside the range of a Timestamp.
 func readTimestamp[T text](text T) (micros int64, ok bool) {
 	const fixed = len("2006-01-02T15:04:05")
@@ -135,7 +135,7 @@ func daysOf(year, month, day int64) (days int64, ok bool) {
 	if day <= shortestMonth {
 		return days, true
 	}
-	_, sameMonth, sameDay := dateOf(days) // a day too many is one of the next month
+	_, sameMonth, sameDay := dateOf(days) // an excess day rolls over into the next month
 	return days, sameMonth == month && sameDay == day
 }
 
@@ -157,7 +157,7 @@ func appendDigits(b []byte, n int64, width int) []byte {
 	return b
 }
 
-// twoDigits returns the number that the two bytes at i spell, or a negative one.
+// twoDigits returns the two-digit number at i, or a negative number if it is not one.
 func twoDigits[T text](text T, i int) int64 {
 	tens, ones := text[i]-'0', text[i+1]-'0'
 	if tens > 9 || ones > 9 {

@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// A series is a metric name with a set of tags. Its key is its canonical text.
+// A series is a metric name with a set of tags, identified by its canonical key.
 func ExampleNewSeries() {
 	name, err := metric.New("cpu_usage")
 	if err != nil {

@@ -10,7 +10,7 @@ const (
 	TagsMax = 500
 	// TagKeyBytesMax bounds a tag key, in bytes of UTF-8.
 	TagKeyBytesMax = NameBytesMax
-	// SeriesKeyBytesMax bounds the canonical text of a series, in bytes.
+	// SeriesKeyBytesMax bounds the canonical key of a series, in bytes.
 	SeriesKeyBytesMax = 128 << 10
 	// BatchSamplesMax bounds the samples of one write.
 	BatchSamplesMax = 100_000
@@ -18,6 +18,6 @@ const (
 	SeriesPerShardMax = 1_000_000
 )
 
-// ErrTooManySamples is what a write of more than BatchSamplesMax samples gets.
+// ErrTooManySamples is returned for a write of more than BatchSamplesMax samples.
 var ErrTooManySamples = fault.Newf(fault.TooLarge, "too_many_samples",
 	"the batch holds more than %d samples; send it in parts", BatchSamplesMax).WithDetail("limit", BatchSamplesMax)

@@ -7,28 +7,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// ListingKind says what a Listing lists.
+// ListingKind selects what a Listing lists.
 type ListingKind uint8
 
-// What can be listed. The numbers travel between nodes.
+// The listing kinds. The numbers are part of the wire format.
 const (
 	ListSeries    ListingKind = 1 // series, as canonical keys
 	ListMetrics   ListingKind = 2 // metric names
 	ListTagKeys   ListingKind = 3 // keys of tags
 	ListTagValues ListingKind = 4 // values of the tag Key
-	RankMetrics   ListingKind = 5 // metrics by their number of series, as Ranked texts
-	RankTags      ListingKind = 6 // tag keys by the most values that they have in one shard, as Ranked texts
+	RankMetrics   ListingKind = 5 // metrics by their number of series, as Ranked strings
+	RankTags      ListingKind = 6 // tag keys by their highest cardinality in one shard, as Ranked strings
 )
 
 const (
 	// ListingMax bounds the items of one listing.
 	ListingMax = 100_000
-	// ListingDefault is how many items a listing has when nothing is said.
+	// ListingDefault is the default number of items in a listing.
 	ListingDefault = 1000
 )
 
-// Listing asks which series, names, tag keys or tag values there are among the series that have
-// samples, of the metrics that it Covers and by Matchers, Since and Before. Build it with NewListing.
+// Listing is a query for the series, metric names, tag keys or tag values among the series that have samples. It is
+// restricted to the metrics that it Covers, and by Matchers, Since and Before. Build it with NewListing.
 type Listing struct {
 	kind     ListingKind
 	metric   Metric
@@ -40,17 +40,17 @@ type Listing struct {
 	limit    int
 }
 
-// ListingSpec are the parts of a Listing by name.
+// ListingSpec holds the parameters of NewListing.
 type ListingSpec struct {
 	Kind     ListingKind
 	Metric   Metric   // zero: of every metric whose name is not reserved, see Covers
-	Names    Matchers // with NameKey: which of these metrics
+	Names    Matchers // matchers on NameKey that select among these metrics
 	Matchers Matchers
 	Key      string // for ListTagValues
-	// Since leaves out series whose newest sample is older; 0: none.
+	// Since omits series whose newest sample is older; 0 omits none.
 	Since Timestamp
-	// Before leaves out series whose oldest sample is not older; 0: none. Samples that were deleted or have expired may
-	// still count, and nodes of release 078e8c6 ignore it.
+	// Before omits series whose oldest sample is not older; 0 omits none. Deleted or expired samples may still count,
+	// and nodes of release 078e8c6 ignore it.
 	Before Timestamp
 	Limit  int // 0: ListingDefault
 }
@@ -86,7 +86,7 @@ func NewListing(spec ListingSpec) (Listing, error) {
 	}, nil
 }
 
-// Within returns the listing of a metric's series that are in p; the zero Metric stands for all metrics.
+// Within returns the listing restricted to a metric's series in p; the zero Metric means all metrics.
 func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
 	if l.metric = name; name.IsZero() {
 		if l.names, err = l.names.and(p.names); err == nil {
@@ -101,13 +101,14 @@ func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
 // Kind returns what is listed.
 func (l Listing) Kind() ListingKind { return l.kind }
 
-// Metric returns the metric asked about; zero for all.
+// Metric returns the metric to list, or zero for all.
 func (l Listing) Metric() Metric { return l.metric }
 
-// reserved begins and ends the names of metrics that hold what belongs to others, such as ExemplarsName.
+// reserved is the prefix and suffix of the names of internal metrics, such as ExemplarsName.
 const reserved = "__"
 
-// Covers reports whether the listing is about a metric. It is about those with reserved names only if it names them.
+// Covers reports whether the listing includes a metric. One with a reserved name is included only if the listing names
+// it.
 func (l Listing) Covers(name Metric) bool {
 	if !l.metric.IsZero() {
 		return name == l.metric
@@ -115,10 +116,10 @@ func (l Listing) Covers(name Metric) bool {
 	return !isReserved(name.text) && l.names.matchName(name)
 }
 
-// Names returns the conditions on the names of metrics, if the listing is about all.
+// Names returns the matchers on metric names, for a listing of all metrics.
 func (l Listing) Names() Matchers { return l.names }
 
-// Matchers returns which series are looked at.
+// Matchers returns the matchers that select the series.
 func (l Listing) Matchers() Matchers { return l.matchers }
 
 // Key returns the tag key of ListTagValues, else "".
@@ -130,14 +131,14 @@ func (l Listing) Since() Timestamp { return l.since }
 // Before returns the time before which series must have begun; 0 for any.
 func (l Listing) Before() Timestamp { return l.before }
 
-// Holds reports whether series whose newest sample is at newest are looked at.
+// MatchesSince reports whether a series whose newest sample is at newest passes the Since filter.
 func (l Listing) Holds(newest Timestamp) bool { return l.since == 0 || newest >= l.since }
 
-// Limit returns how many items are asked for.
+// Limit returns the number of items requested.
 func (l Listing) Limit() int { return l.limit }
 
-// Merge makes one answer of several, each ascending and complete or cut after Limit+1 items: ascending, each
-// item once, and cut in the same way.
+// Merge combines several results, each sorted and either complete or truncated to Limit+1 items. The merged result is
+// sorted, deduplicated and truncated in the same way.
 func (l Listing) Merge(parts [][]string) []string {
 	if l.IsRanking() {
 		return l.rank(parts)

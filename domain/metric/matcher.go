@@ -10,19 +10,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// MatcherOp says how a Matcher compares a tag's value.
+// MatcherOp is how a Matcher compares a tag's value.
 type MatcherOp uint8
 
-// The comparisons. The numbers travel between nodes.
+// The comparisons. The numbers are part of the wire format.
 const (
-	// MatchAnyOf: the tag is set to one of Values.
+	// MatchAnyOf matches if the tag is set to one of Values.
 	MatchAnyOf MatcherOp = 1
-	// MatchNoneOf: the tag is not set, or to none of Values.
+	// MatchNoneOf matches if the tag is unset or set to none of Values.
 	MatchNoneOf MatcherOp = 2
-	// MatchPattern: the whole value matches the RE2 pattern Values[0]; a tag that is not set counts
-	// as the empty text.
+	// MatchPattern matches if the whole value matches the RE2 pattern Values[0]. An unset tag counts as the empty
+	// string.
 	MatchPattern MatcherOp = 3
-	// MatchNotPattern: the opposite of MatchPattern.
+	// MatchNotPattern is the negation of MatchPattern.
 	MatchNotPattern MatcherOp = 4
 )
 
@@ -33,8 +33,8 @@ const (
 	MatcherValuesMax = 10_000
 	// PatternBytesMax bounds a pattern, in bytes. Patterns that only list values have MatcherValuesMax instead.
 	PatternBytesMax = 10_000
-	// PatternStatesMax bounds the states that a pattern is compiled to, repeats written out: each byte of a value may
-	// be compared with all of them. Without counted repeats a pattern has fewer.
+	// PatternStatesMax bounds the states of a compiled pattern, with repeats expanded, because each byte of a value may
+	// be compared with all of them. Only a pattern with counted repeats can exceed it.
 	PatternStatesMax = PatternBytesMax
 )
 
@@ -43,7 +43,7 @@ type Matcher struct {
 	Key    string
 	Op     MatcherOp
 	Values []string // MatchPattern: exactly one, the pattern
-	Field  string   // how errors of NewSelection name the matcher; "tags.<Key>" if empty. Matchers do not keep it
+	Field  string   // its name in errors, "tags.<Key>" if empty; not kept by Matchers
 }
 
 // Matchers selects series of a metric by their tags: every matcher must hold. The zero Matchers
@@ -124,8 +124,8 @@ func compile(m Matcher) (compiled, error) {
 	return compiled{Matcher: m}, nil
 }
 
-// plainValues returns the values that a pattern lists, if it does nothing else. An empty one also stands for tags that are not
-// set, which only patterns select.
+// plainValues returns the values of a pattern that is only a list of literals. An empty literal also matches unset
+// tags, which only a pattern can express.
 func plainValues(patterns []string) (values []string, ok bool) {
 	if len(patterns) != 1 {
 		return nil, false
@@ -142,7 +142,7 @@ func compilePattern(m Matcher) (compiled, error) {
 	}
 	if n := len(m.Values[0]); n > PatternBytesMax {
 		return compiled{}, fault.Field(m.Field, "is a pattern of "+strconv.Itoa(n)+" bytes",
-			"at most "+strconv.Itoa(PatternBytesMax)+", or texts with | between them")
+			"at most "+strconv.Itoa(PatternBytesMax)+", or literal values separated by |")
 	}
 	if err := CheckPattern(m.Field, m.Values[0]); err != nil {
 		return compiled{}, err
@@ -164,7 +164,8 @@ func CheckPattern(field, pattern string) error {
 	return nil
 }
 
-// PatternStates estimates how many states an RE2 pattern is compiled to, without compiling it. What is no pattern has none.
+// PatternStates estimates the number of states of a compiled RE2 pattern, without compiling it. It returns 0 for an
+// invalid pattern.
 func PatternStates(pattern string) int {
 	parsed, err := syntax.Parse(pattern, syntax.Perl|syntax.DotNL)
 	if err != nil {
@@ -186,7 +187,7 @@ func statesOf(r *syntax.Regexp) int {
 		return n
 	case syntax.OpAlternate:
 		return n + len(r.Sub) - 1
-	case syntax.OpRepeat: // what may be left out has a state that decides it
+	case syntax.OpRepeat: // each optional repetition adds a branching state
 		return n*max(r.Min, r.Max, 1) + max(r.Max-r.Min, 1)
 	default:
 		return n + 1
@@ -227,9 +228,9 @@ func (m Matchers) MatchValue(i int, value string, set bool) bool { return m.list
 func (c *compiled) match(value string, set bool) bool {
 	switch c.Op {
 	case MatchAnyOf:
-		return set && c.holds(value)
+		return set && c.contains(value)
 	case MatchNoneOf:
-		return !set || !c.holds(value)
+		return !set || !c.contains(value)
 	case MatchPattern:
 		return c.pattern.MatchString(value)
 	case MatchNotPattern:
@@ -238,7 +239,7 @@ func (c *compiled) match(value string, set bool) bool {
 	return false
 }
 
-func (c *compiled) holds(value string) bool {
+func (c *compiled) contains(value string) bool {
 	if len(c.Values) == 1 {
 		return c.Values[0] == value
 	}

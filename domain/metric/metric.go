@@ -1,10 +1,9 @@
 // Package metric defines metrics: names, tags, series, timestamps and samples.
 //
-// New, NewTags and NewSeries build a series, NewSample or NewObservation a value of it. Constructors check their
-// arguments, so a value that exists is valid. Values are immutable and may be used concurrently.
+// New, NewTags and NewSeries build a series, and NewSample or NewObservation one of its values. Constructors validate
+// their arguments, so every value is valid. Values are immutable and may be used concurrently.
 //
-// Limits are in limits.go. What clients may select is in matcher.go and listing.go, how long samples are kept in
-// retention.go.
+// Limits are in limits.go, series selection in matcher.go and listing.go, and retention policies in retention.go.
 package metric
 
 import (
@@ -28,10 +27,11 @@ func New(text string) (Metric, error) {
 	return Metric{text: text}, nil
 }
 
-// String returns the name's text.
+// String returns the metric's name.
 func (n Metric) String() string { return n.text }
 
-// Clone returns the same name in its own memory, for callers that keep it longer than the text that it is a part of.
+// Clone returns a copy of the name in its own memory, for callers that keep it longer than the buffer it was sliced
+// from.
 func (n Metric) Clone() Metric { return Metric{text: strings.Clone(n.text)} }
 
 // IsZero reports whether n was never built.

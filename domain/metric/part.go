@@ -8,10 +8,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Metrics with reserved names hold what belongs to others, as payloads (see payload.go).
+// Metrics with reserved names hold data about other series or metrics, as payloads (see payload.go).
 const (
-	// ExemplarsName is the metric that has a series for each series with exemplars: with the tags of that one, and its metric
-	// in AboutTag.
+	// ExemplarsName is the metric that stores exemplars. It has one series for each series with exemplars, with the
+	// same tags and that series' metric in AboutTag.
 	ExemplarsName = "__exemplars__"
 	// MetadataName is the metric that has a series for each metric with metadata, which AboutTag names.
 	MetadataName = "__metadata__"
@@ -19,16 +19,16 @@ const (
 	AboutTag = "__metric__"
 )
 
-// NameKey is the key of matchers that a Part has for the names of metrics.
+// NameKey is the key of matchers on metric names.
 const NameKey = "__name__"
 
-// PartMatchersMax bounds the matchers of a Part. Those of questions are added to them.
+// PartMatchersMax bounds the matchers of a Part, to which those of a query are added.
 const PartMatchersMax = MatchersMax / 4
 
-// Part is a part of all series, such as those of one team. The zero Part is all of them.
+// Part is a subset of all series, such as those of one team. The zero Part contains all series.
 type Part struct {
-	names, tags Matchers // the former with NameKey
-	about       Matchers // the same for series about others: names as AboutTag
+	names, tags Matchers // names holds the matchers on NameKey
+	about       Matchers // both combined for reserved metrics, with names on AboutTag
 }
 
 // NewPart returns the series that satisfy every matcher. At most PartMatchersMax are allowed, and at least one.
@@ -61,7 +61,7 @@ func NewPart(list []Matcher) (Part, error) {
 // IsAll reports whether p has every series.
 func (p Part) IsAll() bool { return p.about.IsZero() }
 
-// ChoosesNames reports whether p has series of some metrics only.
+// RestrictsNames reports whether p is restricted to some metrics.
 func (p Part) ChoosesNames() bool { return !p.names.IsZero() }
 
 // of returns which series of a metric are in p, false if none can be.
@@ -71,7 +71,7 @@ func (p Part) of(name Metric) (which Matchers, some bool) {
 		return Matchers{}, true
 	case name.text == ExemplarsName:
 		return p.about, true
-	case name.text == MetadataName: // has no tags of those who sent it
+	case name.text == MetadataName: // carries none of the sender's tags
 		return p.about, p.tags.IsZero()
 	case isReserved(name.text):
 		return Matchers{}, false
@@ -85,18 +85,18 @@ func (p Part) Has(s Series) bool {
 	return some && which.Match(s.Tags())
 }
 
-// nothing selects no series.
-var nothing = Matchers{list: []compiled{
+// matchNothing selects no series.
+var matchNothing = Matchers{list: []compiled{
 	{Matcher: Matcher{Key: NameKey, Op: MatchAnyOf, Values: []string{"-"}}}, {Matcher: Matcher{Key: NameKey, Op: MatchNoneOf, Values: []string{"-"}}},
 }}
 
-// Select returns matchers for the series of a metric that asked selects and that are in p.
-func (p Part) Select(name Metric, asked Matchers) (Matchers, error) {
+// Select returns matchers for the series of a metric that requested selects and that are in p.
+func (p Part) Select(name Metric, requested Matchers) (Matchers, error) {
 	which, some := p.of(name)
 	if !some {
-		which = nothing
+		which = matchNothing
 	}
-	return asked.and(which)
+	return requested.and(which)
 }
 
 // matchName is Match for conditions on a metric's name.
@@ -119,7 +119,7 @@ func (m Matchers) and(others Matchers) (Matchers, error) {
 	return all, nil
 }
 
-// isReserved reports whether a metric's name is one of those that hold what belongs to others.
+// isReserved reports whether name is reserved for an internal metric.
 func isReserved(name string) bool {
 	return strings.HasPrefix(name, reserved) && strings.HasSuffix(name, reserved)
 }

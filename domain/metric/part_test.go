@@ -55,8 +55,8 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// TestAPartLeavesRoomForQueries asks with as many conditions as fit, and one more.
-func TestAPartLeavesRoomForQueries(t *testing.T) {
+// TestPartCombinesWithQueryMatchers queries with as many matchers as fit, and with one more.
+func TestPartCombinesWithQueryMatchers(t *testing.T) {
 	part, err := metric.NewPart([]metric.Matcher{{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}}})
 	if err != nil {
 		t.Fatal(err)
@@ -66,11 +66,11 @@ func TestAPartLeavesRoomForQueries(t *testing.T) {
 		t.Fatal(err)
 	}
 	for count, fits := range map[int]bool{metric.MatchersMax - 1: true, metric.MatchersMax: false} {
-		asked := make([]metric.Matcher, count)
-		for i := range asked {
-			asked[i] = metric.Matcher{Key: "k", Op: metric.MatchNoneOf, Values: []string{"v"}}
+		requested := make([]metric.Matcher, count)
+		for i := range requested {
+			requested[i] = metric.Matcher{Key: "k", Op: metric.MatchNoneOf, Values: []string{"v"}}
 		}
-		selection, err := metric.NewSelection(asked)
+		selection, err := metric.NewSelection(requested)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,13 +19,13 @@ const (
 	payloadStep  = 6 // bytes in a value
 )
 
-// PayloadBytesMax bounds a payload: it must fit into the millisecond to which its protocols are exact.
+// PayloadBytesMax bounds a payload, which must fit into one millisecond, the timestamp resolution of its protocols.
 const PayloadBytesMax = 998 * payloadStep
 
-// StaleMarker is the value that says that a series has ended, as Prometheus writes it. It is a NaN, so compare bits.
+// StaleMarker is the value with which Prometheus marks the end of a series. It is a NaN, so compare bits.
 var StaleMarker = math.Float64frombits(0x7ff0000000000002)
 
-// NaN is the one NaN that is stored for all others.
+// NaN is the canonical NaN, which is stored in place of all others.
 var NaN = math.Float64frombits(0x7ff8000000000001)
 
 // Canonical returns value as it is stored: every NaN but StaleMarker becomes NaN.

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// RankedMax is how many items of a ranking each node returns for a shard. Counts over several shards are exact up to so
-// many metrics or tags, and beyond that for those with the most.
+// RankedMax is how many items of a ranking each node returns for a shard. Counts over several shards are exact up to
+// that many metrics or tags, and beyond that for the top items.
 const RankedMax = 10_000
 
 // Ranked is an item of a ranking.
@@ -20,14 +20,14 @@ type Ranked struct {
 // String returns the form in which listings hold an item: the count, a tab and the name.
 func (r Ranked) String() string { return strconv.Itoa(r.Count) + "\t" + r.Name }
 
-// ParseRanked reverses String. A text of another form has the count 0.
+// ParseRanked is the inverse of String. A malformed string has the count 0.
 func ParseRanked(text string) Ranked {
 	count, name, _ := strings.Cut(text, "\t")
 	n, _ := strconv.Atoi(count)
 	return Ranked{Name: name, Count: n}
 }
 
-// IsRanking reports whether the items are Ranked texts, those with the greatest count first.
+// IsRanking reports whether the items are Ranked strings, in descending order of count.
 func (l Listing) IsRanking() bool { return l.kind == RankMetrics || l.kind == RankTags }
 
 // rank merges rankings of different shards.
@@ -50,12 +50,12 @@ func (l Listing) rank(parts [][]string) []string {
 	return TextsOf(ranked, max(RankedMax, l.limit+1))
 }
 
-// TextsOf returns the first of items as texts, those with the greatest count first.
+// FormatRanking sorts items by descending count and returns up to most of them as strings.
 func TextsOf(items []Ranked, most int) []string {
 	slices.SortFunc(items, func(a, b Ranked) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name)) })
-	texts := make([]string, min(len(items), most))
-	for i := range texts {
-		texts[i] = items[i].String()
+	formatted := make([]string, min(len(items), most))
+	for i := range formatted {
+		formatted[i] = items[i].String()
 	}
-	return texts
+	return formatted
 }

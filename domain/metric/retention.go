@@ -16,29 +16,29 @@ const RetentionRulesMax = 100
 // RetentionPatternBytesMax bounds the pattern of a rule.
 const RetentionPatternBytesMax = 255
 
-// RetentionRule says how long samples of the metrics that Pattern names are kept.
+// RetentionRule sets the retention period of the metrics that match Pattern.
 type RetentionRule struct {
-	// Pattern is a metric's name in which * stands for any text and ? for one character.
+	// Pattern is a metric name in which * matches any string and ? any one character.
 	Pattern string
-	Keep    time.Duration // whole hours; 0: for good
+	Keep    time.Duration // whole hours; 0: forever
 }
 
 // Matches reports whether the rule's pattern matches the name of a metric.
 func (r RetentionRule) Matches(name string) bool { return matchPattern(r.Pattern, name) }
 
-// RetentionPolicy says how long samples are kept: the first rule whose pattern matches the metric's
-// name decides, else Default. The zero policy keeps everything.
+// RetentionPolicy sets how long samples are kept: the first rule whose pattern matches the metric's name applies, or
+// else Default. The zero policy keeps everything.
 type RetentionPolicy struct {
-	// Epoch is that of the cluster's state in which the policy was set; 0 where that is not known.
+	// Epoch is the epoch of the cluster state in which the policy was set, or 0 if unknown.
 	Epoch   uint64
-	Default time.Duration // whole hours; 0: for good
+	Default time.Duration // whole hours; 0: forever
 	Rules   []RetentionRule
 }
 
-const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything; rules for metrics behind it, such as 30d,debug_*=7d"
+const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything; optionally followed by per-metric rules, such as 30d,debug_*=7d"
 
-// ParseRetentionPolicy reads a policy such as "30d,debug_*=7d"; the empty text keeps everything. field
-// names it in errors.
+// ParseRetentionPolicy parses a policy such as "30d,debug_*=7d"; the empty string keeps everything. field names it in
+// errors.
 func ParseRetentionPolicy(field, text string) (RetentionPolicy, error) {
 	var p RetentionPolicy
 	if text == "" {
@@ -52,7 +52,7 @@ func ParseRetentionPolicy(field, text string) (RetentionPolicy, error) {
 		if !isRule {
 			keepText = pattern
 		}
-		keep, err := parseKeep(keepText)
+		keep, err := parseRetention(keepText)
 		if err != nil {
 			return RetentionPolicy{}, fault.Field(field, "is "+strconv.Quote(text), retentionForm)
 		}
@@ -73,7 +73,7 @@ func cutLast(text string, sep byte) (before, after string, found bool) {
 	return text[:i], text[i+1:], true
 }
 
-func parseKeep(text string) (time.Duration, error) {
+func parseRetention(text string) (time.Duration, error) {
 	if text == "0" {
 		return 0, nil
 	}
@@ -93,7 +93,7 @@ func parseKeep(text string) (time.Duration, error) {
 // retentionMax keeps the arithmetic of cut-offs inside time.Duration: 100 years.
 const retentionMax = 36525 * 24 * time.Hour
 
-// Check refuses a policy that is not what ParseRetentionPolicy could return.
+// Check rejects a policy that ParseRetentionPolicy could not have returned.
 func (p RetentionPolicy) Check(field string) error {
 	if len(p.Rules) > RetentionRulesMax {
 		return fault.Field(field, "has "+strconv.Itoa(len(p.Rules))+" rules", "at most "+strconv.Itoa(RetentionRulesMax))
@@ -108,13 +108,13 @@ func (p RetentionPolicy) Check(field string) error {
 	}
 	for _, keep := range keeps {
 		if keep < 0 || keep%time.Hour != 0 || keep > retentionMax {
-			return fault.Field(field, "keeps for "+keep.String(), "whole hours, at most 100 years, or 0 for good")
+			return fault.Field(field, "keeps for "+keep.String(), "whole hours, at most 100 years, or 0 to keep everything")
 		}
 	}
 	return nil
 }
 
-// Cutoffs returns the cut-offs that the policy gives at now: whole hours, so that hours go as a whole.
+// Cutoffs returns the policy's cut-offs at now, rounded down to whole hours so that each hour expires as a unit.
 func (p RetentionPolicy) Cutoffs(now Timestamp) Cutoffs {
 	c := Cutoffs{Epoch: p.Epoch, Default: cutoffOf(now, p.Default)}
 	for _, r := range p.Rules {
@@ -136,14 +136,14 @@ func cutoffOf(now Timestamp, keep time.Duration) Timestamp {
 	return max(TimestampMin, at-offset)
 }
 
-// CutoffRule is the cut-off of the metrics that Pattern names.
+// CutoffRule is the cut-off of the metrics that match Pattern.
 type CutoffRule struct {
 	Pattern string
 	Before  Timestamp // TimestampMin: none
 }
 
-// Cutoffs say, for every metric, before when samples are forgotten: the first rule whose pattern
-// matches decides, else Default. The zero Cutoffs are not valid: use RetentionPolicy.Cutoffs.
+// Cutoffs give, for every metric, the time before which samples expire: the first rule whose pattern matches applies,
+// or else Default. The zero Cutoffs are not valid: use RetentionPolicy.Cutoffs.
 type Cutoffs struct {
 	// Epoch is the policy's: cut-offs of a later epoch replace those of an earlier one.
 	Epoch   uint64
@@ -151,7 +151,7 @@ type Cutoffs struct {
 	Rules   []CutoffRule
 }
 
-// Equal reports that both are the same cut-offs of the same epoch.
+// Equal reports whether both are the same cut-offs of the same epoch.
 func (c Cutoffs) Equal(d Cutoffs) bool {
 	return c.Epoch == d.Epoch && c.Default == d.Default && slices.Equal(c.Rules, d.Rules)
 }
@@ -166,14 +166,14 @@ func (c Cutoffs) Of(name Metric) Timestamp {
 	return c.Default
 }
 
-// matchPattern reports whether text is what pattern describes.
+// matchPattern reports whether text matches the glob pattern.
 func matchPattern(pattern, text string) bool {
-	// path.Match keeps * from crossing slashes, which are characters like others here.
+	// In path.Match, * does not cross slashes, which are ordinary characters here.
 	ok, err := path.Match(escapePattern(strings.ReplaceAll(pattern, "/", "\x00")), strings.ReplaceAll(text, "/", "\x00"))
 	return ok && err == nil
 }
 
-// escapePattern makes all but * and ? plain to path.Match.
+// escapePattern escapes all metacharacters of path.Match except * and ?.
 func escapePattern(pattern string) string {
 	return strings.NewReplacer(`\`, `\\`, `[`, `\[`, `]`, `\]`).Replace(pattern)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Sample is one value of one series at one time. The value is finite, except of samples that clients send in protocols
-// with other values, see NewReadingAt.
+// Sample is one value of one series at one time. The value is finite, unless the sample came through a protocol that
+// allows other values; see NewRawObservationAt.
 type Sample struct {
 	series Series
 	at     Timestamp
@@ -35,9 +35,9 @@ func (s Sample) Timestamp() Timestamp { return s.at }
 // Value returns the observed value.
 func (s Sample) Value() float64 { return s.value }
 
-// NewerThan reports whether s comes before o as the newest sample of several series: by the later
-// timestamp, then the greater series key. Within one series the last in the log is newer, which the
-// caller must know.
+// NewerThan reports whether s is newer than o when picking the newest sample of several series: by later timestamp,
+// then by greater series key. Within one series the sample that is later in the log is newer, which the caller must
+// handle.
 func (s Sample) NewerThan(o Sample) bool {
 	if s.at != o.at {
 		return s.at > o.at
@@ -45,7 +45,7 @@ func (s Sample) NewerThan(o Sample) bool {
 	return s.series.Key() > o.series.Key()
 }
 
-// Observation is a sample whose timestamp may still be open: then it takes the time of receipt.
+// Observation is a sample with an optional timestamp, which defaults to the time of receipt.
 type Observation struct {
 	sample Sample
 	timed  bool
@@ -71,8 +71,8 @@ func NewObservationAt(series Series, at Timestamp, value float64) (Observation, 
 	return Observation{}, rejection(series, at, value)
 }
 
-// NewReadingAt is NewObservationAt for writers whose protocol has values that are not finite. The bits of value are kept.
-// Package sample says which ones are stored.
+// NewRawObservationAt is NewObservationAt for protocols that allow non-finite values. The bits of value are preserved;
+// Canonical determines how NaNs are stored.
 func NewReadingAt(series Series, at Timestamp, value float64) (Observation, error) {
 	if series.data != nil && at >= TimestampMin && at <= TimestampMax {
 		return Observation{sample: Sample{series: series, at: at, value: value}, timed: true}, nil
@@ -80,7 +80,7 @@ func NewReadingAt(series Series, at Timestamp, value float64) (Observation, erro
 	return Observation{}, rejection(series, at, 0)
 }
 
-// rejection says why there is no such sample.
+// rejection returns the error for an invalid sample.
 func rejection(series Series, at Timestamp, value float64) error {
 	_, err := NewSample(series, at, value)
 	return err

@@ -40,7 +40,7 @@ func NewSeries(name Metric, tags Tags) (Series, error) {
 func UncheckedSeries(name Metric, tags Tags) Series {
 	key := canonicalKey(name, tags)
 	return Series{data: &seriesData{
-		name: name, tags: tags, key: key, nameHash: hashText(name.text), keyHash: hashText(key),
+		name: name, tags: tags, key: key, nameHash: hashString(name.text), keyHash: hashString(key),
 	}}
 }
 
@@ -50,9 +50,9 @@ func (s Series) Name() Metric { return s.data.name }
 // Tags returns the tags.
 func (s Series) Tags() Tags { return s.data.tags }
 
-// Key returns the canonical text: the name alone, or name{key="value",…} with keys in order.
-// In names and keys the characters \ { } = , " are escaped by a backslash, in values \ and ".
-// Different series have different keys, and ParseSeriesKey is its inverse.
+// Key returns the canonical key: the name alone, or name{key="value",…} with keys in order. In names and keys the
+// characters \ { } = , " are escaped by a backslash, in values \ and ". Different series have different keys, and
+// ParseSeriesKey is its inverse.
 func (s Series) Key() string { return s.data.key }
 
 // NameHash returns a hash of the name that is the same on every machine and version.
@@ -65,7 +65,7 @@ func (s Series) KeyHash() uint64 { return s.data.keyHash }
 func (s Series) Attach(value any) Series {
 	data := *s.data
 	data.attached = value
-	if n := len(data.name.text); data.key[:n] == data.name.text { // Such handles are kept, and the key has the name already.
+	if n := len(data.name.text); data.key[:n] == data.name.text { // Such handles are long-lived, so share the name with the key.
 		data.name.text = data.key[:n]
 	}
 	return Series{data: &data}
@@ -78,10 +78,10 @@ func (s Series) Attached() any { return s.data.attached }
 func (s Series) IsZero() bool { return s.data == nil }
 
 // Hash returns the hash of a name as NameHash does.
-func (n Metric) Hash() uint64 { return hashText(n.text) }
+func (n Metric) Hash() uint64 { return hashString(n.text) }
 
-// ParseSeriesKey rebuilds a series from its canonical key. It accepts exactly what Key returns. The
-// series shares key's memory, so that one of very many costs little more than its key.
+// ParseSeriesKey rebuilds a series from its canonical key. It accepts exactly what Key returns. The series shares key's
+// memory, so at high cardinality each costs little more than its key.
 func ParseSeriesKey(key string) (Series, error) {
 	p := keyParser{rest: key}
 	name, err := New(p.text('{'))
@@ -142,7 +142,7 @@ func (p *keyParser) text(end byte) string {
 	return p.unescape(end)
 }
 
-// unescape is text for what holds backslashes.
+// unescape is the slow path of text, for input with backslashes.
 func (p *keyParser) unescape(end byte) string {
 	var b strings.Builder
 	for i := 0; i < len(p.rest); i++ {
@@ -169,9 +169,9 @@ func (p *keyParser) take(c byte) bool {
 	return true
 }
 
-// hashText is FNV-1a (Fowler, Noll, Vo) with the 64-bit finalizer of MurmurHash3 behind it, which
-// spreads its weak high bits. It decides placement, so it never changes.
-func hashText(text string) uint64 {
+// hashString is FNV-1a (Fowler, Noll, Vo) followed by the 64-bit finalizer of MurmurHash3, which spreads its weak high
+// bits. It decides placement, so it must never change.
+func hashString(text string) uint64 {
 	h := uint64(14695981039346656037)
 	for i := range len(text) {
 		h = (h ^ uint64(text[i])) * 1099511628211

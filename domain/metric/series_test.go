@@ -104,7 +104,7 @@ func FuzzParseSeriesKey(f *testing.F) {
 	})
 }
 
-// anyText draws short text made mostly of what the key escapes.
+// anyText draws short strings made mostly of characters that the key escapes.
 var anyText = rapid.StringOfN(rapid.SampledFrom([]rune(`ab\{}=,"ř `)), 1, 6, -1)
 
 func anySeries(r *rapid.T, label string) (metric.Series, map[string]string) {

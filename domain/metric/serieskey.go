@@ -2,7 +2,7 @@ package metric
 
 import "cmp"
 
-// escapes says where a byte is escaped.
+// escapes is the set of contexts in which a byte is escaped.
 type escapes uint8
 
 const (
@@ -10,7 +10,7 @@ const (
 	valueEscapes
 )
 
-// escaped is looked at for every byte of very many keys.
+// escaped is a lookup table, because it is consulted for every byte of every key.
 var escaped = [256]escapes{
 	'\\': nameEscapes | valueEscapes, '"': nameEscapes | valueEscapes,
 	'{': nameEscapes, '}': nameEscapes, '=': nameEscapes, ',': nameEscapes,
@@ -21,7 +21,7 @@ func canonicalKey(name Metric, tags Tags) string {
 	return string(AppendSeriesKey(make([]byte, 0, usualBytesMax), name, tags))
 }
 
-// AppendSeriesKey appends the canonical text of a series to b, as Series.Key returns it.
+// AppendSeriesKey appends the canonical key of a series to b, as Series.Key returns it.
 func AppendSeriesKey(b []byte, name Metric, tags Tags) []byte {
 	b = appendEscaped(b, name.text, nameEscapes)
 	for i := range tags.sorted {
@@ -53,8 +53,7 @@ func appendEscaped(b []byte, text string, where escapes) []byte {
 	return append(b, text[plain:]...)
 }
 
-// CompareSeriesKeys compares two series, given by their parts, as their canonical texts compare, without making
-// those.
+// CompareSeriesKeys orders two series, given by their parts, by their canonical keys, without building the keys.
 func CompareSeriesKeys(nameA Metric, tagsA Tags, nameB Metric, tagsB Tags) int {
 	if nameA == nameB {
 		return CompareTags(tagsA, tagsB)
@@ -62,8 +61,8 @@ func CompareSeriesKeys(nameA Metric, tagsA Tags, nameB Metric, tagsB Tags) int {
 	return compareEscaped(nameA.text, nameB.text, nameEscapes, nameEnd(tagsA), nameEnd(tagsB))
 }
 
-// nameEnd returns what is written behind the name of a series with tags. Nothing at all counts as the byte that no
-// text holds.
+// nameEnd returns the byte that follows the name in the key of a series with these tags, or 0, which no name contains,
+// if the key ends there.
 func nameEnd(tags Tags) byte {
 	if tags.Len() == 0 {
 		return 0
@@ -71,8 +70,8 @@ func nameEnd(tags Tags) byte {
 	return '{'
 }
 
-// CompareTags compares two sets of tags as the canonical texts of series of one metric compare that have them,
-// without making those.
+// CompareTags orders two sets of tags by the canonical keys that they would give series of one metric, without building
+// the keys.
 func CompareTags(a, b Tags) int {
 	for i := range min(len(a.sorted), len(b.sorted)) {
 		ta, tb := &a.sorted[i].tag, &b.sorted[i].tag
@@ -85,14 +84,14 @@ func CompareTags(a, b Tags) int {
 	}
 	switch {
 	case len(a.sorted) == 0 || len(b.sorted) == 0:
-		return cmp.Compare(len(a.sorted), len(b.sorted)) // The bare name comes before what goes on.
+		return cmp.Compare(len(a.sorted), len(b.sorted)) // A bare name sorts before one with tags.
 	default:
 		return cmp.Compare(len(b.sorted), len(a.sorted)) // A comma comes before the closing brace.
 	}
 }
 
-// compareEscaped compares two texts as they are written: escaped, and with endA and endB behind them, which no
-// text holds without an escape.
+// compareEscaped compares two strings in their encoded form: escaped, and followed by endA and endB, which never occur
+// unescaped in them.
 func compareEscaped(a, b string, where escapes, endA, endB byte) int {
 	if a == b {
 		return 0
@@ -101,15 +100,15 @@ func compareEscaped(a, b string, where escapes, endA, endB byte) int {
 	for i < len(a) && i < len(b) && a[i] == b[i] {
 		i++
 	}
-	ca, cb := writtenAt(a, i, where, endA), writtenAt(b, i, where, endB)
+	ca, cb := encodedByteAt(a, i, where, endA), encodedByteAt(b, i, where, endB)
 	if ca == cb { // Both are escaped.
 		return cmp.Compare(a[i], b[i])
 	}
 	return cmp.Compare(ca, cb)
 }
 
-// writtenAt returns what is written first of what text has at i, or behind it.
-func writtenAt(text string, i int, where escapes, end byte) byte {
+// encodedByteAt returns the first byte of the encoding of text[i], or end if i is past the end.
+func encodedByteAt(text string, i int, where escapes, end byte) byte {
 	switch {
 	case i == len(text):
 		return end

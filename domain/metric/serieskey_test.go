@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// closeText draws texts that often are prefixes of each other and hold what keys escape or end with.
+// closeText draws strings that are often prefixes of each other and contain the escapes and delimiters of keys.
 var closeText = rapid.StringOfN(rapid.SampledFrom([]rune(`ab \{}=,"!~`)), 1, 3, -1)
 
 func closeSeries(r *rapid.T) metric.Series {
@@ -50,7 +50,7 @@ func TestPartsCompareLikeKeys(t *testing.T) {
 	})
 }
 
-func TestSeriesIsJoinedOfItsParts(t *testing.T) {
+func TestSeriesRebuildsFromParts(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		want := closeSeries(r)
 		var parts []metric.CheckedTag
@@ -68,7 +68,7 @@ func TestSeriesIsJoinedOfItsParts(t *testing.T) {
 	})
 }
 
-func TestCheckedTagStaysItself(t *testing.T) {
+func TestInternedTagMustBeEqual(t *testing.T) {
 	tags, err := metric.NewTags([]metric.Tag{{Key: "k", Value: "v"}})
 	if err != nil {
 		t.Fatal(err)

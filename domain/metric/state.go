@@ -6,7 +6,7 @@ import "github.com/raftmetrics/raftmetrics/domain/fault"
 const (
 	// JournalName has a sample for each finished evaluation of a rule group. The value is its duration in seconds.
 	JournalName = "__rules__"
-	// AlertStateName has what a node needs to know of an alert after a failover.
+	// AlertStateName holds the alert state that a node needs after a failover.
 	AlertStateName = "__alerts__"
 	// NotificationLedgerName has the progress of each alert's notifications.
 	NotificationLedgerName = "__notices__"

@@ -11,7 +11,7 @@ import (
 // TimestampMax, so that it can always be written as ISO 8601.
 type Timestamp int64
 
-// The ends of what can be recorded: years 1 to 9999, inclusive.
+// The range of timestamps: years 1 to 9999, inclusive.
 const (
 	TimestampMin Timestamp = -62135596800_000000
 	TimestampMax Timestamp = 253402300799_999999
@@ -30,7 +30,7 @@ func NewTimestamp(micros int64) (Timestamp, error) {
 // TimestampOf converts t, truncating below a microsecond.
 func TimestampOf(t time.Time) (Timestamp, error) { return NewTimestamp(t.UnixMicro()) }
 
-// ParseTimestamp reads ISO 8601 with an offset (Z or ±hh:mm) and at most 9 digits of fraction, cut to
+// ParseTimestamp parses ISO 8601 with an offset (Z or ±hh:mm) and at most 9 fractional digits, truncated to
 // microseconds. field names the input in the error.
 func ParseTimestamp[T text](field string, text T) (Timestamp, error) {
 	micros, ok := readTimestamp(text)

@@ -79,8 +79,8 @@ func TestTimestampLimits(t *testing.T) {
 	wantInvalid(t, "year 10000", err)
 }
 
-// TestTextIsThatOfPackageTime compares the own calendar with the usual one.
-func TestTextIsThatOfPackageTime(t *testing.T) {
+// TestFormatMatchesPackageTime compares timestamp formatting with package time.
+func TestFormatMatchesPackageTime(t *testing.T) {
 	check := func(t rapid.TB, at metric.Timestamp) {
 		if got, want := at.String(), at.Time().Format(time.RFC3339Nano); got != want {
 			t.Fatalf("%d is %s, want %s", at, got, want)
@@ -98,7 +98,7 @@ func TestTextIsThatOfPackageTime(t *testing.T) {
 	})
 }
 
-// FuzzParseTimestamp compares the own reader with package time, which accepts a little more.
+// FuzzParseTimestamp compares the parser with package time, which accepts slightly more.
 func FuzzParseTimestamp(f *testing.F) {
 	for _, seed := range []string{
 		"2024-08-01T12:00:00Z", "2024-02-29T23:59:59.999999-23:59", "0001-01-01T00:00:00+00:01", "9999-12-31T23:59:59Z",
@@ -118,9 +118,8 @@ func FuzzParseTimestamp(f *testing.F) {
 	})
 }
 
-// isStrict reports whether text, which time.Parse has read, is ISO 8601 in what that accepts too: an
-// hour of one digit, a comma before the fraction, an offset of a day or more; and whether its
-// fraction has at most nine digits.
+// isStrict reports whether text, which time.Parse accepts, avoids that function's extensions: a one-digit hour, a comma
+// before the fraction, an offset of a day or more, and more than nine fractional digits.
 func isStrict(text string) bool {
 	const hourEnd = len("2006-01-02T15")
 	_, fraction, _ := strings.Cut(text, ".")
@@ -131,8 +130,8 @@ func isStrict(text string) bool {
 	return text[len(text)-1] == 'Z' || (offset[:2] <= "23" && offset[3:] <= "59")
 }
 
-// TestEveryDayIsRead reads back every day that a timestamp can lie in, and no day after the last of a month.
-func TestEveryDayIsRead(t *testing.T) {
+// TestEveryDayParses parses every day in the range of a timestamp, and rejects the day after the last of each month.
+func TestEveryDayParses(t *testing.T) {
 	const day = 86_400_000_000
 	for at := metric.TimestampMin; at <= metric.TimestampMax; at += day {
 		text := at.String()

@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// Cause is why no node can do a task.
+// Cause is the reason why no node can run a task.
 type Cause uint8
 
 // The causes.
@@ -18,7 +18,7 @@ const (
 	Causes                  // the number of causes
 )
 
-// Gap is the configured work that no node can do for one cause.
+// Gap is the configured work that no node can run for one cause.
 type Gap struct {
 	Cause Cause
 	Tasks [Kinds]int
@@ -36,8 +36,8 @@ func (v *View) Gaps() []Gap {
 				if t.Kind == FailingTarget {
 					t.Kind = Target
 				}
-				cause, undone := v.whyUndone(t)
-				if !undone {
+				cause, isGap := v.gapCause(t)
+				if !isGap {
 					continue
 				}
 				g := &gaps[cause]
@@ -62,8 +62,8 @@ func (v *View) Gaps() []Gap {
 	return slices.DeleteFunc(gaps[:], func(g Gap) bool { return len(g.Nodes) == 0 })
 }
 
-// whyUndone returns why even the best candidate cannot do a task.
-func (v *View) whyUndone(t Task) (_ Cause, undone bool) {
+// gapCause returns why even the best candidate cannot run a task.
+func (v *View) gapCause(t Task) (_ Cause, isGap bool) {
 	best := v.bestConfigured(t, cluster.NodeID{})
 	switch {
 	case best == nil:

@@ -19,7 +19,7 @@ const (
 // String returns the name of the receiver in messages.
 func (r Receiver) String() string { return [Receivers]string{"the webhook", "an Alertmanager"}[r] }
 
-// Delivery says whether a node can deliver notifications to a kind of receiver. Nodes exchange its values.
+// Delivery is whether a node can deliver notifications to a kind of receiver. Nodes exchange its values.
 type Delivery uint8
 
 // The states of delivery.
@@ -36,9 +36,9 @@ type Status struct {
 	Settings map[string]string
 	// Files counts the configuration files in use that shape notifications, with external labels or a template.
 	Files int
-	// Rejected says that a configuration file is invalid, so the node works with an older version or without it.
+	// Rejected is set when a configuration file is invalid, so the node works with an older version or without it.
 	Rejected bool
-	// DiskFull says that the node rejects writes, so its scrapes and the results of its rules are lost.
+	// DiskFull is set when the node rejects writes, so its scrapes and the results of its rules are lost.
 	DiskFull bool
 	// Jobs has the names of the scrape jobs in use, as in target.Failure.
 	Jobs []string
@@ -78,7 +78,7 @@ func (r Report) Exclusive(others []Report) Report {
 // Relayed is a report as one node passes it to another.
 type Relayed struct {
 	Report
-	// Current says that the report is the sender's own, or that the sender reaches its node. Otherwise it is the last
+	// Current is set when the report is the sender's own, or the sender can reach its node. Otherwise it is the last
 	// one that the sender knows.
 	Current bool
 }

@@ -18,7 +18,7 @@ type Reports struct {
 	Unknown int
 }
 
-// View answers questions about ownership for one set of reports. It is immutable.
+// View determines ownership for one set of reports. It is immutable.
 type View struct {
 	Reports
 	nodes   []node // parallel to Live
@@ -29,7 +29,7 @@ type View struct {
 // Link is a pair of nodes, in the order of their names.
 type Link [2]cluster.NodeID
 
-// node is a live node with what follows from all reports.
+// node is a live node with the state derived from all reports.
 type node struct {
 	*Report
 	seed    uint64 // for rendezvous hashing
@@ -138,7 +138,8 @@ func (v *View) best(t Task, leader cluster.NodeID, eligible func(*node) bool) (b
 
 // compare orders two candidates for a task; the better one is less.
 func compare(t Task, leader cluster.NodeID, a, b *node) int {
-	// A missing receiver weighs most: it lasts, whereas a blocked node works again once the leaders have moved.
+	// A missing receiver weighs most because it is permanent, whereas a blocked node works again once the leaders have
+	// moved.
 	return cmp.Or(
 		cmp.Compare(a.receivers(t, Unconfigured), b.receivers(t, Unconfigured)),
 		falseFirst(a.blocked, b.blocked),

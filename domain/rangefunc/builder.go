@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Builder computes an Answer. It is for one goroutine.
+// Builder computes a Result. It is not safe for concurrent use.
 type Builder struct {
 	query  Query
 	tables []table
@@ -28,15 +28,16 @@ type table struct {
 type Series struct {
 	Tags    metric.Tags
 	Columns []rawdata.Column
-	// Rollups, ascending, stand in for the samples of their hours, whether or not Columns has these. They are allowed
-	// where Query.UsesRollups is true and Query.SplitsHour is false.
+	// Rollups, ascending, replace the samples of their hours, whether or not Columns has these. They are allowed where
+	// Query.UsesRollups is true and Query.SplitsHour is false.
 	Rollups []Rollup
 }
 
-// NewBuilder returns a builder of an answer to q.
+// NewBuilder returns a builder for the result of q.
 func NewBuilder(q Query) *Builder { return &Builder{query: q, tables: make([]table, len(q.parts))} }
 
-// Compute returns the answer to q for the answer to its Samples. It ends with the error that ended returns, if any.
+// Compute returns the result of q, given the result of q.Samples. It stops early if ended returns an error, and returns
+// that error.
 func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error) {
 	b := NewBuilder(q)
 	var scratch Scratch
@@ -53,8 +54,8 @@ func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error
 	return b.Answer(), nil
 }
 
-// Add adds a series of a part, with all its samples. Each series may come once. It keeps only the texts of tags. A long
-// computation ends with the error that ended returns, if any.
+// Add adds a series of a part, with all its samples. Each series may be added once. It retains only the strings of the
+// tags. A long computation stops early if ended returns an error, and returns that error.
 func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) error {
 	t, p := &b.tables[part], &b.query.parts[part]
 	t.SamplesRead += int64(rawdata.LenOf(s.Columns))
@@ -97,10 +98,10 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	return nil
 }
 
-// IsRejected reports whether a part is refused, so that its further series need not be read.
+// IsRejected reports whether a part is rejected, so that its remaining series need not be read.
 func (b *Builder) IsRejected(part int) bool { return b.tables[part].Rejected }
 
-// Merge adds an answer for other series, and takes over its groups.
+// Merge adds a result for other series, and takes ownership of its groups.
 func (b *Builder) Merge(other Result) {
 	for i := range other {
 		t := &b.tables[i]
@@ -124,7 +125,7 @@ func (b *Builder) Merge(other Result) {
 	}
 }
 
-// Answer returns the answer. The builder must not be used afterwards.
+// Result returns the result. The builder must not be used afterwards.
 func (b *Builder) Answer() Result {
 	result := make(Result, len(b.tables))
 	for i := range b.tables {
@@ -147,8 +148,8 @@ func (b *Builder) insert(t *table, g *Group) {
 	t.index[string(b.key)], t.Groups = g, append(t.Groups, g)
 }
 
-// requireMetadata refuses the table if its series have another type or unit than a further one. Series that differ
-// only in those are equal once a function has dropped them, which may be an error that only the engine can find.
+// requireMetadata rejects the table if a new series differs from the previous ones in type or unit. Series that differ
+// only in those become equal once a function has dropped them, which may be an error that only the engine can detect.
 func (t *table) requireMetadata(metadata string) {
 	if len(t.Groups) > 0 && t.Metadata != metadata {
 		t.reject()
@@ -156,7 +157,7 @@ func (t *table) requireMetadata(metadata string) {
 	t.Metadata = metadata
 }
 
-// metadataOf returns a text that is equal for series of the same type and unit, and empty for those without.
+// metadataOf returns a string that is equal for series of the same type and unit, and empty for those without.
 func metadataOf(tags metric.Tags) string {
 	var text []byte
 	for i := range tags.Len() {
@@ -170,7 +171,7 @@ func metadataOf(tags metric.Tags) string {
 // groupBytes is the memory of a group without steps.
 const groupBytes = 512
 
-// TakeGroups takes the memory of so many groups of a part.
+// ReserveGroups reserves the memory for count groups of a part.
 func (q Query) TakeGroups(part, count int) error {
 	if q.Allowance() == nil {
 		return nil

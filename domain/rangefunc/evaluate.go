@@ -6,22 +6,22 @@ import (
 	"slices"
 )
 
-// errNotFinite ends the evaluation of a series whose result only the engine has the rules for.
+// errNotFinite stops the evaluation of a series whose result only the PromQL engine can compute.
 var errNotFinite = errors.New("a result is not finite")
 
-// checkSamples is about how many samples are visited between two checks whether the query has ended.
+// checkSamples is roughly how many samples are visited between two cancellation checks.
 const checkSamples = 1 << 20
 
-// window is a range that moves over the samples of a series: those from first to before next. It keeps memory from
-// series to series.
+// window is a range that slides over the samples of a series, covering the indexes [first, next). It reuses its memory
+// from series to series.
 type window struct {
 	points
 	part        *Part
-	function    Function // that of part, unless rollups stand in for samples
+	function    Function // that of part, unless rollups replace samples
 	width       int64    // milliseconds
-	at          int64    // its end, which it includes
+	at          int64    // its inclusive end
 	first, next int
-	stride      int // by which next has last moved
+	stride      int // how far next last moved
 
 	slide   slide
 	events  events
@@ -29,11 +29,12 @@ type window struct {
 	row     []float64
 }
 
-// Scratch is memory for computing one series after the other, also of different queries. It is for one goroutine.
+// Scratch is reusable memory for computing one series after another, also across queries. It is not safe for concurrent
+// use.
 type Scratch struct{ window window }
 
-// evaluate returns the values of a function of the points at the steps from first on, with NaN where there is none. It
-// leaves out the steps before and after the life of the series. The values are valid until the next call.
+// evaluate returns the function's values at the steps from first on, with NaN where there is none. It omits the steps
+// before and after the lifetime of the series. The values are valid until the next call.
 func (w *window) evaluate(q *Query, part *Part, f Function, ended func() error) (first int, row []float64, err error) {
 	w.part, w.function, w.width, w.first, w.next = part, f, part.Range.Milliseconds(), 0, 0
 	first, next := w.liveSteps(q)
@@ -62,7 +63,7 @@ func (w *window) evaluate(q *Query, part *Part, f Function, ended func() error) 
 	return first, w.row, nil
 }
 
-// liveSteps returns steps, from first to before next, outside of which no range has a sample.
+// liveSteps returns the steps [first, next) outside of which no range has a sample.
 func (w *window) liveSteps(q *Query) (first, next int) {
 	switch {
 	case len(w.times) == 0:
@@ -78,13 +79,14 @@ func (w *window) liveSteps(q *Query) (first, next int) {
 func (w *window) moveTo(at int64) {
 	end := (at+1)*microsPerMilli - 1
 	w.at = at
-	next := afterAbout(w.times, w.next, w.stride, end)
+	next := afterWithGuess(w.times, w.next, w.stride, end)
 	w.next, w.stride = next, next-w.next
-	w.first = afterAbout(w.times[:w.next], w.first, w.stride, end-w.width*microsPerMilli)
+	w.first = afterWithGuess(w.times[:w.next], w.first, w.stride, end-w.width*microsPerMilli)
 }
 
-// afterAbout is after, which first tries the index i+guess: with regular samples each step moves by as many.
-func afterAbout(times []int64, i, guess int, at int64) int {
+// afterWithGuess is like after, but first tries the index i+guess, because with regular samples each step advances
+// equally far.
+func afterWithGuess(times []int64, i, guess int, at int64) int {
 	k := i + guess
 	if k > 0 && k < len(times) && times[k-1] <= at && times[k] > at {
 		return k
@@ -92,7 +94,8 @@ func afterAbout(times []int64, i, guess int, at int64) int {
 	return after(times, i, at)
 }
 
-// after returns the index of the first time after at. The times before i are not. It is fast if that is near i.
+// after returns the index of the first time after at, which must be i or later. It gallops, so it is fast if the result
+// is near i.
 func after(times []int64, i int, at int64) int {
 	step := 1
 	for i+step <= len(times) && times[i+step-1] <= at {

@@ -73,7 +73,7 @@ func (w *window) trend() float64 {
 
 func seconds(milliseconds int64) float64 { return float64(milliseconds) / 1000 }
 
-// extrapolated returns a rate, increase or delta as PromQL extends it to the ends of the range, see its documentation.
+// extrapolated returns a rate, increase or delta, extrapolated to the ends of the range as PromQL does.
 func (w *window) extrapolated() float64 {
 	first, counter := w.values[w.first], w.function != Delta
 	v := w.values[w.next-1] - first
@@ -83,12 +83,12 @@ func (w *window) extrapolated() float64 {
 	firstAt, lastAt := millis(w.times[w.first]), millis(w.times[w.next-1])
 	toStart, toEnd, sampled := seconds(firstAt-(w.at-w.width)), seconds(w.at-lastAt), seconds(lastAt-firstAt)
 	average := sampled / float64(w.next-w.first-1)
-	far := average * 1.1 // from an end: the series begins or ends inside the range
+	far := average * 1.1 // a larger gap means that the series starts or ends inside the range
 	if toStart >= far {
 		toStart = average / 2
 	}
 	if counter && v > 0 && first >= 0 {
-		toStart = min(toStart, sampled*(first/v)) // a counter was not negative
+		toStart = min(toStart, sampled*(first/v)) // a counter cannot be extrapolated below zero
 	}
 	if toEnd >= far {
 		toEnd = average / 2
@@ -100,11 +100,11 @@ func (w *window) extrapolated() float64 {
 	return v * factor
 }
 
-// withResets adds to an increase the values that the counter lost in the window.
+// withResets adjusts an increase for the counter resets in the window.
 func (w *window) withResets(increase float64) float64 {
 	first, next := w.events.between(w.first, w.next)
-	if !w.slide.apart && next-first > shortMax {
-		lost := w.slide.long(w.events.before, first, next)
+	if !w.slide.disjoint && next-first > shortMax {
+		lost := w.slide.longSum(w.events.before, first, next)
 		lost.Add(aggregate.Compensated{High: increase})
 		return lost.High + lost.Low
 	}
@@ -114,7 +114,8 @@ func (w *window) withResets(increase float64) float64 {
 	return increase
 }
 
-// events are the samples of a series that differ from the one before, or only those that are less: a counter's resets.
+// events are the samples of a series that differ from their predecessor, or only the decreases, which are counter
+// resets.
 type events struct {
 	indexes  []int     // ascending
 	before   []float64 // the value before each
@@ -136,7 +137,8 @@ func (e *events) find(values []float64, f Function) {
 	}
 }
 
-// between returns the events that lie between two of the samples from first to before next. These only grow.
+// between returns the events between any two of the samples [first, next). The arguments must not decrease from call to
+// call.
 func (e *events) between(first, next int) (from, to int) {
 	for e.from < len(e.indexes) && e.indexes[e.from] <= first {
 		e.from++

@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// TestFunctions has results that were worked out by hand; tests/promql compares random ones with Prometheus.
+// TestFunctions checks fixed expected results; tests/promql compares random ones with Prometheus.
 func TestFunctions(t *testing.T) {
 	f := func(function rangefunc.Function, parameter float64, values []float64, want float64) {
 		t.Helper()
@@ -101,16 +101,16 @@ func TestSeriesOfDifferentUnitsAreRejected(t *testing.T) {
 	b.Merge(compute(`m{__unit__="s"}`, `m{__unit__="s",a="1"}`))
 	b.Merge(compute())
 	if b.IsRejected(0) {
-		t.Error("series of one unit are refused")
+		t.Error("series of one unit are rejected")
 	}
 	b.Merge(compute("m"))
 	if !b.IsRejected(0) || !compute(`m{__unit__="s"}`, "m")[0].Rejected {
-		t.Error("series of different units are not refused")
+		t.Error("series of different units are not rejected")
 	}
 }
 
-// TestLongEvaluationsEnd has one series whose windows overlap so much that it takes long by itself.
-func TestLongEvaluationsEnd(t *testing.T) {
+// TestLongEvaluationIsCanceled has one series whose windows overlap so much that it alone takes long.
+func TestLongEvaluationIsCanceled(t *testing.T) {
 	q := newQuery(t, 1000, 10_000, rangefunc.Part{Function: rangefunc.StddevOverTime, Range: time.Hour, Aggregation: rangefunc.Sum})
 	ended := errors.New("ended")
 	series := rangefunc.Series{Columns: seriesOf(t, "m", make([]float64, 10_000)...).Columns}

@@ -16,18 +16,18 @@ type points struct {
 	ownValues []float64
 }
 
-// load replaces p by the samples in columns, without stale markers unless f sees them. It returns false if they have
-// values for which only the engine has rules.
+// load replaces p with the samples in columns, without stale markers unless f needs them. It returns false if they have
+// values that only the PromQL engine can handle.
 func (p *points) load(columns []rawdata.Column, f Function) bool {
 	p.gather(columns)
-	i := nextOdd(p.times, p.values, 0)
+	i := nextSpecial(p.times, p.values, 0)
 	if i == len(p.times) {
 		return true
 	}
-	// The samples that stay are moved in long stretches, since the others are rare.
+	// The kept samples are copied in long runs, since dropped ones are rare.
 	times, values := slices.Grow(p.ownTimes[:0], len(p.times)), slices.Grow(p.ownValues[:0], len(p.times))
 	first := 0
-	for ; i < len(p.times); i = nextOdd(p.times, p.values, i+1) {
+	for ; i < len(p.times); i = nextSpecial(p.times, p.values, i+1) {
 		v := p.values[i]
 		if !metric.IsFinite(v) && !metric.IsStale(v) {
 			return false
@@ -60,9 +60,9 @@ func (p *points) gather(columns []rawdata.Column) {
 	p.times, p.values, p.ownTimes, p.ownValues = times, values, times, values
 }
 
-// nextOdd returns the first index from i on whose value is not finite, or whose time is less than a millisecond before
-// the next one; len(times) if there is none.
-func nextOdd(times []int64, values []float64, i int) int {
+// nextSpecial returns the first index from i on whose value is not finite, or whose time is less than a millisecond
+// before the next one; len(times) if there is none.
+func nextSpecial(times []int64, values []float64, i int) int {
 	values = values[:len(times)]
 	for ; i < len(times)-1; i++ {
 		if v := values[i]; v-v != 0 || times[i+1]-times[i] < microsPerMilli {

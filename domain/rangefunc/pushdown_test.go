@@ -175,7 +175,7 @@ func TestNodesShareAGroup(t *testing.T) {
 	}
 }
 
-// TestSpecialValuesAreRejected has an infinity in one part only, and a sum beyond all numbers in another.
+// TestSpecialValuesAreRejected has an infinity in one part only, and an overflowing sum in another.
 func TestSpecialValuesAreRejected(t *testing.T) {
 	part := rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum}
 	q := newQuery(t, 0, 1, part, part, part)
@@ -183,18 +183,18 @@ func TestSpecialValuesAreRejected(t *testing.T) {
 		{seriesOf(t, "m", 1, 2), seriesOf(t, `m{a="b"}`, math.Inf(1))}, {seriesOf(t, "m", 1, 2)}, {seriesOf(t, "m", math.MaxFloat64, math.MaxFloat64)},
 	}, never)
 	if err != nil || !result[0].Rejected || result[1].Rejected || !result[2].Rejected || len(result[0].Groups) > 0 || result[0].SamplesRead != 3 {
-		t.Errorf("answer=%+v, %v, want the first and the last part refused", result, err)
+		t.Errorf("result=%+v, %v, want the first and the last part rejected", result, err)
 	}
 	b := rangefunc.NewBuilder(q)
 	b.Merge(rangefunc.Result{{}, result[1], {}})
 	b.Merge(rangefunc.Result{{}, {Rejected: true}, {}})
 	if !b.IsRejected(1) {
-		t.Error("a part that one of two nodes refused is not refused")
+		t.Error("a part that one of two nodes rejected is not rejected")
 	}
 }
 
-// TestTheLastSampleOfAMillisecondCounts, as for PromQL's engine.
-func TestTheLastSampleOfAMillisecondCounts(t *testing.T) {
+// TestLastSampleOfMillisecondWins checks that samples in one millisecond are deduplicated as for the PromQL engine.
+func TestLastSampleOfMillisecondWins(t *testing.T) {
 	s := seriesOf(t, "m")
 	s.Columns = []rawdata.Column{
 		rawdata.NewColumn([]int64{-2500, -1001, -1000, -1}, []float64{1, 2, 3, 4}), rawdata.NewColumn([]int64{-1, 999, 1000}, []float64{5, 6, 7}),

@@ -1,10 +1,10 @@
-// Package rangefunc computes functions of sliding ranges of samples at regular steps, such as the rate of the last five minutes
-// at each minute, and aggregates them over series. Results are those of PromQL.
+// Package rangefunc computes functions over sliding ranges of samples at regular steps, such as the five-minute rate at
+// each minute, and aggregates them over series. It implements PromQL pushdown, and its results match PromQL's.
 //
-// A Query has several Parts, which are read together. A Builder takes the samples of series (Add), or what other nodes
-// computed (Merge), and returns an Answer with a Table for each part. So every node computes its own series, and only
-// groups travel. A table is refused where samples have values for which only PromQL's engine has the rules, such as
-// histograms and infinities: then somebody must read the samples.
+// A Query has several Parts, which are read together. A Builder takes the samples of series (Add), or the results of
+// other nodes (Merge), and returns a Result with a Table for each part. Every node thus computes its own series, and
+// only groups are sent over the network. A table is rejected if its samples have values that only the PromQL engine can
+// handle, such as histograms and infinities; the caller must then read the raw samples.
 package rangefunc
 
 import (
@@ -17,10 +17,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Function computes a value from the samples of a series in a range. The numbers travel between nodes: only add to them.
+// Function computes a value from the samples of a series in a range. The numbers are part of the wire format: only
+// append to them.
 type Function uint8
 
-// The functions, which have the names of PromQL.
+// The functions, named as in PromQL.
 const (
 	Newest Function = iota + 1 // the newest value, unless the series has ended since: a plain selector
 	Rate
@@ -48,10 +49,10 @@ const (
 // KeepsName reports whether PromQL keeps the metric name, type and unit in the function's result.
 func (f Function) KeepsName() bool { return f == Newest || f == LastOverTime }
 
-// Aggregation combines the values of several series. The numbers travel between nodes: only add to them.
+// Aggregation combines the values of several series. The numbers are part of the wire format: only append to them.
 type Aggregation uint8
 
-// The aggregations, which have the names of PromQL.
+// The aggregations, named as in PromQL.
 const (
 	Sum Aggregation = iota + 1
 	Avg
@@ -61,9 +62,10 @@ const (
 	aggregationsEnd
 )
 
-// sums reports whether groups need the sum of their values, extremes whether they need the least or greatest.
-func (a Aggregation) sums() bool     { return a == Sum || a == Avg }
-func (a Aggregation) extremes() bool { return a == Min || a == Max }
+// needsSums reports whether groups need the sum of their values, and needsExtremes whether they need the minimum or
+// maximum.
+func (a Aggregation) needsSums() bool     { return a == Sum || a == Avg }
+func (a Aggregation) needsExtremes() bool { return a == Min || a == Max }
 
 const (
 	// StepsMax bounds the steps of a query. More are evaluated in several queries.
@@ -85,12 +87,12 @@ type Part struct {
 	First int64
 
 	Aggregation Aggregation
-	// Tags are the keys to group by; Without: to group by all others. They are sorted.
+	// Tags are the sorted keys to group by or, if Without is set, to exclude from grouping.
 	Tags    []string
 	Without bool
 }
 
-// Query asks for aggregations at Steps times, Step apart. Build it with NewQuery.
+// Query requests aggregations at Steps times, Step apart. Build it with NewQuery.
 type Query struct {
 	parts   []Part
 	step    int64
@@ -100,13 +102,13 @@ type Query struct {
 
 const microsPerMilli = 1000
 
-// errUnknown is the error of a query that a newer version sends. It can compute it from the samples.
+// errUnknown is returned for a query from a newer version, which then falls back to computing it from raw samples.
 var errUnknown = fault.New(fault.Unsupported, "unknown_function", "this version does not know a function of the query")
 
 // NewQuery returns a query for steps times, step milliseconds apart. It keeps parts, and sorts their Tags.
 func NewQuery(step int64, steps int, parts ...Part) (Query, error) {
 	if steps < 1 || steps > StepsMax || step < 0 || step == 0 && steps > 1 {
-		return Query{}, fault.Field("steps", "are too many or without distance", "1 to 11000 steps")
+		return Query{}, fault.Field("steps", "are too many or have no interval", "1 to 11000 steps")
 	}
 	if len(parts) > PartsMax {
 		return Query{}, fault.Field("parts", "are too many", "at most 100 aggregations")
@@ -150,7 +152,7 @@ func (p *Part) check(step int64, steps int) (span aggregate.TimeRange, err error
 	return aggregate.NewTimeRange(&from, &to)
 }
 
-// windows returns the ranges of p at steps that are so many milliseconds apart.
+// windows returns the ranges of p for a step in milliseconds.
 func (p *Part) windows(step int64) rawdata.Windows {
 	width := p.Range.Milliseconds()
 	return rawdata.Windows{
@@ -158,7 +160,7 @@ func (p *Part) windows(step int64) rawdata.Windows {
 	}
 }
 
-// OfPart returns q about only those series that are in p.
+// OfPart returns q restricted to the series in p.
 func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	if q.samples, err = q.samples.OfPart(p); err != nil {
 		return Query{}, err
@@ -179,7 +181,7 @@ func (q Query) OnlyPart(i int) Query {
 // Parts returns the parts; callers must not change them.
 func (q Query) Parts() []Part { return q.parts }
 
-// Step returns the milliseconds between two steps, Steps how many there are.
+// Step returns the milliseconds between two steps.
 func (q Query) Step() int64 { return q.step }
 
 // Steps returns how many steps there are.
@@ -188,11 +190,11 @@ func (q Query) Steps() int { return q.steps }
 // Samples returns the query for the samples that q needs: a selector for each part.
 func (q Query) Samples() rawdata.Query { return q.samples }
 
-// Within returns q taking the memory of samples and answers from a; nil is without bound.
+// WithMemoryBudget returns q with the memory of its samples and results charged to a; nil means unlimited.
 func (q Query) Within(a aggregate.Allowance) Query {
 	q.samples = q.samples.Within(a)
 	return q
 }
 
-// Allowance returns where q takes memory from; nil is without bound.
+// MemoryBudget returns the budget that q's memory is charged to; nil means unlimited.
 func (q Query) Allowance() aggregate.Allowance { return q.samples.Allowance() }

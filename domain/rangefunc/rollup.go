@@ -2,7 +2,7 @@ package rangefunc
 
 import "time"
 
-// Rollup stands in for all samples of a series in one hour. They are finite, none is -0, and no two are in the same
+// Rollup summarizes all samples of a series in one hour. They are finite, none is -0, and no two are in the same
 // millisecond, so PromQL sees each of them.
 type Rollup struct {
 	Start    int64 // microseconds since 1970
@@ -25,8 +25,8 @@ func (q Query) UsesRollups(part int) bool {
 	return exact && p.Range >= shortestRollupRange && (q.steps == 1 || q.step >= shortestRollupRange.Milliseconds())
 }
 
-// SplitsHour reports whether a range of a part has only a piece of the hour that begins at start. A rollup cannot stand
-// in for the samples of such an hour.
+// SplitsHour reports whether a range of a part covers only some of the hour that begins at start. A rollup cannot
+// replace the samples of such an hour.
 func (q Query) SplitsHour(part int, start int64) bool {
 	p := &q.parts[part]
 	end := (p.First + 1) * microsPerMilli

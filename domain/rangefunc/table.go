@@ -17,7 +17,7 @@ type Table struct {
 	Rejected bool
 	// Metadata is the type and unit that all series in the groups have in their tags, if the function drops these.
 	Metadata string
-	// SamplesRead is how many samples were read for the part, or until it was refused.
+	// SamplesRead is how many samples were read for the part, up to its rejection if there was one.
 	SamplesRead int64
 }
 
@@ -33,21 +33,21 @@ type Group struct {
 // cellBytes returns the memory that a step of a group takes.
 func (a Aggregation) cellBytes() int {
 	switch {
-	case a.sums():
+	case a.needsSums():
 		return 4 + 16
-	case a.extremes():
+	case a.needsExtremes():
 		return 4 + 8
 	}
 	return 4
 }
 
-// NewGroup returns an empty group for so many steps of p.
+// NewGroup returns an empty group of p with the given number of steps.
 func (p *Part) NewGroup(tags []metric.Tag, steps int) *Group {
 	g := &Group{Tags: tags, Counts: make([]uint32, steps)}
-	if p.Aggregation.sums() {
+	if p.Aggregation.needsSums() {
 		g.Sums = make([]aggregate.Compensated, steps)
 	}
-	if p.Aggregation.extremes() {
+	if p.Aggregation.needsExtremes() {
 		g.Extremes = make([]float64, steps)
 	}
 	return g
@@ -78,7 +78,7 @@ func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 	return values, true
 }
 
-// add adds the values of a series from step first on; a NaN is none.
+// add adds the values of a series from step first on; NaN means no value.
 func (g *Group) add(first int, row []float64, a Aggregation) {
 	for k, v := range row {
 		if v != v {
@@ -129,7 +129,7 @@ func (g *Group) merge(o *Group, a Aggregation) {
 	}
 }
 
-// appendKey appends a text that is equal for equal tags only.
+// appendKey appends an encoding that is unique to the tags.
 func appendKey(key []byte, tags []metric.Tag) []byte {
 	for _, t := range tags {
 		key = append(binary.AppendUvarint(key, uint64(len(t.Key))), t.Key...)

@@ -1,4 +1,4 @@
-// Package shard places series: a shard is a fixed slice of all series, kept by one Raft group.
+// Package shard maps series to shards. A shard is a fixed partition of all series, replicated by one Raft group.
 package shard
 
 import (
@@ -18,9 +18,9 @@ func (id ID) String() string { return strconv.FormatUint(uint64(id), 10) }
 const (
 	// CountMax bounds the number of shards.
 	CountMax = 4096
-	// CountDefault is the number of shards when nothing is said.
+	// CountDefault is the default number of shards.
 	CountDefault = 8
-	// SpreadDefault is how many of them a metric uses at most when nothing is said.
+	// SpreadDefault is the default maximum number of shards that one metric uses.
 	SpreadDefault = 8
 	// MapVersion numbers the placement function of new clusters. Each cluster keeps the one that it was founded with. Version 1
 	// puts series without tags into every other shard.
@@ -45,7 +45,7 @@ func NewMap(count, spread int) (Map, error) {
 	return Map{count: uint32(count), spread: uint32(min(spread, count)), version: MapVersion}, nil
 }
 
-// In returns the map with the same shards and spread in a version of the placement function.
+// WithVersion returns the map with the same shards and spread, using the given version of the placement function.
 func (m Map) In(version int) (Map, error) {
 	if version < 1 || version > MapVersion {
 		return Map{}, fault.Field("shard map version", "is "+strconv.Itoa(version), "1 to "+strconv.Itoa(MapVersion))
@@ -63,7 +63,7 @@ func (m Map) Count() int { return int(m.count) }
 // Spread returns the most shards that one metric uses.
 func (m Map) Spread() int { return int(m.spread) }
 
-// Of returns the shard that keeps series.
+// Of returns the shard that stores series.
 func (m Map) Of(series metric.Series) ID {
 	first := uint32(series.NameHash() % uint64(m.count))
 	key := series.KeyHash()
@@ -73,8 +73,8 @@ func (m Map) Of(series metric.Series) ID {
 	return ID((first + uint32(key%uint64(m.spread))) % m.count)
 }
 
-// OfMetric returns every shard that may keep series of name, in ascending order of the walk from the
-// name's first shard; each once.
+// OfMetric returns every shard that may store series of name, each once, counting up from the name's first shard and
+// wrapping around.
 func (m Map) OfMetric(name metric.Metric) []ID {
 	first := uint32(name.Hash() % uint64(m.count))
 	ids := make([]ID, m.spread)

@@ -24,7 +24,7 @@ func mustMap(t interface{ Fatalf(string, ...any) }, count, spread int) shard.Map
 	return m
 }
 
-func mustBeIn(t interface{ Fatalf(string, ...any) }, m shard.Map, version int) shard.Map {
+func mustVersion(t interface{ Fatalf(string, ...any) }, m shard.Map, version int) shard.Map {
 	m, err := m.In(version)
 	if err != nil || m.Version() != version {
 		t.Fatalf("In(%d) has version %d, %v", version, m.Version(), err)
@@ -40,8 +40,8 @@ func mustSeries(t interface{ Fatalf(string, ...any) }, key string) metric.Series
 	return s
 }
 
-// TestPlacementsAreForEver pins where series live: a change would lose every stored series.
-func TestPlacementsAreForEver(t *testing.T) {
+// TestPlacementsAreStable pins where series are stored, because a change would lose every stored series.
+func TestPlacementsAreStable(t *testing.T) {
 	for version := 1; version <= shard.MapVersion; version++ {
 		testPlacements(t, version)
 	}
@@ -60,7 +60,7 @@ func testPlacements(t *testing.T, version int) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "version %d\n", version)
 	for _, size := range [][2]int{{1, 1}, {8, 8}, {64, 8}, {4096, 16}, {7, 3}} {
-		m := mustBeIn(t, mustMap(t, size[0], size[1]), version)
+		m := mustVersion(t, mustMap(t, size[0], size[1]), version)
 		for _, key := range keys {
 			s := mustSeries(t, key)
 			fmt.Fprintf(&b, "%d/%d %d %v %.40s\n", m.Count(), m.Spread(), m.Of(s), m.OfMetric(s.Name())[0], key)
@@ -87,7 +87,7 @@ func testPlacements(t *testing.T, version int) {
 func TestMetricFindsItsSeries(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		m := mustMap(r, rapid.IntRange(1, shard.CountMax).Draw(r, "count"), rapid.IntRange(1, 5000).Draw(r, "spread"))
-		m = mustBeIn(r, m, rapid.IntRange(1, shard.MapVersion).Draw(r, "version"))
+		m = mustVersion(r, m, rapid.IntRange(1, shard.MapVersion).Draw(r, "version"))
 		s := mustSeries(r, fmt.Sprintf(`m%d{h="%d"}`, rapid.Int64().Draw(r, "name"), rapid.Int64().Draw(r, "tag")))
 		ids := m.OfMetric(s.Name())
 		if !slices.Contains(ids, m.Of(s)) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Part is a kind of thing that a Prometheus configuration names.
+// Part is a section of a Prometheus configuration.
 type Part string
 
 // The parts. They are values of a metric's label.
@@ -19,7 +19,7 @@ const (
 	PartStoredRules Part = "stored_rules"
 )
 
-// Failure is something that a node's Prometheus configuration asks for and that the node does not do.
+// Failure is a part of a node's Prometheus configuration that does not work on that node.
 type Failure struct {
 	Part   Part
 	Name   string // of a job; empty for other parts
@@ -79,8 +79,8 @@ func MergeFailures(reports []NodeFailures) []SharedFailure {
 	return merged
 }
 
-// Uncovered returns a failure for which no other node stands in, if there is one: every node that has the job or other
-// part has a failure of it too.
+// Uncovered returns a failure that no other node covers, if there is one: every node that has the job or other part
+// also reports a failure for it.
 func Uncovered(reports []NodeFailures) (SharedFailure, bool) {
 	for _, f := range MergeFailures(reports) {
 		same := func(other Failure) bool { return other.Part == f.Part && other.Name == f.Name }

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Merge returns what several nodes know together: each target once, by job and URL, as the node sees it that has scraped it last.
+// Merge combines the reports of several nodes. Each target appears once, sorted by job and URL, with the status from
+// the node that scraped it last.
 func Merge(reports ...Report) Report {
 	all := Report{DroppedCount: map[string]int{}}
 	for _, r := range reports {

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// TestEachTargetIsShownOnce merges reports of two nodes, of which one has just taken a target over.
+// TestEachTargetIsShownOnce merges the reports of two nodes, one of which has just taken over a target.
 func TestEachTargetIsShownOnce(t *testing.T) {
 	of := func(node, job, instance string, scraped int64) target.Status {
 		return target.Status{Job: job, URL: "http://x/metrics", Labels: map[string]string{"instance": instance}, Node: node, LastScrape: time.Unix(scraped, 0)}

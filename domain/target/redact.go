@@ -78,8 +78,8 @@ func RedactLabels(labels map[string]string) map[string]string {
 	return labels
 }
 
-// ErrorText returns the text of an error as it may be shown: redacted, valid UTF-8, and of about ErrorBytesMax at
-// most. A longer one loses its middle, since errors that quote their input give the reason at either end.
+// ErrorText returns an error message that is safe to show: redacted, valid UTF-8, and at most about ErrorBytesMax long.
+// A longer one loses its middle, since errors that quote their input give the reason at either end.
 func ErrorText(text string) string {
 	return strings.ToValidUTF8(shorten(Redact(shorten(text, redactedBytesMax)), ErrorBytesMax), "\uFFFD")
 }

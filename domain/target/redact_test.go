@@ -37,7 +37,8 @@ func TestRedact(t *testing.T) {
 	}
 }
 
-// TestAnyPasswordIsRedacted puts passwords into URLs unescaped, as people do, and redacts what net/url makes of them.
+// TestAnyPasswordIsRedacted puts unescaped passwords into URLs, as users do, and redacts the resulting output of
+// net/url.
 func TestAnyPasswordIsRedacted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		address := "http://me:" + rapid.StringMatching(`Z[Z1%/?#: "\\&=]{0,8}Z`).Draw(t, "password") + "@host:80/path"

@@ -1,10 +1,10 @@
-// Package target has what people see of the targets that the cluster scrapes and of the parts of its Prometheus
-// configuration that fail, and what remains of two scrapes in one interval.
+// Package target defines the status of scrape targets, the failures of a node's Prometheus configuration, and the
+// deduplication of two scrapes in one interval.
 package target
 
 import "time"
 
-// Health is what the last scrape says of a target.
+// Health is the outcome of a target's last scrape.
 type Health string
 
 // The values, as Prometheus names them.
@@ -19,7 +19,7 @@ type Status struct {
 	Job        string
 	URL        string            // that is scraped, without a password
 	Labels     map[string]string // of its series
-	Discovered map[string]string // what it was found with, before relabeling
+	Discovered map[string]string // its labels before relabeling
 	Node       string            // that scrapes it
 	Health     Health
 	Error      string        // why it is down, or why samples of a target that is up were dropped
@@ -37,7 +37,7 @@ type Dropped struct {
 	Discovered map[string]string
 }
 
-// Report is what a node knows of targets.
+// Report is a node's view of its targets.
 type Report struct {
 	Active       []Status       // that the node scrapes, by job and URL
 	Dropped      []Dropped      // by job, at most as many as the job's configuration keeps

@@ -1,4 +1,4 @@
-// Package consistency says how up to date a read must be.
+// Package consistency defines the consistency levels of reads.
 package consistency
 
 import (
@@ -8,18 +8,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Level is how up to date an answer must be.
+// Level is the consistency level of a read.
 type Level uint8
 
 // The levels.
 const (
-	// Linearizable answers contain every write acknowledged before the question was asked.
+	// Linearizable reads see every write that was acknowledged before they started.
 	Linearizable Level = iota
-	// None answers hold whatever the answering node has.
+	// None reads return whatever the serving node has.
 	None
 )
 
-// String returns the name used in requests and answers.
+// String returns the name used in requests and responses.
 func (l Level) String() string {
 	if l == None {
 		return "none"
@@ -27,8 +27,7 @@ func (l Level) String() string {
 	return "linearizable"
 }
 
-// Requirement is a level and, with None, how stale an answer may be. The zero Requirement is
-// linearizable.
+// Requirement is a level and, with None, a bound on staleness. The zero Requirement is linearizable.
 type Requirement struct {
 	level     Level
 	freshness time.Duration
@@ -37,8 +36,8 @@ type Requirement struct {
 // Of returns the requirement of a level alone.
 func Of(level Level) Requirement { return Requirement{level: level} }
 
-// FreshWithin returns the requirement that every answering replica has, within freshnessMax before it
-// reads, heard from its leader with a commit index that it has applied. freshnessMax is positive.
+// FreshWithin returns the requirement that every serving replica has applied a commit index that its leader confirmed
+// at most freshnessMax before the read. freshnessMax must be positive.
 func FreshWithin(freshnessMax time.Duration) (Requirement, error) {
 	if freshnessMax <= 0 {
 		return Requirement{}, fault.Field("freshness", "is "+freshnessMax.String(), "a positive duration, such as 5s")
@@ -49,16 +48,16 @@ func FreshWithin(freshnessMax time.Duration) (Requirement, error) {
 // Level returns the level.
 func (r Requirement) Level() Level { return r.level }
 
-// FreshnessMax returns how stale an answer may be, 0 for any.
+// FreshnessMax returns the bound on staleness, or 0 if there is none.
 func (r Requirement) FreshnessMax() time.Duration { return r.freshness }
 
-// Read says which shards to read and how up to date.
+// Read specifies the shards to read and the required consistency.
 type Read struct {
 	Shards      []shard.ID // each once, not empty
 	Requirement Requirement
 }
 
-// Stale says that no replica of these shards could be read within freshnessMax.
+// Stale returns the error for shards that have no replica within the staleness bound freshnessMax.
 func Stale(shards []uint32, freshnessMax time.Duration) *fault.Error {
 	return fault.Newf(fault.Timeout, "stale", "what can be read of shards %v may be older than %v; try again, or allow more", shards, freshnessMax).
 		WithDetail("shards", shards)

@@ -8,30 +8,30 @@ import (
 const (
 	// SampleBytes is the memory of a sample with its time.
 	SampleBytes = 16
-	// seriesBytes is the memory of a series in an answer, without its texts, and tagBytes that of each of its tags.
+	// seriesBytes is the memory of a series in a result, excluding its strings, and tagBytes that of each of its tags.
 	seriesBytes, tagBytes = 256, 32
 	// shortSamplesMax is the length up to which a series is never deferred: its samples take no more than its entry.
 	shortSamplesMax = seriesBytes / SampleBytes
 )
 
-// Budget accounts for the series and samples of one answer. It is for one goroutine.
+// Budget accounts for the series and samples of one result. It is not safe for concurrent use.
 type Budget struct {
 	taken     int64 // samples
 	inlineMax int64
-	allowance aggregate.Allowance
+	memory    aggregate.Allowance
 }
 
-// Budget returns an empty budget for an answer to q.
+// Budget returns an empty budget for a result of q.
 func (q Query) Budget() *Budget {
-	return &Budget{inlineMax: int64(q.inlineMax), allowance: q.allowance}
+	return &Budget{inlineMax: int64(q.inlineMax), memory: q.memory}
 }
 
-// Defers reports whether a series with so many samples would be deferred. Once true, it stays so.
+// Defers reports whether a series with this many samples would be deferred. Once true, it stays true.
 func (b *Budget) Defers(samples int) bool {
 	return b.inlineMax > 0 && samples > shortSamplesMax && b.taken+int64(samples) > b.inlineMax
 }
 
-// Admit accounts for a series of the answer, and defers it if its samples do not fit.
+// Admit accounts for a series of the result, and defers it if its samples do not fit.
 func (b *Budget) Admit(s *Series) error {
 	if b.Defers(s.Len()) {
 		s.Deferred, s.Columns = s.Summary(), nil
@@ -44,10 +44,10 @@ func (b *Budget) Admit(s *Series) error {
 
 // TakeSeries accounts for one more series, without its samples.
 func (b *Budget) TakeSeries(s metric.Series) error {
-	if b.allowance == nil {
+	if b.memory == nil {
 		return nil
 	}
-	return b.allowance.Take(seriesBytes + tagBytes*int64(s.Tags().Len()) + int64(len(s.Key())))
+	return b.memory.Take(seriesBytes + tagBytes*int64(s.Tags().Len()) + int64(len(s.Key())))
 }
 
 // Take accounts for n more samples, and returns an error if they are too many.
@@ -56,8 +56,8 @@ func (b *Budget) Take(n int) error {
 	if b.inlineMax == 0 && b.taken > SamplesMax {
 		return ErrTooMany
 	}
-	if b.allowance == nil || n == 0 {
+	if b.memory == nil || n == 0 {
 		return nil
 	}
-	return b.allowance.Take(int64(n) * SampleBytes)
+	return b.memory.Take(int64(n) * SampleBytes)
 }

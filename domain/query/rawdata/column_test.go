@@ -40,7 +40,7 @@ func TestColumnFindsTimes(t *testing.T) {
 	})
 }
 
-func TestRegularTimesTakeNoRoom(t *testing.T) {
+func TestRegularTimesUseNoMemory(t *testing.T) {
 	times, values := []int64{10, 20, 30, 40}, []float64{1, 2, 3, 4}
 	regular := rawdata.NewColumn(times, values)
 	times = slices.Clone(times)

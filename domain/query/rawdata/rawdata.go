@@ -1,8 +1,8 @@
-// Package rawdata has the values of questions for samples as they are stored, in contrast to package aggregate, whose
-// questions are about many samples together.
+// Package rawdata defines queries for raw samples as they are stored, in contrast to the aggregating queries of package
+// aggregate.
 //
-// A Query selects samples of several metrics in one round. The answer has a Series for each selected series, with
-// its samples in columns.
+// A Query selects samples of several metrics in one round. The Result has a Series for each selected series, with its
+// samples in columns.
 package rawdata
 
 import (
@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// SamplesMax bounds the samples of an answer that defers no series.
+	// SamplesMax bounds the samples of a result that defers no series.
 	SamplesMax = 20_000_000
 	// SelectorsMax bounds the selectors of a query. More metrics are read with several queries.
 	SelectorsMax = 1000
 )
 
-// ErrTooMany and ErrTooManySelectors are the errors of queries beyond the limits.
+// ErrTooMany and ErrTooManySelectors are returned for queries that exceed the limits.
 var (
 	ErrTooMany = fault.Newf(fault.Unprocessable, "too_many_samples",
-		"the question reads more than %d samples; ask for fewer series or a shorter range", SamplesMax).WithDetail("limit", SamplesMax)
+		"the query reads more than %d samples; select fewer series or a shorter range", SamplesMax).WithDetail("limit", SamplesMax)
 	ErrTooManySelectors = fault.Newf(fault.Unprocessable, "too_many_selectors",
-		"the question selects series of more than %d metrics; name fewer", SelectorsMax).WithDetail("limit", SelectorsMax)
+		"the query selects series of more than %d metrics; name fewer", SelectorsMax).WithDetail("limit", SelectorsMax)
 )
 
 // Selector selects the samples in Range of the series of Metric that Matchers select.
@@ -33,22 +33,22 @@ type Selector struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
 	Range    aggregate.TimeRange
-	// Newest says that of each series only the newest sample in Range is needed, or the newest payload. Others may be
-	// answered, too: an older node does so.
+	// Newest is set when only the newest sample or payload in Range is needed for each series. The result may still
+	// contain others, as it does from an older node.
 	Newest bool
-	// Windows are the parts of Range that are needed. The answer may have samples between them, too.
+	// Windows are the parts of Range that are needed. The result may also have samples between them.
 	Windows Windows
 	// Keys, unless empty, are the keys of the only series that are needed. Nodes of release 078e8c6 return all.
 	Keys []string
 }
 
-// OfPart returns the selector of those series that are in p.
+// OfPart returns the selector restricted to the series in p.
 func (s Selector) OfPart(p metric.Part) (_ Selector, err error) {
 	s.Matchers, err = p.Select(s.Metric, s.Matchers)
 	return s, err
 }
 
-// Query returns the selector as storages select series and times.
+// Query converts the selector to the query type by which storage selects series and times.
 func (s Selector) Query() (aggregate.Query, error) {
 	return aggregate.NewQuery(aggregate.QuerySpec{Metric: s.Metric, Matchers: s.Matchers, Range: s.Range})
 }
@@ -57,7 +57,7 @@ func (s Selector) Query() (aggregate.Query, error) {
 type Series struct {
 	Series  metric.Series
 	Columns []Column // ascending: each begins after the end of the one before, or at the same time
-	// Deferred stands in for Columns if the series did not fit into the answer, see Query.Deferring.
+	// Deferred replaces Columns if the series did not fit into the result; see Query.Deferring.
 	Deferred Summary
 }
 
@@ -101,8 +101,8 @@ func LenOf(columns []Column) (n int) {
 	return n
 }
 
-// Result has the selected series of each selector of a query, in no particular order. A series without samples in the
-// range is left out.
+// Result has the selected series for each selector of a query, in no particular order. Series without samples in the
+// range are omitted.
 type Result [][]Series
 
 // Len returns the number of samples in a.
@@ -115,7 +115,7 @@ func (a Result) Len() (n int) {
 	return n
 }
 
-// Merge adds the series of another answer to the same query, which has none of those in a.
+// Merge adds the series of another result of the same query, which must not overlap with a.
 func (a Result) Merge(other Result) {
 	for i := range other {
 		a[i] = append(a[i], other[i]...)
@@ -125,7 +125,7 @@ func (a Result) Merge(other Result) {
 // Query selects samples. Build it with NewQuery.
 type Query struct {
 	selectors []Selector
-	allowance aggregate.Allowance
+	memory    aggregate.Allowance
 	inlineMax int
 }
 
@@ -148,7 +148,7 @@ func NewQuery(selectors ...Selector) (Query, error) {
 	return Query{selectors: selectors}, nil
 }
 
-// OfPart returns q about only those series that are in p.
+// OfPart returns q restricted to the series in p.
 func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	q.selectors = slices.Clone(q.selectors)
 	for i := range q.selectors {
@@ -168,17 +168,17 @@ func (q Query) OnlySelector(i int) Query {
 // Selectors returns the selectors; callers must not change them.
 func (q Query) Selectors() []Selector { return q.selectors }
 
-// Within returns q taking the memory of its answer from a; nil is without bound.
+// WithMemoryBudget returns q with the memory of its result charged to a; nil means unlimited.
 func (q Query) Within(a aggregate.Allowance) Query {
-	q.allowance = a
+	q.memory = a
 	return q
 }
 
-// Allowance returns where q takes memory from; nil is without bound.
-func (q Query) Allowance() aggregate.Allowance { return q.allowance }
+// MemoryBudget returns the budget that q's memory is charged to; nil means unlimited.
+func (q Query) Allowance() aggregate.Allowance { return q.memory }
 
-// Deferring returns q with an answer that has the columns of only about so many samples. Further series are deferred:
-// they have a Summary instead, and the caller reads them later by their Keys. So an answer of any size can be streamed.
+// Deferring returns q with its result limited to about this many inline samples. Further series are deferred: they have
+// a Summary instead of columns, and the caller reads them later by their Keys, so a result of any size can be streamed.
 // With 0 nothing is deferred. Nodes of release 078e8c6 defer nothing.
 func (q Query) Deferring(samples int) Query {
 	q.inlineMax = samples

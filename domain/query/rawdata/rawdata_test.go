@@ -8,12 +8,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// purse has memory for one question.
-type purse struct{ left int64 }
+// fixedBudget is a fixed memory budget for one query.
+type fixedBudget struct{ left int64 }
 
 var errEmpty = errors.New("no memory is left")
 
-func (p *purse) Take(bytes int64) error {
+func (p *fixedBudget) Take(bytes int64) error {
 	if p.left -= bytes; p.left < 0 {
 		return errEmpty
 	}
@@ -26,7 +26,7 @@ func TestBudgetCountsSeries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &purse{left: 1 << 20}
+	p := &fixedBudget{left: 1 << 20}
 	q, err := rawdata.NewQuery(rawdata.Selector{Metric: series.Name()})
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestBudgetCountsSeries(t *testing.T) {
 	}
 }
 
-// TestBudgetDefers admits series until the samples of the answer are used up. Short ones always fit.
+// TestBudgetDefers admits series until the result's inline samples are used up. Short series always fit.
 func TestBudgetDefers(t *testing.T) {
 	series, err := metric.ParseSeriesKey("requests")
 	if err != nil {
@@ -69,7 +69,7 @@ func TestBudgetDefers(t *testing.T) {
 	f(50, rawdata.Summary{})
 	f(2, rawdata.Summary{})
 	if err := q.Budget().Take(rawdata.SamplesMax + 1); !errors.Is(err, rawdata.ErrTooMany) {
-		t.Errorf("too many samples for an answer that defers nothing: %v", err)
+		t.Errorf("too many samples for a result that defers nothing: %v", err)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package running describes the queries that nodes answer: those that run, and what the recent ones cost.
+// Package running describes the queries that nodes serve: the running ones, and the cost of recent ones.
 package running
 
 import (
@@ -9,27 +9,28 @@ import (
 	"time"
 )
 
-// Limits of what is remembered.
+// Limits on the retained history.
 const (
-	// SlowestMax bounds the single queries that a Report has besides the running ones.
+	// SlowestMax bounds the finished queries that a Report lists individually.
 	SlowestMax = 20
-	// TotalsMax bounds the totals of a Report. A Recent knows up to twice as many, then it forgets the half that took least.
+	// TotalsMax bounds the totals of a Report. A Recent tracks up to twice as many, then evicts the half with the least
+	// total time.
 	TotalsMax = 200
 	// TextBytesMax bounds the text of a query.
 	TextBytesMax = 1024
 )
 
-// Query is a client's query, running or ended.
+// Query is a client's query, running or finished.
 type Query struct {
 	ID          string // of the client's request; clients may choose it, so it is not always unique
-	Node        string // that the client asked
+	Node        string // that received the request
 	Route       string // such as /aggregate
 	Caller      string // the name of the client's token
-	Text        string // what makes the query's kind, as the client wrote it; at most TextBytesMax
-	Span        string // the time that it is about, as the client wrote it
+	Text        string // identifies the query's kind, as the client wrote it; at most TextBytesMax
+	Span        string // the time range, as the client wrote it
 	Started     time.Time
-	Took        time.Duration // until now if it runs
-	SamplesRead int64         // one by one, without those in rollups; 0 if it runs or failed
+	Took        time.Duration // so far, if it is running
+	SamplesRead int64         // raw samples, excluding rollups; 0 if running or failed
 	Code        string        // of the error that it ended with, or ""
 }
 
@@ -42,7 +43,7 @@ type Total struct {
 	SamplesRead   int64
 }
 
-// Report is what one node or several know of their queries.
+// Report describes the queries of one or more nodes.
 type Report struct {
 	Running []Query // longest first
 	Slowest []Query // of the recent ones, at most SlowestMax, slowest first
@@ -72,7 +73,8 @@ func Merge(reports ...Report) (all Report) {
 	return all
 }
 
-// SeenBy returns the report without what others than caller asked for, and who they are. It sums up their queries by route.
+// RedactedFor returns the report with the text, range and caller of other callers' queries removed. Their totals are
+// summed by route.
 func (r Report) SeenBy(caller string) Report {
 	hide := func(queries []Query) []Query {
 		seen := slices.Clone(queries)
@@ -114,22 +116,22 @@ func (m totals) add(t Total) {
 	sum.SamplesRead += t.SamplesRead
 }
 
-// keepMost removes all but the TotalsMax kinds that took most time. Removing one at a time would need a search for each
-// query that is new.
-func (m totals) keepMost() {
+// evict removes all but the TotalsMax kinds with the most total time. Evicting one at a time would need a search for
+// each new kind of query.
+func (m totals) evict() {
 	kinds := slices.SortedFunc(maps.Keys(m), func(a, b kind) int { return cmp.Compare(m[b].Took, m[a].Took) })
 	for _, k := range kinds[TotalsMax:] {
 		delete(m, k)
 	}
 }
 
-// Recent remembers what ended queries cost, in bounded memory. It is not safe for concurrent use.
+// Recent records the cost of finished queries in bounded memory. It is not safe for concurrent use.
 type Recent struct {
 	slowest []Query // slowest first
 	totals  totals
 }
 
-// Add counts an ended query.
+// Add records a finished query.
 func (r *Recent) Add(q Query) {
 	if len(r.slowest) < SlowestMax || q.Took > r.slowest[len(r.slowest)-1].Took {
 		at, _ := slices.BinarySearchFunc(r.slowest, q, slowerFirst)
@@ -141,7 +143,7 @@ func (r *Recent) Add(q Query) {
 	}
 	r.totals.add(Total{Route: q.Route, Text: q.Text, Caller: q.Caller, Count: 1, Took: q.Took, Slowest: q.Took, SamplesRead: q.SamplesRead})
 	if len(r.totals) > 2*TotalsMax {
-		r.totals.keepMost()
+		r.totals.evict()
 	}
 }
 

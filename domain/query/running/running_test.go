@@ -33,7 +33,7 @@ func TestRecentSumsUpAndRanks(t *testing.T) {
 	}
 }
 
-// TestRecentIsBounded adds many kinds of queries, of which the first takes most time: it stays.
+// TestRecentIsBounded adds many kinds of queries and checks that the most expensive one is kept.
 func TestRecentIsBounded(t *testing.T) {
 	var r running.Recent
 	for i := range 10 * running.TotalsMax {
@@ -48,7 +48,7 @@ func TestRecentIsBounded(t *testing.T) {
 	}
 }
 
-func TestSeenBy(t *testing.T) {
+func TestRedactedFor(t *testing.T) {
 	mine, other, another := query("1", "metric=cpu", 9), query("2", "metric=patients", 2), query("3", "metric=salaries", 1)
 	mine.Caller, other.Caller, another.Caller = "me", "other", "another"
 	other.Span = "from=1"

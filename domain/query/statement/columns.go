@@ -8,21 +8,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// ErrTooWide is the error of a metric with too many tags for a table.
+// ErrTooWide is returned for a metric with too many tags for a table.
 var ErrTooWide = fault.Newf(fault.Unprocessable, "too_many_columns",
 	"a metric has more than %d different tags, too many for a table with a column for each", TagsMax).
 	WithDetail("limit", TagsMax)
 
-// TagColumns returns the different tag keys of found, ascending, or ErrTooWide.
+// TagColumns returns the distinct tag keys of found, ascending, or ErrTooWide.
 func TagColumns(found []rawdata.Series) ([]string, error) {
-	different := map[string]struct{}{}
+	distinct := map[string]struct{}{}
 	for i := range found {
 		for _, tag := range found[i].Series.Tags().All() {
-			different[tag.Key] = struct{}{}
+			distinct[tag.Key] = struct{}{}
 		}
-		if len(different) > TagsMax {
+		if len(distinct) > TagsMax {
 			return nil, ErrTooWide
 		}
 	}
-	return slices.Sorted(maps.Keys(different)), nil
+	return slices.Sorted(maps.Keys(distinct)), nil
 }

@@ -1,4 +1,4 @@
-// Package statement has the values of questions in SQL.
+// Package statement defines the value types of SQL queries.
 package statement
 
 import (
@@ -18,7 +18,7 @@ const (
 	TagsMax = 1000
 )
 
-// Format is the form of a result. The numbers travel between processes.
+// Format is the encoding of a result. The numbers are part of the wire format.
 type Format uint8
 
 // The formats.
@@ -29,11 +29,11 @@ const (
 	Arrow   Format = 4 // the stream of its IPC format
 )
 
-// ErrTooLarge is the error of a statement that needs more memory than there is for it.
+// ErrTooLarge is returned for a statement that exceeds its memory limit.
 var ErrTooLarge = fault.New(fault.Unprocessable, "statement_too_large",
 	"the statement needs more memory than it may use; read fewer samples, or join and sort less at once")
 
-// Statement is one statement in SQL that reads. Build it with New.
+// Statement is one read-only SQL statement. Build it with New.
 type Statement struct {
 	text   string
 	format Format
@@ -55,5 +55,5 @@ func New(text string, format Format) (Statement, error) {
 // Text returns the statement as it was given.
 func (s Statement) Text() string { return s.text }
 
-// Format returns the form that the result shall have.
+// Format returns the requested encoding of the result.
 func (s Statement) Format() Format { return s.format }

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-func TestRetentionPolicyText(t *testing.T) {
+func TestRetentionPolicyString(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
 		p, err := metric.ParseRetentionPolicy("RETENTION", text)

@@ -1,7 +1,7 @@
 package fault
 
-// Lasting reports whether a request that failed with this kind fails again however often it is sent: the request
-// is wrong, not the state of the system.
+// IsPermanent reports whether a request that failed with this kind fails again on every retry, because the request is
+// at fault rather than the state of the system.
 func (k Kind) Lasting() bool {
 	switch k {
 	case Invalid, Unauthenticated, Forbidden, NotFound, Conflict, TooLarge, Unsupported, Unprocessable:
@@ -11,8 +11,8 @@ func (k Kind) Lasting() bool {
 	}
 }
 
-// Decisive returns which of errs, the errors of the parts of one request, is the request's: a lasting one before
-// one that a retry may mend, one of kind Canceled last, and of equals the first. Nil errors do not count.
+// MostRelevant picks the error to report for a request from the errors of its parts. It prefers permanent errors to
+// transient ones, and ranks Canceled last; among equals the first wins. Nil errors are ignored.
 func Decisive(errs []error) error {
 	rank := func(err error) int {
 		switch kind := KindOf(err); {

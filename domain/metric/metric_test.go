@@ -43,7 +43,7 @@ func TestNew(t *testing.T) {
 		if !ok {
 			wantInvalid(t, fmt.Sprintf("New(%q)", text), err)
 			if !name.IsZero() {
-				t.Errorf("New(%q) is refused but not zero", text)
+				t.Errorf("New(%q) is rejected but not zero", text)
 			}
 		}
 	}

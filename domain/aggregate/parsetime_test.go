@@ -16,7 +16,7 @@ import (
 
 var momentNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-func TestParseMoment(t *testing.T) {
+func TestParseTime(t *testing.T) {
 	ends := func(text, from, to string) {
 		t.Helper()
 		for i, want := range []string{from, to} {
@@ -57,8 +57,8 @@ func TestParseMoment(t *testing.T) {
 	ends("9999", "9999-01-01T00:00:00Z", "9999-12-31T23:59:59.999999Z")
 }
 
-// TestWhatIsNoMoment refuses texts, and names the times that they could be.
-func TestWhatIsNoMoment(t *testing.T) {
+// TestParseTimeRejectsInvalidInput checks that invalid strings are rejected with their possible interpretations.
+func TestParseTimeRejectsInvalidInput(t *testing.T) {
 	f := func(text, expected string) {
 		t.Helper()
 		at, err := aggregate.ParseMoment("from", text, momentNow, false)
@@ -84,8 +84,8 @@ func TestWhatIsNoMoment(t *testing.T) {
 	f("2024-8-1", "2024-08-01, if that is meant")
 }
 
-// TestMomentsRoundTrip writes a time in many ways and reads it back.
-func TestMomentsRoundTrip(t *testing.T) {
+// TestParseTimeRoundTrip formats a time in many ways and parses it back.
+func TestParseTimeRoundTrip(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		const most = 253402300799_999999
 		at := metric.Timestamp(rapid.Int64Range(315532800_000000, most).Draw(r, "at"))
@@ -95,7 +95,7 @@ func TestMomentsRoundTrip(t *testing.T) {
 			unit  metric.Timestamp
 		}{
 			"ISO 8601": {metric.Timestamp.String, 1},
-			"blank":    {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02 15:04:05.999999") }, 1},
+			"space":    {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02 15:04:05.999999") }, 1},
 			"offset":   {func(t metric.Timestamp) string { return t.Time().Format("20060102T150405.999999999 -0700") }, 1},
 			"minutes":  {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02T15:04") }, 60_000_000},
 			"day":      {func(t metric.Timestamp) string { return t.Time().Format("20060102") }, 86400_000000},
@@ -116,7 +116,7 @@ func TestMomentsRoundTrip(t *testing.T) {
 			got, err := aggregate.ParseMoment("from", form.write(at), momentNow, false)
 			if couldBeDate(form.write(at)) {
 				if err == nil {
-					r.Fatalf("%s %s is %s, want that it is refused", name, form.write(at), got)
+					r.Fatalf("%s %s is %s, want it rejected", name, form.write(at), got)
 				}
 				continue
 			}
@@ -135,8 +135,8 @@ func couldBeDate(text string) bool {
 	return regexp.MustCompile(`^(19|20|21)\d\d(0[1-9]|1[0-2])([0-2]\d|3[01])([01]\d|2[0-3])[0-5]\d([0-5]\d)?$`).MatchString(text)
 }
 
-// TestSecondsStaySeconds compares with how seconds since 1970 were read before other units were.
-func TestSecondsStaySeconds(t *testing.T) {
+// TestEpochSecondsCompatibility checks that Unix seconds parse as they did before other units were accepted.
+func TestEpochSecondsCompatibility(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		text := strconv.FormatFloat(rapid.Float64Range(315532800, 4e9).Draw(r, "seconds"), 'f', rapid.IntRange(0, 6).Draw(r, "digits"), 64)
 		seconds, err := strconv.ParseFloat(text, 64)
@@ -150,9 +150,9 @@ func TestSecondsStaySeconds(t *testing.T) {
 	})
 }
 
-// FuzzParseMoment checks that any text has a time or an error that names other texts which have one, and that its last moment
-// is not before its first.
-func FuzzParseMoment(f *testing.F) {
+// FuzzParseTime checks that any string yields a time or an error whose suggestions parse, and that its last instant is
+// not before its first.
+func FuzzParseTime(f *testing.F) {
 	for _, seed := range []string{
 		"2025-11-27T10:30:00Z", "2025-11-27 10:30 +01", "2025", "20251127", "202511", "1764239400.5", "now-1h", "1/2/2025 10:30", "20251127103000", "000001", "\xff",
 	} {
@@ -168,20 +168,20 @@ func FuzzParseMoment(f *testing.F) {
 			return
 		}
 		_, expected, _ := strings.Cut(err.Error(), "; expected ")
-		could, several := strings.CutSuffix(expected, ", whichever is meant")
-		could, one := strings.CutSuffix(could, ", if that is meant")
+		candidates, several := strings.CutSuffix(expected, ", whichever is meant")
+		candidates, one := strings.CutSuffix(candidates, ", if that is meant")
 		if !several && !one {
 			return
 		}
-		for one := range strings.SplitSeq(could, " or ") {
+		for one := range strings.SplitSeq(candidates, " or ") {
 			if _, err := aggregate.ParseMoment("from", one, momentNow, false); err != nil {
-				t.Fatalf("%q could be %q, which is refused: %v", text, one, err)
+				t.Fatalf("%q could be %q, which is rejected: %v", text, one, err)
 			}
 		}
 	})
 }
 
-func BenchmarkParseMoment(b *testing.B) {
+func BenchmarkParseTime(b *testing.B) {
 	for _, text := range []string{"2025-11-27T10:30:00Z", "2025-11-27 10:30:00", "1764239400", "2025-11-27"} {
 		b.Run(text, func(b *testing.B) {
 			for b.Loop() {

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-func TestDecisive(t *testing.T) {
+func TestMostRelevant(t *testing.T) {
 	busy, missing := fault.New(fault.Exhausted, "busy", "busy"), fault.New(fault.NotFound, "missing", "missing")
 	gone := fault.New(fault.Canceled, "canceled", "canceled")
 	f := func(want error, errs ...error) {

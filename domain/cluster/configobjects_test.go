@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// TestDocumentsHaveLimits refuses what is too much, and changes nothing by it.
-func TestDocumentsHaveLimits(t *testing.T) {
+// TestConfigObjectLimits checks that objects over a limit are rejected and leave the state unchanged.
+func TestConfigObjectLimits(t *testing.T) {
 	s := mustFound(t, 1, 1, mustNode(t, "a", cluster.Worker, 1))
 	put := func(name string, size int) error {
 		return s.PutDocument(cluster.Document{Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size)})
@@ -23,24 +23,24 @@ func TestDocumentsHaveLimits(t *testing.T) {
 			t.Errorf("got %v, want %s", err, code)
 		}
 	}
-	for i := range cluster.DocumentsBytesMax / cluster.DocumentBytesMax {
-		if err := put(strconv.Itoa(i), cluster.DocumentBytesMax); err != nil {
+	for i := range cluster.DocumentsBytesMax / cluster.ConfigObjectBytesMax {
+		if err := put(strconv.Itoa(i), cluster.ConfigObjectBytesMax); err != nil {
 			t.Fatal(err)
 		}
 	}
 	epoch, older := s.Epoch(), s.Clone()
-	rejected(put("0", cluster.DocumentBytesMax+1), "document_too_large")
+	rejected(put("0", cluster.ConfigObjectBytesMax+1), "document_too_large")
 	rejected(put("one more", 1), "documents_full")
 	rejected(put("", 0), "invalid_name")
 	rejected(put("a\nb", 0), "invalid_name")
-	rejected(put(strings.Repeat("x", cluster.DocumentNameBytesMax+1), 0), "invalid_name")
+	rejected(put(strings.Repeat("x", cluster.ConfigObjectNameBytesMax+1), 0), "invalid_name")
 	if s.Epoch() != epoch || len(s.Documents()) != 4 {
 		t.Fatalf("epoch %d after %d, %d documents", s.Epoch(), epoch, len(s.Documents()))
 	}
 	if err := s.DeleteDocument("note", "1", cluster.AnyRevision); err != nil {
 		t.Fatal(err)
 	}
-	for i := len(s.Documents()); i < cluster.DocumentsMax; i++ {
+	for i := len(s.Documents()); i < cluster.ConfigObjectsMax; i++ {
 		if err := put(fmt.Sprint("small", i), 0); err != nil {
 			t.Fatal(err)
 		}

@@ -13,43 +13,43 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-const momentForm = "a time such as 2025-11-27T10:30:00Z, 2025-11-27 10:30 or 2025-11-27 (in UTC without an offset), the seconds, ms, µs or ns since 1970, or a time before now such as -1h or now-7d"
+const timeForm = "a time such as 2025-11-27T10:30:00Z, 2025-11-27 10:30 or 2025-11-27 (in UTC without an offset), the seconds, ms, µs or ns since 1970, or a time before now such as -1h or now-7d"
 
-var errNoMoment = errors.New("no form of a time matches")
+var errInvalidTime = errors.New("no form of a time matches")
 
-// ParseMoment reads a time as people type it and as files have it:
+// ParseTime parses a time in the formats that users type and files contain:
 //
-//   - ISO 8601, also without seconds or with a blank for the T; without an offset it is in UTC
-//   - a day, a month or a year, such as 2025-11-27, 20251127, 2025-11 and 2025: its first moment, or the last one if latest is
-//     set, because ranges include both ends
-//   - an epoch, in the unit in which it lies between the years 1980 and 9999; and 0, which is 1970
-//   - now, or a span before it, such as -1h and now-7d
+//   - ISO 8601, optionally without seconds or with a space for the T; without an offset it is in UTC
+//   - a day, a month or a year, such as 2025-11-27, 20251127, 2025-11 and 2025: its first instant, or its last if
+//     latest is set, because ranges include both ends
+//   - a Unix timestamp, in the unit that puts it between the years 1980 and 9999; or 0, which is 1970
+//   - now, or a duration before it, such as -1h and now-7d
 //
-// What could be several times is refused. An error names the field, and the times that the text could be.
+// Ambiguous input is rejected. The error names the field and the possible interpretations.
 func ParseMoment(field, text string, now time.Time, latest bool) (metric.Timestamp, error) {
-	if at, ok := usualMoment(text); ok {
+	if at, ok := parseCommonTime(text); ok {
 		return at, nil
 	}
 	text = strings.TrimSpace(text)
-	at, err := looseMoment(text, now, latest)
+	at, err := parseLooseTime(text, now, latest)
 	if err != nil {
-		form := momentForm
-		switch could := readings(text); len(could) {
+		form := timeForm
+		switch candidates := interpretations(text); len(candidates) {
 		case 0:
 		case 1:
-			form = could[0] + ", if that is meant"
+			form = candidates[0] + ", if that is meant"
 		default:
-			form = strings.Join(could, " or ") + ", whichever is meant"
+			form = strings.Join(candidates, " or ") + ", whichever is meant"
 		}
 		return 0, fault.Field(field, "is "+strconv.Quote(text), form)
 	}
 	return at, nil
 }
 
-// ParseMomentIn is ParseMoment for people of a time zone, in which dates and times of day without an offset are.
+// ParseTimeIn is like ParseTime, but interprets dates and times without an offset in the given time zone.
 func ParseMomentIn(field, text string, now time.Time, latest bool, zone Zone) (metric.Timestamp, error) {
 	at, err := ParseMoment(field, text, now, latest)
-	if err != nil || len(zone.shifts) == 0 || !withoutOffset(strings.TrimSpace(text)) {
+	if err != nil || len(zone.shifts) == 0 || !isLocalTime(strings.TrimSpace(text)) {
 		return at, err
 	}
 	if latest {
@@ -58,23 +58,23 @@ func ParseMomentIn(field, text string, now time.Time, latest bool, zone Zone) (m
 	return metric.NewTimestamp(zone.utc(int64(at)))
 }
 
-// withoutOffset reports whether text, a time that ParseMoment reads, is what a calendar or a clock shows.
-func withoutOffset(text string) bool {
+// isLocalTime reports whether text, which ParseTime accepts, is a date or wall-clock time without an offset.
+func isLocalTime(text string) bool {
 	if m := looseISO.FindStringSubmatch(text); m != nil {
 		return m[10] == "" && m[11] == ""
 	}
 	return slices.ContainsFunc(calendarSpans, func(c calendarSpan) bool { _, err := time.Parse(c.layout, text); return err == nil })
 }
 
-// usualMoment reads the forms that long files have, quickly.
-func usualMoment(text string) (at metric.Timestamp, ok bool) {
+// parseCommonTime is the fast path for the formats that are common in large files.
+func parseCommonTime(text string) (at metric.Timestamp, ok bool) {
 	const second, digits = len("2006-01-02T15:04:05"), "0123456789."
 	var err error
 	switch {
 	case len(text) < len("1764239400") || len(text) == len("200601021504") || len(text) == len("20060102150405"):
 		return 0, false
 	case strings.Trim(text, digits) == "":
-		at, err = readEpoch(text)
+		at, err = parseEpoch(text)
 	case len(text) >= second && text[10] == ' ' && strings.Trim(text[second:], digits) == "":
 		at, err = metric.ParseTimestamp("time", text[:10]+"T"+text[11:]+"Z")
 	case len(text) > second && text[10] == 'T':
@@ -85,14 +85,14 @@ func usualMoment(text string) (at metric.Timestamp, ok bool) {
 	return at, err == nil
 }
 
-func looseMoment(text string, now time.Time, latest bool) (metric.Timestamp, error) {
+func parseLooseTime(text string, now time.Time, latest bool) (metric.Timestamp, error) {
 	if text == "now" {
 		return metric.TimestampOf(now)
 	}
 	if before, ok := strings.CutPrefix(strings.TrimPrefix(text, "now"), "-"); ok {
 		span, err := ParseWindow(before)
 		if err != nil {
-			return 0, errNoMoment
+			return 0, errInvalidTime
 		}
 		return metric.NewTimestamp(now.UnixMicro() - span.Width())
 	}
@@ -108,9 +108,9 @@ func looseMoment(text string, now time.Time, latest bool) (metric.Timestamp, err
 		}
 	}
 	if _, err := compactTime(text); err == nil {
-		return 0, errNoMoment // it could be an epoch, too
+		return 0, errInvalidTime // ambiguous: it could also be a Unix timestamp
 	}
-	return readEpoch(text)
+	return parseEpoch(text)
 }
 
 type calendarSpan struct {
@@ -118,13 +118,13 @@ type calendarSpan struct {
 	years, months, days int
 }
 
-// calendarSpans are the days, months and years that stand for their first or last moment.
+// calendarSpans are the layouts of days, months and years, which denote their first or last instant.
 var calendarSpans = []calendarSpan{{time.DateOnly, 0, 0, 1}, {"20060102", 0, 0, 1}, {"2006-01", 0, 1, 0}, {"2006", 1, 0, 0}}
 
-// looseISO matches date, time, fraction and offset in the spellings that ISO 8601, databases and spreadsheets have.
+// looseISO matches date, time, fraction and offset in the formats of ISO 8601, databases and spreadsheets.
 var looseISO = regexp.MustCompile(`^(\d{4})(-?)(\d\d)(-?)(\d\d)(?:[Tt]| +)(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)? ?(?:([Zz]|UTC|GMT)|([+-]\d\d)(?::?(\d\d))?)?$`)
 
-// strictISO returns a time of day in the form that metric.ParseTimestamp reads.
+// strictISO converts a date and time to the format that metric.ParseTimestamp accepts.
 func strictISO(text string) (strict string, ok bool) {
 	m := looseISO.FindStringSubmatch(text)
 	if m == nil || m[2] != m[4] {
@@ -143,15 +143,15 @@ func strictISO(text string) (strict string, ok bool) {
 	return m[1] + "-" + m[3] + "-" + m[5] + "T" + m[6] + ":" + m[7] + ":" + orElse(m[8], "00") + "." + orElse(m[9], "0") + offset, true
 }
 
-// The times that an epoch may have, in seconds. In no two units a number lies between them.
+// The range of Unix timestamps, in seconds. No number falls into it in two different units.
 const (
-	epochLeast = 315_532_800 // 1980-01-01T00:00:00Z
-	epochMost  = int64(metric.TimestampMax) / microsPerSecond
+	epochMin = 315_532_800 // 1980-01-01T00:00:00Z
+	epochMax = int64(metric.TimestampMax) / microsPerSecond
 )
 
-// readEpoch reads a number of seconds, milliseconds, microseconds or nanoseconds since 1970.
-func readEpoch(text string) (metric.Timestamp, error) {
-	whole, fraction, err := number(text)
+// parseEpoch parses a number of seconds, milliseconds, microseconds or nanoseconds since 1970.
+func parseEpoch(text string) (metric.Timestamp, error) {
+	whole, fraction, err := parseNumber(text)
 	if err != nil {
 		return 0, err
 	}
@@ -159,18 +159,18 @@ func readEpoch(text string) (metric.Timestamp, error) {
 		return 0, nil
 	}
 	for perSecond := int64(1); perSecond <= int64(time.Second); perSecond *= 1000 {
-		if seconds := whole / perSecond; seconds >= epochLeast && seconds <= epochMost {
+		if seconds := whole / perSecond; seconds >= epochMin && seconds <= epochMax {
 			return epochOf(whole, fraction, perSecond)
 		}
 	}
-	return 0, errNoMoment
+	return 0, errInvalidTime
 }
 
-// number reads digits with an optional fraction.
-func number(text string) (whole int64, fraction float64, err error) {
+// parseNumber parses digits with an optional fraction.
+func parseNumber(text string) (whole int64, fraction float64, err error) {
 	digits, rest, _ := strings.Cut(text, ".")
 	if digits == "" || strings.Trim(digits+rest, "0123456789") != "" {
-		return 0, 0, errNoMoment
+		return 0, 0, errInvalidTime
 	}
 	if whole, err = strconv.ParseInt(digits, 10, 64); err == nil {
 		fraction, err = strconv.ParseFloat("0."+rest, 64)
@@ -178,7 +178,7 @@ func number(text string) (whole int64, fraction float64, err error) {
 	return whole, fraction, err
 }
 
-// epochOf returns the time of a number of units since 1970. Nanoseconds are cut off.
+// epochOf converts a number of units since 1970 to a timestamp. Nanoseconds are truncated.
 func epochOf(whole int64, fraction float64, perSecond int64) (metric.Timestamp, error) {
 	if perSecond > microsPerSecond {
 		return metric.NewTimestamp(whole / (perSecond / microsPerSecond))
@@ -187,39 +187,39 @@ func epochOf(whole int64, fraction float64, perSecond int64) (metric.Timestamp, 
 	return metric.NewTimestamp(whole*unit + int64(math.Round(fraction*float64(unit))))
 }
 
-// compactTime reads a date and time without separators, which could be an epoch, too.
+// compactTime parses a date and time without separators, which could also be a Unix timestamp.
 func compactTime(text string) (at time.Time, err error) {
 	for _, layout := range []string{"20060102150405", "200601021504"} {
 		if at, err = time.Parse(layout, text); err == nil && at.Year() >= 1900 && at.Year() < 2200 {
 			return at, nil
 		}
 	}
-	return at, errNoMoment
+	return at, errInvalidTime
 }
 
-// readings returns the times that a refused text could stand for, in a form that ParseMoment reads.
-func readings(text string) (could []string) {
+// interpretations returns the times that a rejected string could mean, in a format that ParseTime accepts.
+func interpretations(text string) (candidates []string) {
 	add := func(at metric.Timestamp, err error) {
 		if err == nil {
-			could = append(could, at.String())
+			candidates = append(candidates, at.String())
 		}
 	}
 	if at, err := compactTime(text); err == nil {
 		add(metric.TimestampOf(at))
-		add(readEpoch(text))
-		return could
+		add(parseEpoch(text))
+		return candidates
 	}
-	if whole, fraction, err := number(text); err == nil {
+	if whole, fraction, err := parseNumber(text); err == nil {
 		if month, err := time.Parse("200601", text); err == nil && month.Year() > 0 {
-			could = append(could, month.Format("2006-01"))
+			candidates = append(candidates, month.Format("2006-01"))
 		}
 		for perSecond := int64(1); perSecond <= int64(time.Second); perSecond *= 1000 {
-			if whole/perSecond < epochLeast {
+			if whole/perSecond < epochMin {
 				add(epochOf(whole, fraction, perSecond))
 				break
 			}
 		}
-		return could
+		return candidates
 	}
 	date, clock, timed := strings.Cut(text, " ")
 	for _, order := range []string{"2006/1/2", "2/1/2006", "1/2/2006"} {
@@ -231,9 +231,9 @@ func readings(text string) (could []string) {
 		if timed {
 			one += " " + clock
 		}
-		if _, err := looseMoment(one, time.Time{}, false); err == nil && !slices.Contains(could, one) {
-			could = append(could, one)
+		if _, err := parseLooseTime(one, time.Time{}, false); err == nil && !slices.Contains(candidates, one) {
+			candidates = append(candidates, one)
 		}
 	}
-	return could
+	return candidates
 }

@@ -11,16 +11,16 @@ import (
 
 const keepForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything"
 
-// ParseKeep reads how long samples are kept, such as "30d"; "0" is for good. field names it in errors.
+// ParseRetention parses a retention period such as "30d"; "0" means forever. field names it in errors.
 func ParseKeep(field, text string) (time.Duration, error) {
-	keep, err := parseKeep(text)
+	keep, err := parseRetention(text)
 	if err != nil {
 		return 0, fault.Field(field, "is "+strconv.Quote(text), keepForm)
 	}
 	return keep, nil
 }
 
-// FormatKeep writes what ParseKeep reads, in the largest unit that fits.
+// FormatRetention formats a retention period for ParseRetention, in days if possible and otherwise in hours.
 func FormatKeep(keep time.Duration) string {
 	hours := int64(keep / time.Hour)
 	switch {
@@ -32,7 +32,7 @@ func FormatKeep(keep time.Duration) string {
 	return strconv.FormatInt(hours, 10) + "h"
 }
 
-// String writes what ParseRetentionPolicy reads, as long as no pattern holds a comma; "0" keeps everything.
+// String formats the policy for ParseRetentionPolicy, provided that no pattern contains a comma; "0" keeps everything.
 func (p RetentionPolicy) String() string {
 	parts := []string{FormatKeep(p.Default)}
 	for _, r := range p.Rules {
@@ -41,15 +41,15 @@ func (p RetentionPolicy) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Equal reports that both say the same in the same order, whenever they were set.
+// Equal reports whether both have the same default and the same rules in the same order, ignoring Epoch.
 func (p RetentionPolicy) Equal(q RetentionPolicy) bool {
 	return p.Default == q.Default && slices.Equal(p.Rules, q.Rules)
 }
 
-// IsZero reports that the policy keeps everything without naming a rule.
+// IsZero reports whether the policy keeps everything and has no rules.
 func (p RetentionPolicy) IsZero() bool { return p.Default == 0 && len(p.Rules) == 0 }
 
-// Of returns how long samples of the metric name are kept; 0: for good.
+// Of returns the retention period of a metric; 0 means forever.
 func (p RetentionPolicy) Of(name Metric) time.Duration {
 	if i := p.RuleOf(name); i < len(p.Rules) {
 		return p.Rules[i].Keep
@@ -57,7 +57,7 @@ func (p RetentionPolicy) Of(name Metric) time.Duration {
 	return p.Default
 }
 
-// RuleOf returns the index of the rule that decides about the metric name, or the number of rules if the default does.
+// RuleOf returns the index of the rule that applies to a metric, or the number of rules if the default applies.
 func (p RetentionPolicy) RuleOf(name Metric) int {
 	for i, r := range p.Rules {
 		if matchPattern(r.Pattern, name.text) {
@@ -67,7 +67,7 @@ func (p RetentionPolicy) RuleOf(name Metric) int {
 	return len(p.Rules)
 }
 
-// Newest returns the newest of the cut-offs; TimestampMin: nothing is forgotten.
+// Newest returns the newest of the cut-offs, or TimestampMin if nothing expires.
 func (c Cutoffs) Newest() Timestamp {
 	newest := c.Default
 	for _, r := range c.Rules {
@@ -76,8 +76,8 @@ func (c Cutoffs) Newest() Timestamp {
 	return newest
 }
 
-// MedianTimes returns the median of clocks, of an even number the two in the middle. So a minority of clocks, or half of
-// them, moves the one no further ahead, and the other no further back, than the others are. There must be at least one.
+// MedianTimes returns the median of clocks, or the two middle values of an even number. Up to half of the clocks can
+// therefore neither push early ahead of the others, nor pull late behind them. clocks must not be empty.
 func MedianTimes(clocks []Timestamp) (early, late Timestamp) {
 	sorted := slices.Clone(clocks)
 	slices.Sort(sorted)
