@@ -25,28 +25,30 @@ import (
 )
 
 const (
-	// refsMax bounds the series that Appendable remembers by number. Beyond it all are forgotten and numbered anew.
+	// refsMax bounds the series that Appendable holds references for. At the limit, the references are dropped and
+	// reassigned.
 	refsMax = 1 << 22
-	// refBytes is the memory that a numbered series takes besides its key.
+	// refBytes is the memory overhead of a reference, excluding the series key.
 	refBytes = 100
-	// From refsKeptMin series on those without a sample for endedAfter are forgotten if they are most, as where pods come and go.
-	refsKeptMin = 1 << 14
-	endedAfter  = 15 * time.Minute
+	// Once there are refsKeptMin series, those without a sample for inactiveAfter are evicted if they are the majority,
+	// as happens with pod churn.
+	refsKeptMin   = 1 << 14
+	inactiveAfter = 15 * time.Minute
 	// commitMax bounds how long appended samples may wait for a shard without a leader.
 	commitMax = 30 * time.Second
-	// commitPause is the time between two attempts to store them.
-	commitPause = 100 * time.Millisecond
+	// commitBackoff is the delay between commit attempts.
+	commitBackoff = 100 * time.Millisecond
 )
 
-// Appendable stores what packages of Prometheus append. It is safe for concurrent use.
+// Appendable stores the samples that Prometheus' packages append. It is safe for concurrent use.
 type Appendable struct {
 	recorder inbound.Recorder
 	batches  sync.Pool // of *Batch
 	refs     refs
 }
 
-// NewAppendable returns an appendable that records with recorder. It remembers series in up to refBytesMax of memory,
-// or without a limit if that is 0.
+// NewAppendable returns an Appendable that writes to recorder. Its series references use up to refBytesMax of memory; 0
+// means no limit.
 func NewAppendable(recorder inbound.Recorder, refBytesMax int64) (*Appendable, error) {
 	known, err := NewKnown()
 	a := &Appendable{recorder: recorder, refs: refs{byKey: map[string]storage.SeriesRef{}, bytesMax: refBytesMax}}
@@ -54,53 +56,54 @@ func NewAppendable(recorder inbound.Recorder, refBytesMax int64) (*Appendable, e
 	return a, err
 }
 
-// refs numbers series. The upper half of a number is the generation, which grows when they are numbered anew.
+// refs assigns references to series. The upper half of a reference is the generation, which is incremented whenever
+// references are reassigned.
 type refs struct {
 	sync.RWMutex
-	numbered
+	refSnapshot
 	byKey           map[string]storage.SeriesRef
 	bytes, bytesMax int64
 }
 
-// entry is a numbered series, with the time of its newest sample from here.
+// entry is a referenced series, with the timestamp of the newest sample that this node appended to it.
 type entry struct {
 	series metric.Series
 	newest atomic.Int64
 }
 
-// numbered are the series that had numbers at a time.
-type numbered struct {
+// refSnapshot holds the series that had references at one point in time.
+type refSnapshot struct {
 	generation uint32
 	entries    []*entry
 }
 
-func (n numbered) get(ref storage.SeriesRef) *entry {
+func (n refSnapshot) get(ref storage.SeriesRef) *entry {
 	if i := int(uint32(ref)) - 1; uint32(ref>>32) == n.generation && i >= 0 && i < len(n.entries) {
 		return n.entries[i]
 	}
 	return nil
 }
 
-func (r *refs) now() numbered {
+func (r *refs) snapshot() refSnapshot {
 	r.RLock()
 	defer r.RUnlock()
-	return r.numbered
+	return r.refSnapshot
 }
 
-// add returns the number of a series that has a sample at a time.
+// add returns the reference of a series that has a sample at the given time, assigning one if needed.
 func (r *refs) add(series metric.Series, at int64) (storage.SeriesRef, *entry) {
 	r.Lock()
 	defer r.Unlock()
 	if ref, ok := r.byKey[series.Key()]; ok {
 		return ref, r.entries[uint32(ref)-1]
 	}
-	r.forgetEnded(at)
+	r.evictInactive(at)
 	e := &entry{series: series}
 	e.newest.Store(math.MinInt64)
-	return r.number(e), e
+	return r.assign(e), e
 }
 
-func (r *refs) number(e *entry) storage.SeriesRef {
+func (r *refs) assign(e *entry) storage.SeriesRef {
 	r.entries = append(r.entries, e)
 	r.bytes += refBytes + int64(len(e.series.Key()))
 	ref := storage.SeriesRef(r.generation)<<32 | storage.SeriesRef(len(r.entries))
@@ -108,14 +111,14 @@ func (r *refs) number(e *entry) storage.SeriesRef {
 	return ref
 }
 
-// forgetEnded looks for ended series whenever there are twice as many series, and when their memory is full.
-func (r *refs) forgetEnded(now int64) {
+// evictInactive looks for inactive series whenever the series count has doubled or a limit is reached.
+func (r *refs) evictInactive(now int64) {
 	count := len(r.entries)
 	full := count >= refsMax || r.bytesMax > 0 && r.bytes >= r.bytesMax
 	if !full && (count < refsKeptMin || count&(count-1) != 0) {
 		return
 	}
-	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.newest.Load() < now-endedAfter.Milliseconds() })
+	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.newest.Load() < now-inactiveAfter.Milliseconds() })
 	if 2*len(live) >= count {
 		if !full {
 			return
@@ -125,12 +128,13 @@ func (r *refs) forgetEnded(now int64) {
 	r.generation++
 	r.entries, r.byKey, r.bytes = nil, make(map[string]storage.SeriesRef, len(live)), 0
 	for _, e := range live {
-		r.number(e)
+		r.assign(e)
 	}
 }
 
-// Appender returns an appender for samples of a scrape in a slot, which may be none. Commit stores everything, with one write to each
-// shard for every metric.BatchSamplesMax samples, and returns an error if something may not be stored when ctx ends or after commitMax.
+// Appender returns an appender for the samples of a scrape in slot, which may be the zero Slot. Commit stores
+// everything, with one write per shard for every metric.BatchSamplesMax samples. It returns an error if some samples
+// may still be unstored when ctx ends or after commitMax.
 func (a *Appendable) Appender(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 	p := a.appender(func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		req.Slot = slot
@@ -141,60 +145,61 @@ func (a *Appendable) Appender(ctx context.Context, slot target.Slot) storage.App
 }
 
 func (a *Appendable) appender(record func(inbound.RecordRequest) (inbound.RecordReply, error)) *appender {
-	p := &appender{to: a, known: a.refs.now(), record: record}
-	p.next()
+	p := &appender{parent: a, known: a.refs.snapshot(), record: record}
+	p.nextBatch()
 	return p
 }
 
-// record tries again while the cluster is unavailable: samples that replace others may be stored twice.
+// record retries while the cluster is unavailable. This is safe because writes that replace samples are idempotent.
 func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
 	for {
 		reply, err := a.recorder.Record(ctx, req)
-		if !isPassing(err) {
+		if !isTransient(err) {
 			return reply, err
 		}
 		*req.Rejections = inbound.Rejections{}
 		select {
 		case <-ctx.Done():
 			return reply, err
-		case <-time.After(commitPause):
+		case <-time.After(commitBackoff):
 		}
 	}
 }
 
-// isPassing reports whether err says that the cluster is unavailable for the moment.
-func isPassing(err error) bool {
+// isTransient reports whether err means that the cluster is temporarily unavailable.
+func isTransient(err error) bool {
 	return err != nil && fault.KindOf(err) == fault.Unavailable && !errors.Is(err, errLevel)
 }
 
-// errLevel is the recorder's refusal of values that older nodes do not read. It lasts until somebody upgrades the cluster.
+// errLevel matches the recorder's rejection of values that older nodes cannot read. It persists until the cluster is
+// upgraded.
 var errLevel = fault.New(fault.Unavailable, "format_level", "")
 
 // appender implements storage.AppenderV2.
 type appender struct {
-	to     *Appendable
-	known  numbered // without a lock
-	record func(inbound.RecordRequest) (inbound.RecordReply, error)
-	slot   target.Slot
-	batch  *Batch
-	full   []*Batch // before batch
-	text   []byte
-	early  int // samples that Append has refused
+	parent        *Appendable
+	known         refSnapshot // read without a lock
+	record        func(inbound.RecordRequest) (inbound.RecordReply, error)
+	slot          target.Slot
+	batch         *Batch
+	full          []*Batch // filled before batch
+	buf           []byte
+	rejectedEarly int // samples that Append has rejected
 }
 
-// samples returns about how many samples were appended.
+// samples returns the approximate number of appended samples.
 func (a *appender) samples() int {
 	return len(a.full)*metric.BatchSamplesMax + len(a.batch.observations)
 }
 
-// next takes another batch, because a full one would be recorded before Commit.
-func (a *appender) next() {
+// nextBatch starts a new batch, because a full one would be flushed before Commit.
+func (a *appender) nextBatch() {
 	if a.batch != nil {
 		a.full = append(a.full, a.batch)
 	}
-	b, ok := a.to.batches.Get().(*Batch)
+	b, ok := a.parent.batches.Get().(*Batch)
 	if !ok {
 		panic("the pool of batches holds something else")
 	}
@@ -208,18 +213,19 @@ func (a *appender) find(ref storage.SeriesRef, ls labels.Labels, at int64) (stor
 			return ref, e, nil
 		}
 	}
-	a.text = a.text[:0]
-	ls.Range(func(l labels.Label) { a.text = AppendLabel(a.text, l.Name, l.Value) })
-	series, err := a.batch.NewSeries(a.text)
+	a.buf = a.buf[:0]
+	ls.Range(func(l labels.Label) { a.buf = AppendLabel(a.buf, l.Name, l.Value) })
+	series, err := a.batch.NewSeries(a.buf)
 	if err != nil {
 		return 0, nil, err
 	}
-	ref, e := a.to.refs.add(series, at)
+	ref, e := a.parent.refs.add(series, at)
 	return ref, e, nil
 }
 
-// Append implements storage.AppenderV2. Samples may be out of order, but a stale marker with RejectOutOfOrder is refused if this
-// node has appended a sample of the series at its time or later: it would hide that one for a while.
+// Append implements storage.AppenderV2. Samples may be out of order. With RejectOutOfOrder, however, a stale marker is
+// rejected if this node has appended a sample to the series at the same time or later, because the marker would hide
+// that sample for a while.
 func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
 	ref, e, err := a.find(ref, ls, t)
 	if err != nil {
@@ -230,8 +236,8 @@ func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, 
 	} else if opts.RejectOutOfOrder && value.IsStaleNaN(v) {
 		return ref, storage.ErrOutOfOrderSample
 	}
-	if a.batch.Room() < microsPerMilli {
-		a.next()
+	if a.batch.Available() < microsPerMilli {
+		a.nextBatch()
 	}
 	rejected, _ := a.batch.Rejected()
 	switch {
@@ -244,23 +250,23 @@ func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, 
 	default:
 		err = a.batch.Number(e.series, t, v, st)
 	}
-	if after, why := a.batch.Rejected(); err == nil && after != rejected {
-		a.early++
-		return ref, why
+	if after, reason := a.batch.Rejected(); err == nil && after != rejected {
+		a.rejectedEarly++
+		return ref, reason
 	}
 	if err != nil || len(opts.Exemplars) == 0 && opts.MetricFamilyName == "" {
 		return ref, err
 	}
-	return ref, a.appendMore(e.series, opts)
+	return ref, a.appendExtras(e.series, opts)
 }
 
-// appendMore appends what belongs to a sample. What of it cannot be stored is left out.
-func (a *appender) appendMore(series metric.Series, opts storage.AOptions) error {
+// appendExtras appends the exemplars and metadata of a sample. Those that cannot be stored are dropped.
+func (a *appender) appendExtras(series metric.Series, opts storage.AOptions) error {
 	for _, x := range opts.Exemplars {
 		one := prompb.Exemplar{Value: x.Value, Timestamp: x.Ts}
 		x.Labels.Range(func(l labels.Label) { one.Labels = append(one.Labels, prompb.Label{Name: l.Name, Value: l.Value}) })
-		if a.batch.Room() < microsPerMilli {
-			a.next()
+		if a.batch.Available() < microsPerMilli {
+			a.nextBatch()
 		}
 		if err := a.batch.Exemplar(series, one); err != nil {
 			return err
@@ -273,19 +279,19 @@ func (a *appender) appendMore(series metric.Series, opts storage.AOptions) error
 	return a.batch.Metadata(prompb.MetricMetadata{Type: prompb.FromMetadataType(m.Type), MetricFamilyName: opts.MetricFamilyName, Help: m.Help, Unit: m.Unit})
 }
 
-// Commit implements storage.AppenderV2. The samples are durable and visible when it returns. If some that
-// Append has taken can never be stored, as when there are too many series, it returns a *target.RejectedError.
+// Commit implements storage.AppenderV2. The samples are durable and visible when it returns. If samples that Append
+// accepted are rejected permanently, for example by the series limit, it returns a *target.RejectedError.
 func (a *appender) Commit() (err error) {
-	lost, why := -a.early, error(nil)
+	lost, reason := -a.rejectedEarly, error(nil)
 	for _, b := range append(a.full, a.batch) {
 		if err == nil {
 			err = b.Flush()
 		}
 		counts, first := b.Rejected()
-		lost, why = lost+counts[Number]+counts[Histogram], cmp.Or(why, first)
+		lost, reason = lost+counts[Number]+counts[Histogram], cmp.Or(reason, first)
 	}
 	if err == nil && lost > 0 {
-		err = &target.RejectedError{Samples: lost, Reason: why}
+		err = &target.RejectedError{Samples: lost, Reason: reason}
 	}
 	_ = a.Rollback() // never fails
 	return err
@@ -295,7 +301,7 @@ func (a *appender) Commit() (err error) {
 func (a *appender) Rollback() error {
 	for _, b := range append(a.full, a.batch) {
 		b.Reset()
-		a.to.batches.Put(b)
+		a.parent.batches.Put(b)
 	}
 	a.full, a.batch = nil, nil
 	return nil

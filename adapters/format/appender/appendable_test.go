@@ -21,15 +21,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// ledger is a recorder that counts samples and refuses those of the metric "full".
-type ledger struct {
+// fakeRecorder counts samples and rejects those of the metric "full".
+type fakeRecorder struct {
 	inbound.Recorder
 	sync.Mutex
 	writes, samples int
 	failures        []error // of the next writes
 }
 
-func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+func (l *fakeRecorder) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	l.Lock()
 	defer l.Unlock()
 	l.writes++
@@ -49,9 +49,9 @@ func (l *ledger) Record(_ context.Context, req inbound.RecordRequest) (inbound.R
 	return inbound.RecordReply{}, nil
 }
 
-func openAppendable(t *testing.T) (a *appender.Appendable, to *ledger) {
+func openAppendable(t *testing.T) (a *appender.Appendable, to *fakeRecorder) {
 	t.Helper()
-	to = &ledger{}
+	to = &fakeRecorder{}
 	a, err := appender.NewAppendable(to, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func openAppendable(t *testing.T) (a *appender.Appendable, to *ledger) {
 	return a, to
 }
 
-// rejected returns how many samples the error of a commit names, or -1 for another error.
+// rejected returns the number of rejected samples in a commit error, or -1 for any other error.
 func rejected(err error) int {
 	if partly, ok := errors.AsType[*target.RejectedError](err); ok {
 		return partly.Samples
@@ -79,7 +79,7 @@ func add(t *testing.T, to storage.AppenderV2, ref storage.SeriesRef, name string
 	return ref
 }
 
-// TestNothingIsStoredBeforeCommit appends more than one write holds, takes it back, and appends it again.
+// TestNothingIsStoredBeforeCommit appends more than fits into one write, rolls back, and appends it again.
 func TestNothingIsStoredBeforeCommit(t *testing.T) {
 	t.Parallel()
 	a, to := openAppendable(t)
@@ -106,7 +106,7 @@ func TestNothingIsStoredBeforeCommit(t *testing.T) {
 	}
 }
 
-// TestCommitsWaitForLeaders has so many writes fail.
+// TestCommitsWaitForLeaders fails a given number of writes.
 func TestCommitsWaitForLeaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -127,7 +127,8 @@ func TestCommitsWaitForLeaders(t *testing.T) {
 	})
 }
 
-// TestAppendersShareWrites commits appenders with a sample each, of which the second one's is refused, in so many slots.
+// TestAppendersShareWrites commits appenders with one sample each, across a varying number of slots. The second one's
+// sample is rejected.
 func TestAppendersShareWrites(t *testing.T) {
 	t.Parallel()
 	f := func(slots []metric.Timestamp, failures []error, writes int) {
@@ -157,14 +158,14 @@ func TestRejectedSamplesAreReported(t *testing.T) {
 	add(t, p, 0, "full", 1, 1)
 	add(t, p, 0, "a", 1, 1)
 	if _, err := p.Append(0, labels.FromStrings("__name__", "a", "far", "ahead"), 0, math.MaxInt64, 1, nil, nil, storage.AOptions{}); err == nil {
-		t.Error("a sample beyond all times was taken")
+		t.Error("a sample with an out-of-range timestamp was accepted")
 	}
 	if err := p.Commit(); to.samples != 1 || rejected(err) != 1 {
-		t.Errorf("%v, %d samples are stored and %d refused, want 1 of each", err, to.samples, rejected(err))
+		t.Errorf("%v, %d samples are stored and %d rejected, want 1 of each", err, to.samples, rejected(err))
 	}
 }
 
-// TestStaleMarkersHideNothingNewer refuses one that comes late.
+// TestStaleMarkersHideNothingNewer checks that a late stale marker is rejected.
 func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	t.Parallel()
 	a, _ := openAppendable(t)
@@ -181,8 +182,9 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	}
 }
 
-// TestEndedSeriesAreForgotten has a series go on while others come, first to stay and then to go: only then it gets another number.
-func TestEndedSeriesAreForgotten(t *testing.T) {
+// TestInactiveSeriesAreEvicted keeps one series active while others are added, first long-lived and then short-lived.
+// Only the latter change its reference.
+func TestInactiveSeriesAreEvicted(t *testing.T) {
 	for step, forgotten := range map[int64]bool{0: false, 1000: true} {
 		a, _ := openAppendable(t)
 		to := a.Appender(t.Context(), target.Slot{})
@@ -192,21 +194,21 @@ func TestEndedSeriesAreForgotten(t *testing.T) {
 			add(t, to, 0, fmt.Sprint("other", i), i*step, 1)
 		}
 		if next := add(t, a.Appender(t.Context(), target.Slot{}), first, "stays", others*step, 1); (next != first) != forgotten {
-			t.Errorf("a new series every %d ms: the number was %d and is %d", step, first, next)
+			t.Errorf("a new series every %d ms: the reference was %d and is %d", step, first, next)
 		}
 	}
 }
 
-// TestRememberedSeriesAreBounded appends more series than the memory for their numbers holds.
-func TestRememberedSeriesAreBounded(t *testing.T) {
-	a, err := appender.NewAppendable(&ledger{}, 10_000)
+// TestSeriesRefsAreBounded appends more series than the memory limit for references allows.
+func TestSeriesRefsAreBounded(t *testing.T) {
+	a, err := appender.NewAppendable(&fakeRecorder{}, 10_000)
 	if err != nil {
 		t.Fatal(err)
 	}
 	to := a.Appender(t.Context(), target.Slot{})
 	for i := range 1000 {
 		if number := uint32(add(t, to, 0, fmt.Sprint("a", i), 0, 1)); number > 100 {
-			t.Fatalf("%d series are remembered, want at most 100", number)
+			t.Fatalf("%d series are cached, want at most 100", number)
 		}
 	}
 }

@@ -1,9 +1,9 @@
-// Package appender records what clients send in protocols of Prometheus' kind: numbers, native histograms, exemplars and
-// metadata of metrics.
+// Package appender records what clients send in Prometheus-style protocols: floats, native histograms, exemplars and
+// metric metadata.
 //
-// A decoder finds the series of some labels with Batch.Series (series.go), and adds readings to the Batch, which records
-// them. What can never be stored is refused by itself, and the rest is stored all the same: such clients drop a whole
-// request for one bad sample. Storing a reading again replaces it, so clients may repeat requests.
+// A decoder resolves labels to a series with Batch.Series (series.go) and adds items to the Batch, which records them.
+// An item that can never be stored is rejected individually and the rest is stored, because these clients would drop a
+// whole request for one bad sample. Storing an item again replaces it, so clients may retry requests.
 package appender
 
 import (
@@ -19,10 +19,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Kind is what a reading is.
+// Kind is the type of an item in a batch.
 type Kind uint8
 
-// The kinds of readings.
+// The kinds of items.
 const (
 	Number Kind = iota
 	Histogram
@@ -31,66 +31,68 @@ const (
 	kindCount
 )
 
-// Counts has a number of readings by kind.
+// Counts holds a number of items per kind.
 type Counts [kindCount]int
 
 const (
 	microsPerMilli = 1000
-	// observationsKeptMax bounds the memory that Reset keeps, in samples: targets answer with tens of thousands, again and again.
+	// observationsKeptMax bounds the memory that Reset keeps, in samples. Targets return tens of thousands on every
+	// scrape.
 	observationsKeptMax = metric.BatchSamplesMax
-	// A write may have 16 MiB of series keys. A batch has no room from keyBytesFull on, and is recorded at keyBytesMax.
-	// The difference leaves room for the metadata of the last sample.
+	// A write may have 16 MiB of series keys. A batch reports that it is full at keyBytesFull and is flushed at
+	// keyBytesMax. The difference leaves space for the metadata of the last sample.
 	keyBytesFull = 14 << 20
 	keyBytesMax  = 15 << 20
 )
 
-// Batch collects readings and records them, in parts if they are many. It is for one goroutine, and can be used again
-// after Reset.
+// Batch collects items and records them, in several writes if there are many. It is not safe for concurrent use, and
+// can be reused after Reset.
 type Batch struct {
 	known  *Known
 	record func(inbound.RecordRequest) (inbound.RecordReply, error)
 	now    time.Time
-	part   metric.Part // that the caller may store
+	part   metric.Part // what the caller may write to
 
-	observations []metric.Observation
-	owners       []int32 // by observation: the index in kinds of its reading
-	kinds        []Kind
-	units        []int32 // by reading: what Of said
-	unit         int32
-	special      bool
-	keyBytes     int // of the series, counted once for adjacent observations
-	lastExemplar place
-	announced    map[string]struct{} // metadata in the batch, as known.metadata has it
-	spelled      *spelling           // the last one that Spelled has found
+	observations    []metric.Observation
+	owners          []int32 // per observation: the index of its item in kinds
+	kinds           []Kind
+	units           []int32 // per item: the unit set by SetUnit
+	unit            int32
+	special         bool
+	keyBytes        int // of the series, counted once for adjacent observations
+	lastExemplar    exemplarCursor
+	pendingMetadata map[string]struct{} // metadata in the batch, keyed like known.metadata
+	lastHit         *encodedSeries      // the last hit of CachedSeries
 
 	values []float64 // scratch
-	text   []byte    // scratch
+	buf    []byte    // scratch
 
-	stored    Counts
-	rejected  Counts
-	lost      map[int32]int // refused numbers and histograms, by unit
-	rejection error
+	stored         Counts
+	rejected       Counts
+	rejectedByUnit map[int32]int // rejected floats and histograms, per unit
+	rejection      error
 }
 
-// place is where the next exemplar of a series goes if it has the same time as the last one.
-type place struct {
+// exemplarCursor is the position of a series' next exemplar, if it has the same timestamp as the previous one.
+type exemplarCursor struct {
 	series metric.Series
 	at     int64
-	next   int // microseconds of that millisecond that are taken
+	next   int // microseconds already used in that millisecond
 }
 
 // NewBatch returns an empty batch. Batches share known.
 func NewBatch(known *Known) *Batch { return &Batch{known: known} }
 
-// Begin makes the batch ready for a request that is received now, from a caller who may store part. record stores readings.
+// Begin prepares the batch for a request received at now, from a caller that may write to part. record stores the
+// items.
 func (b *Batch) Begin(now time.Time, part metric.Part, record func(inbound.RecordRequest) (inbound.RecordReply, error)) {
 	b.now, b.part, b.record = now, part, record
 }
 
-// Reset drops everything. It keeps some buffers.
+// Reset discards the contents of the batch and keeps some buffers.
 func (b *Batch) Reset() {
 	*b = Batch{
-		known: b.known, observations: b.observations, owners: b.owners, kinds: b.kinds, units: b.units, values: b.values[:0], text: b.text[:0],
+		known: b.known, observations: b.observations, owners: b.owners, kinds: b.kinds, units: b.units, values: b.values[:0], buf: b.buf[:0],
 	}
 	b.empty()
 	if cap(b.observations) > observationsKeptMax {
@@ -101,55 +103,56 @@ func (b *Batch) Reset() {
 func (b *Batch) empty() {
 	clear(b.observations)
 	b.observations, b.owners, b.kinds, b.units = b.observations[:0], b.owners[:0], b.kinds[:0], b.units[:0]
-	b.special, b.announced, b.keyBytes = false, nil, 0
+	b.special, b.pendingMetadata, b.keyBytes = false, nil, 0
 }
 
-// Room returns how many values fit into the batch before it is recorded.
-func (b *Batch) Room() int {
+// Available returns how many more values fit before the batch is flushed.
+func (b *Batch) Available() int {
 	if b.keyBytes >= keyBytesFull {
 		return 0
 	}
 	return metric.BatchSamplesMax - len(b.observations)
 }
 
-// Stored returns the number of readings that were stored.
+// Stored returns the number of items that were stored.
 func (b *Batch) Stored() Counts { return b.stored }
 
-// Rejected returns the number of readings that can never be stored, and why the first of them cannot.
+// Rejected returns the number of permanently rejected items, and the reason for the first.
 func (b *Batch) Rejected() (Counts, error) { return b.rejected, b.rejection }
 
-// Of says that the readings that follow are parts of one thing, which has a number above 0.
-func (b *Batch) Of(unit int32) { b.unit = unit }
+// SetUnit assigns the following items to one unit, such as an OTLP data point. Units are numbered from 1.
+func (b *Batch) SetUnit(unit int32) { b.unit = unit }
 
-// Lost returns how many of the things that Of named lack a number or a histogram, since it was refused.
-func (b *Batch) Lost() int { return len(b.lost) }
+// RejectedUnits returns how many units had a float or a histogram rejected.
+func (b *Batch) Lost() int { return len(b.rejectedByUnit) }
 
-// Reject counts a reading that can never be stored.
-func (b *Batch) Reject(kind Kind, why error) { b.reject(kind, b.unit, why) }
+// Reject counts an item that can never be stored.
+func (b *Batch) Reject(kind Kind, reason error) { b.reject(kind, b.unit, reason) }
 
-func (b *Batch) reject(kind Kind, unit int32, why error) {
+func (b *Batch) reject(kind Kind, unit int32, reason error) {
 	b.rejected[kind]++
 	if unit > 0 && (kind == Number || kind == Histogram) {
-		if b.lost == nil {
-			b.lost = map[int32]int{}
+		if b.rejectedByUnit == nil {
+			b.rejectedByUnit = map[int32]int{}
 		}
-		b.lost[unit]++
+		b.rejectedByUnit[unit]++
 	}
 	if b.rejection == nil {
-		b.rejection = why
+		b.rejection = reason
 	}
 }
 
-// The methods that add readings take times in milliseconds since 1970. They return an error only if earlier readings
-// could not be stored for the moment; then the request must be abandoned.
+// The methods that add items take Unix timestamps in milliseconds. They return an error only if flushing earlier items
+// failed; the request must then be abandoned.
 
-// Number adds a number, which may be a NaN or infinite. start is when its counter began, 0 if unknown.
+// Number adds a float sample, which may be NaN or infinite. start is the start timestamp of its counter, or 0 if
+// unknown.
 func (b *Batch) Number(series metric.Series, at int64, value float64, start int64) error {
 	b.values = payload.AppendValue(b.values[:0], value, start)
 	return b.add(Number, series, at, 0)
 }
 
-// Histogram adds a native histogram with its own time.
+// Histogram adds a native histogram at its own timestamp.
 func (b *Batch) Histogram(series metric.Series, h *writev2.Histogram) (err error) {
 	if b.values, err = payload.AppendHistogram(b.values[:0], h); err != nil {
 		b.Reject(Histogram, err)
@@ -158,9 +161,9 @@ func (b *Batch) Histogram(series metric.Series, h *writev2.Histogram) (err error
 	return b.add(Histogram, series, h.Timestamp, 0)
 }
 
-// Exemplar adds an exemplar of a series, with its own time.
+// Exemplar adds an exemplar of a series at its own timestamp.
 func (b *Batch) Exemplar(series metric.Series, e prompb.Exemplar) error {
-	of, err := b.exemplars(series)
+	of, err := b.exemplarSeries(series)
 	if err == nil {
 		b.values, err = payload.AppendExemplar(b.values[:0], e)
 	}
@@ -170,20 +173,20 @@ func (b *Batch) Exemplar(series metric.Series, e prompb.Exemplar) error {
 	}
 	last := &b.lastExemplar
 	if last.series != of || last.at != e.Timestamp {
-		*last = place{series: of, at: e.Timestamp}
+		*last = exemplarCursor{series: of, at: e.Timestamp}
 	}
-	beyond := last.next
+	offset := last.next
 	last.next += len(b.values)
-	return b.add(Exemplar, of, e.Timestamp, beyond)
+	return b.add(Exemplar, of, e.Timestamp, offset)
 }
 
-// errCrowded refuses what does not fit into its millisecond.
-var errCrowded = fault.New(fault.Invalid, "too_many_exemplars", "a series has too many exemplars at the same time")
+// errTooManyExemplars rejects an item that does not fit into its millisecond.
+var errTooManyExemplars = fault.New(fault.Invalid, "too_many_exemplars", "a series has too many exemplars at the same time")
 
-// add adds the reading that b.values has, from beyond microseconds after the millisecond at on.
-func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error {
-	if beyond+len(b.values) > microsPerMilli {
-		b.Reject(kind, errCrowded)
+// add adds the item in b.values, starting offset microseconds into the millisecond at.
+func (b *Batch) add(kind Kind, series metric.Series, at int64, offset int) error {
+	if offset+len(b.values) > microsPerMilli {
+		b.Reject(kind, errTooManyExemplars)
 		return nil
 	}
 	if len(b.observations)+len(b.values) > metric.BatchSamplesMax || b.keyBytes >= keyBytesMax {
@@ -191,9 +194,9 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error
 			return err
 		}
 	}
-	first := int64(math.MaxInt64) // is refused as a time
+	first := int64(math.MaxInt64) // rejected as a timestamp
 	if at >= int64(metric.TimestampMin)/microsPerMilli && at <= int64(metric.TimestampMax)/microsPerMilli {
-		first = at*microsPerMilli + int64(beyond)
+		first = at*microsPerMilli + int64(offset)
 	}
 	before := len(b.observations)
 	if before == 0 || b.observations[before-1].Series() != series {
@@ -213,7 +216,7 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, beyond int) error
 	return nil
 }
 
-// Flush records the readings that were added. An error says that some may not be stored for the moment.
+// Flush records the items added so far. After an error, some of them may not be stored.
 func (b *Batch) Flush() error {
 	if len(b.observations) == 0 {
 		return nil
@@ -234,7 +237,7 @@ func (b *Batch) Flush() error {
 		b.stored[b.kinds[i]]--
 		b.reject(b.kinds[i], b.units[i], rejections.First)
 	}
-	b.known.announce(b.announced, b.now)
+	b.known.markStored(b.pendingMetadata, b.now)
 	b.empty()
 	return nil
 }

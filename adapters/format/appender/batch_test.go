@@ -16,37 +16,37 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// rig is a batch whose observations are kept, unless failure is set.
-type rig struct {
+// fixture is a batch whose observations are captured, unless failure is set.
+type fixture struct {
 	*appender.Batch
 	observations []metric.Observation
 	failure      error
 }
 
-func newRig(t *testing.T) *rig {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	known, err := appender.NewKnown()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &rig{Batch: appender.NewBatch(known)}
+	return &fixture{Batch: appender.NewBatch(known)}
 }
 
-// begin starts a request at a time.
-func (rg *rig) begin(now time.Time) {
-	rg.Reset()
-	rg.observations = nil
-	rg.Begin(now, metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-		if rg.failure == nil {
-			rg.observations = append(rg.observations, req.Observations...)
+// begin starts a request at now.
+func (fx *fixture) begin(now time.Time) {
+	fx.Reset()
+	fx.observations = nil
+	fx.Begin(now, metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+		if fx.failure == nil {
+			fx.observations = append(fx.observations, req.Observations...)
 		}
-		return inbound.RecordReply{}, rg.failure
+		return inbound.RecordReply{}, fx.failure
 	})
 }
 
-// TestMetadataIsStoredOnceAnHour: clients send it all the time.
+// TestMetadataIsStoredOnceAnHour covers clients that send metadata with every request.
 func TestMetadataIsStoredOnceAnHour(t *testing.T) {
-	rg := newRig(t)
+	fx := newFixture(t)
 	hour := time.Unix(0, 0).Add(24 * time.Hour)
 	about := prompb.MetricMetadata{MetricFamilyName: "latency_bucket", Type: prompb.MetricMetadata_HISTOGRAM, Help: "How long."}
 	other := about
@@ -63,21 +63,21 @@ func TestMetadataIsStoredOnceAnHour(t *testing.T) {
 		{59 * time.Minute, other, nil, 1},
 		{61 * time.Minute, about, nil, 1},
 	} {
-		rg.failure = c.failure
-		rg.begin(hour.Add(c.at))
+		fx.failure = c.failure
+		fx.begin(hour.Add(c.at))
 		for range 3 { // as in a request with three series of the metric
-			if err := rg.Metadata(c.about); err != nil {
+			if err := fx.Metadata(c.about); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := rg.Flush(); !errors.Is(err, c.failure) {
+		if err := fx.Flush(); !errors.Is(err, c.failure) {
 			t.Errorf("%d: %v, want %v", i, err, c.failure)
 		}
-		if got := rg.Stored()[appender.Metadata]; got != c.stored {
+		if got := fx.Stored()[appender.Metadata]; got != c.stored {
 			t.Errorf("%d: stored %d times, want %d", i, got, c.stored)
 		}
 		if c.stored > 0 {
-			first := rg.observations[0].At(0)
+			first := fx.observations[0].At(0)
 			if first.Series().Key() != `__metadata__{__metric__="latency"}` || !first.Timestamp().Time().Equal(hour.Add(c.at).Truncate(time.Hour)) {
 				t.Errorf("%d: stored as %s at %s", i, first.Series().Key(), first.Timestamp())
 			}
@@ -85,26 +85,26 @@ func TestMetadataIsStoredOnceAnHour(t *testing.T) {
 	}
 }
 
-// TestExemplarsOfOneMillisecondAreKept: native histograms often have several.
+// TestExemplarsOfOneMillisecondAreKept covers native histograms, which often have several exemplars with one timestamp.
 func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
-	rg := newRig(t)
-	rg.begin(time.Unix(0, 0))
-	series, err := rg.Series(appender.AppendLabel(nil, "__name__", "latency"))
+	fx := newFixture(t)
+	fx.begin(time.Unix(0, 0))
+	series, err := fx.Series(appender.AppendLabel(nil, "__name__", "latency"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	const many = 1000 // more than fit
 	for i := range many {
-		if err := rg.Exemplar(series, prompb.Exemplar{Value: float64(i), Timestamp: 5000}); err != nil {
+		if err := fx.Exemplar(series, prompb.Exemplar{Value: float64(i), Timestamp: 5000}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := rg.Flush(); err != nil {
+	if err := fx.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	var times []int64
 	var values []float64
-	for _, o := range rg.observations {
+	for _, o := range fx.observations {
 		times, values = append(times, int64(o.At(0).Timestamp())), append(values, o.At(0).Value())
 	}
 	var found int
@@ -115,16 +115,16 @@ func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
 		found++
 		return true
 	})
-	rejected, why := rg.Rejected()
-	if found < 100 || found != rg.Stored()[appender.Exemplar] || found+rejected[appender.Exemplar] != many || why == nil {
-		t.Errorf("%d exemplars are found, %d were stored, %d refused: %v", found, rg.Stored()[appender.Exemplar], rejected[appender.Exemplar], why)
+	rejected, reason := fx.Rejected()
+	if found < 100 || found != fx.Stored()[appender.Exemplar] || found+rejected[appender.Exemplar] != many || reason == nil {
+		t.Errorf("%d exemplars are found, %d were stored, %d rejected: %v", found, fx.Stored()[appender.Exemplar], rejected[appender.Exemplar], reason)
 	}
 }
 
 func TestLongLabelsAreRecordedInSeveralWrites(t *testing.T) {
 	const count, writeBytesMax = 600, 16 << 20
-	rg := newRig(t)
-	rg.Begin(time.Now(), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+	fx := newFixture(t)
+	fx.Begin(time.Now(), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		size := 0
 		for _, o := range req.Observations {
 			size += len(o.Series().Key())
@@ -136,15 +136,15 @@ func TestLongLabelsAreRecordedInSeveralWrites(t *testing.T) {
 	})
 	long := appender.AppendLabel(nil, "note", strings.Repeat("x", 64<<10))
 	for i := range count {
-		series, err := rg.NewSeries(appender.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
+		series, err := fx.NewSeries(appender.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := rg.Number(series, 1, 1, 0); err != nil {
+		if err := fx.Number(series, 1, 1, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := rg.Flush(); err != nil || rg.Stored()[appender.Number] != count {
-		t.Errorf("stored %v, %v, want %d", rg.Stored(), err, count)
+	if err := fx.Flush(); err != nil || fx.Stored()[appender.Number] != count {
+		t.Errorf("stored %v, %v, want %d", fx.Stored(), err, count)
 	}
 }

@@ -11,31 +11,31 @@ import (
 )
 
 const (
-	// metadataKnownMax and metadataKnownBytesMax bound the metadata that is remembered. What is forgotten is stored once more.
+	// metadataKnownMax and metadataKnownBytesMax bound the metadata cache. Evicted metadata is stored again.
 	metadataKnownMax      = 50_000
 	metadataKnownBytesMax = 32 << 20
 	// metadataStep is how often metadata is stored, however often clients send it.
 	metadataStep = time.Hour
-	// TextBytesMax is how much of a help text, and of a unit, is kept.
+	// TextBytesMax is the length to which help strings and units are truncated.
 	TextBytesMax = 2048
 )
 
-// Metadata adds the metadata of a metric, unless it was stored in this hour. That of a metric which is not only the caller's
-// is left out: agents send it with all that they send, and cannot leave it out.
+// Metadata adds the metadata of a metric, unless it was already stored in this hour. Metadata of a metric that the
+// caller does not own exclusively is silently dropped, because agents always send it and cannot omit it.
 func (b *Batch) Metadata(m prompb.MetricMetadata) error {
 	name := familyOf(m.MetricFamilyName, m.Type)
-	m.Help, m.Unit = shortened(m.Help), shortened(m.Unit)
+	m.Help, m.Unit = truncate(m.Help), truncate(m.Unit)
 	hour := b.now.Truncate(metadataStep)
-	b.text = AppendLabel(AppendLabel(b.text[:0], name, m.Type.String()), m.Help, m.Unit)
-	if stored, ok := b.known.metadata.Get(b.text); ok && stored == hour.Unix() {
+	b.buf = AppendLabel(AppendLabel(b.buf[:0], name, m.Type.String()), m.Help, m.Unit)
+	if stored, ok := b.known.metadata.Get(b.buf); ok && stored == hour.Unix() {
 		return nil
 	}
-	if _, ok := b.announced[string(b.text)]; ok {
+	if _, ok := b.pendingMetadata[string(b.buf)]; ok {
 		return nil
 	}
-	announced := string(b.text)
-	b.text = AppendLabel(b.text[:0], model.MetricNameLabel, payload.MetadataMetric)
-	of, err := b.Series(AppendLabel(b.text, payload.MetricTag, name))
+	announced := string(b.buf)
+	b.buf = AppendLabel(b.buf[:0], model.MetricNameLabel, payload.MetadataMetric)
+	of, err := b.Series(AppendLabel(b.buf, payload.MetricTag, name))
 	if err == nil {
 		b.values, err = payload.AppendMetadata(b.values[:0], m)
 	}
@@ -49,21 +49,21 @@ func (b *Batch) Metadata(m prompb.MetricMetadata) error {
 	if err := b.add(Metadata, of, hour.UnixMilli(), 0); err != nil {
 		return err
 	}
-	if b.announced == nil {
-		b.announced = map[string]struct{}{}
+	if b.pendingMetadata == nil {
+		b.pendingMetadata = map[string]struct{}{}
 	}
-	b.announced[announced] = struct{}{}
+	b.pendingMetadata[announced] = struct{}{}
 	return nil
 }
 
-// announce remembers metadata that was stored for the hour of now.
-func (k *Known) announce(texts map[string]struct{}, now time.Time) {
-	for text := range texts {
+// markStored caches the metadata that was stored for the hour containing now.
+func (k *Known) markStored(keys map[string]struct{}, now time.Time) {
+	for text := range keys {
 		k.metadata.Replace([]byte(text), now.Truncate(metadataStep).Unix())
 	}
 }
 
-// familyOf returns the name that the series of a metric share: histograms and summaries have several.
+// familyOf returns the metric family name, which the series of a histogram or summary share.
 func familyOf(name string, kind prompb.MetricMetadata_MetricType) string {
 	if kind == prompb.MetricMetadata_HISTOGRAM || kind == prompb.MetricMetadata_GAUGEHISTOGRAM || kind == prompb.MetricMetadata_SUMMARY {
 		for _, end := range []string{"_bucket", "_count", "_sum"} {
@@ -75,6 +75,6 @@ func familyOf(name string, kind prompb.MetricMetadata_MetricType) string {
 	return name
 }
 
-func shortened(text string) string {
+func truncate(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), TextBytesMax)], "")
 }

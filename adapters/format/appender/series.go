@@ -14,34 +14,34 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Known remembers series and metadata between requests. It is safe for concurrent use.
+// Cache holds series and metadata between requests. It is safe for concurrent use.
 type Known struct {
-	series   *seriescache.Cache           // by their labels
-	spelled  *seriescache.Of[*spelling]   // by the digest of their labels as clients send them, see Batch.Spell
-	tags     *seriescache.Of[metric.Tags] // by labels without the name: many series have the same
-	metadata *seriescache.Of[int64]       // by its text: the hour for which it was stored last
+	series   *seriescache.Cache              // by labels
+	encoded  *seriescache.Of[*encodedSeries] // by digest of the encoded labels; see Batch.CacheSeries
+	tags     *seriescache.Of[metric.Tags]    // by labels without the name, which many series share
+	metadata *seriescache.Of[int64]          // by content: the hour for which it was last stored
 }
 
-// tagsKnownMax bounds the sets of tags that new series may share.
+// tagsKnownMax bounds the cached tag sets that new series can share.
 const tagsKnownMax = 1 << 15
 
-// NewKnown returns an empty memory.
+// NewCache returns an empty cache.
 func NewKnown() (*Known, error) {
 	series, err := seriescache.New(seriescache.Config{})
 	if err != nil {
 		return nil, err
 	}
-	spelled, err := seriescache.NewOf(seriescache.ForAllSeries(), func(s *spelling) int { return 2 * len(s.series.Key()) })
+	encoded, err := seriescache.NewOf(seriescache.ForAllSeries(), func(s *encodedSeries) int { return 2 * len(s.series.Key()) })
 	if err != nil {
 		return nil, err
 	}
-	spelled.OnEvicted(func(s *spelling) { s.next.Store(nil) })
+	encoded.OnEvicted(func(s *encodedSeries) { s.next.Store(nil) })
 	tags, err := seriescache.NewOf(seriescache.Config{EntriesMax: tagsKnownMax}, func(metric.Tags) int { return 0 })
 	if err != nil {
 		return nil, err
 	}
 	metadata, err := seriescache.NewOf(seriescache.Config{EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax}, func(int64) int { return 0 })
-	return &Known{series: series, spelled: spelled, tags: tags, metadata: metadata}, err
+	return &Known{series: series, encoded: encoded, tags: tags, metadata: metadata}, err
 }
 
 // AppendLabel appends a label to labels, for Batch.Series.
@@ -50,17 +50,17 @@ func AppendLabel[T string | []byte](labels []byte, name, value T) []byte {
 	return append(binary.AppendUvarint(labels, uint64(len(value))), value...)
 }
 
-// takeText takes a text off labels.
-func takeText[T string | []byte](labels T) (text, rest T) {
+// cutString splits the first length-prefixed string off labels.
+func cutString[T string | []byte](labels T) (text, rest T) {
 	length, n := binary.Uvarint([]byte(labels[:min(len(labels), binary.MaxVarintLen64)]))
 	end := n + int(length)
 	return labels[n:end], labels[end:]
 }
 
-// errNameless refuses series without a metric.
+// errNameless rejects a series without a metric name.
 var errNameless = fault.Field(model.MetricNameLabel, "is missing or empty in a series", "the name of a metric")
 
-// Series returns the series with labels, which AppendLabel has written. Labels without a value do not count.
+// Series returns the series with the given labels, as written by AppendLabel. Labels with empty values are ignored.
 func (b *Batch) Series(labels []byte) (metric.Series, error) {
 	if series, ok := b.known.series.Get(labels); ok {
 		return series, nil
@@ -72,14 +72,14 @@ func (b *Batch) Series(labels []byte) (metric.Series, error) {
 	return series, err
 }
 
-// NewSeries is Series for callers that remember it themselves.
+// NewSeries is like Series, for callers that cache the series themselves.
 func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
 	var name string
 	tags := make([]byte, 0, len(labels))
 	for rest := labels; len(rest) > 0; {
 		var key, value []byte
-		key, rest = takeText(rest)
-		value, rest = takeText(rest)
+		key, rest = cutString(rest)
+		value, rest = cutString(rest)
 		switch {
 		case len(value) == 0:
 		case string(key) != model.MetricNameLabel:
@@ -108,28 +108,29 @@ func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
 	return series.Attach(&inbound.SeriesMemo{}), nil
 }
 
-// tagsOf returns labels as tags.
+// tagsOf converts labels to tags.
 func (k *Known) tagsOf(labels []byte) (metric.Tags, error) {
 	if set, ok := k.tags.Get(labels); ok {
 		return set, nil
 	}
-	text := string(labels) // All keys and values are parts of it.
+	text := string(labels) // All keys and values are substrings of it.
 	var tags []metric.Tag
 	for rest := text; rest != ""; {
 		var tag metric.Tag
-		tag.Key, rest = takeText(rest)
-		tag.Value, rest = takeText(rest)
+		tag.Key, rest = cutString(rest)
+		tag.Value, rest = cutString(rest)
 		tags = append(tags, tag)
 	}
 	set, err := metric.NewTags(tags)
 	if err == nil {
-		k.tags.PutText(text, set)
+		k.tags.PutString(text, set)
 	}
 	return set, err
 }
 
-// digest stands for the bytes with which a client names a series, which would be the largest part of what is kept of it. It has
-// two hashes whose seeds stay in this process. That two of ten million spellings have the same one is as likely as 1 in 10^25.
+// digest replaces the encoded labels of a series, which would otherwise be the largest part of a cache entry. It
+// consists of two hashes whose seeds never leave this process. The probability of a collision among ten million label
+// sets is 1 in 10^25.
 type digest [16]byte
 
 var digestSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
@@ -140,37 +141,37 @@ func digestOf(bytes []byte) (d digest) {
 	return d
 }
 
-// spelling is a series as a client names it. Clients send their series in the same order again and again, so it knows the one
-// that followed it last, which is found without a search.
-type spelling struct {
+// encodedSeries is a series identified by its labels as a client encodes them. Clients send their series in the same
+// order every time, so each entry links to the one that last followed it, which saves a lookup.
+type encodedSeries struct {
 	digest digest
 	series metric.Series
-	next   atomic.Pointer[spelling] // nil once this one has left the cache, so that no chain of those stays in memory
+	next   atomic.Pointer[encodedSeries] // nil after eviction, so that no chain of evicted entries stays alive
 }
 
-// Spell remembers series for the bytes with which a client names it, so that they need not be decoded again. All bytes of a
-// batch must be of the same protocol. No bytes are not remembered.
-func (b *Batch) Spell(bytes []byte, series metric.Series) {
+// CacheSeries caches series under the labels as the client encoded them, so that they need not be decoded again. All
+// encoded labels of a batch must use the same protocol. An empty key is not cached.
+func (b *Batch) CacheSeries(bytes []byte, series metric.Series) {
 	if len(bytes) > 0 {
-		s := &spelling{digest: digestOf(bytes), series: series}
-		b.known.spelled.Put(s.digest[:], s)
+		s := &encodedSeries{digest: digestOf(bytes), series: series}
+		b.known.encoded.Put(s.digest[:], s)
 	}
 }
 
-// Spelled returns the series that Spell has remembered for these bytes, and whether there is one.
-func (b *Batch) Spelled(bytes []byte) (metric.Series, bool) {
+// CachedSeries returns the series that CacheSeries stored for these encoded labels, and whether there is one.
+func (b *Batch) CachedSeries(bytes []byte) (metric.Series, bool) {
 	if len(bytes) == 0 {
 		return metric.Series{}, false
 	}
-	before, d := b.spelled, digestOf(bytes)
+	before, d := b.lastHit, digestOf(bytes)
 	if before != nil {
 		if next := before.next.Load(); next != nil && next.digest == d {
-			b.spelled = next
+			b.lastHit = next
 			return next.series, true
 		}
 	}
-	found, ok := b.known.spelled.Get(d[:])
-	if b.spelled = found; !ok {
+	found, ok := b.known.encoded.Get(d[:])
+	if b.lastHit = found; !ok {
 		return metric.Series{}, false
 	}
 	if before != nil {
@@ -179,13 +180,13 @@ func (b *Batch) Spelled(bytes []byte) (metric.Series, bool) {
 	return found.series, true
 }
 
-// exemplars returns the series that has the exemplars of another one.
-func (b *Batch) exemplars(of metric.Series) (metric.Series, error) {
-	b.text = AppendLabel(b.text[:0], model.MetricNameLabel, payload.ExemplarsMetric)
-	b.text = AppendLabel(b.text, payload.MetricTag, of.Name().String())
+// exemplarSeries returns the series that holds the exemplars of another series.
+func (b *Batch) exemplarSeries(of metric.Series) (metric.Series, error) {
+	b.buf = AppendLabel(b.buf[:0], model.MetricNameLabel, payload.ExemplarsMetric)
+	b.buf = AppendLabel(b.buf, payload.MetricTag, of.Name().String())
 	tags := of.Tags()
 	for i := range tags.Len() {
-		b.text = AppendLabel(b.text, tags.At(i).Key, tags.At(i).Value)
+		b.buf = AppendLabel(b.buf, tags.At(i).Key, tags.At(i).Value)
 	}
-	return b.Series(b.text)
+	return b.Series(b.buf)
 }

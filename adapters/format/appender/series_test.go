@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// TestSpelledInAnyOrder asks for spellings in orders that change, and through a memory that forgets some of them.
-func TestSpelledInAnyOrder(t *testing.T) {
+// TestCachedSeriesInAnyOrder looks up encoded labels in varying orders, through a cache that evicts some of them.
+func TestCachedSeriesInAnyOrder(t *testing.T) {
 	known, err := NewKnown()
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := NewBatch(known)
-	const count = 300_000 // more than the memory holds
+	const count = 300_000 // more than the cache holds
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 1))
 	found := 0
@@ -23,27 +23,27 @@ func TestSpelledInAnyOrder(t *testing.T) {
 			i = random.IntN(count)
 		}
 		name := fmt.Sprint("m", i)
-		series, ok := b.Spelled([]byte(name))
+		series, ok := b.CachedSeries([]byte(name))
 		if ok {
 			if found++; series.Name().String() != name {
-				t.Fatalf("Spelled(%s) is %s (seed %d)", name, series.Key(), seed)
+				t.Fatalf("CachedSeries(%s) is %s (seed %d)", name, series.Key(), seed)
 			}
 			continue
 		}
 		if series, err = b.Series(AppendLabel(nil, "__name__", name)); err != nil {
 			t.Fatal(err)
 		}
-		b.Spell([]byte(name), series)
+		b.CacheSeries([]byte(name), series)
 	}
 	if found < count/2 {
-		t.Errorf("%d of %d spellings were known (seed %d)", found, count, seed)
+		t.Errorf("%d of %d label sets were cached (seed %d)", found, count, seed)
 	}
-	if _, ok := b.Spelled(nil); ok {
-		t.Error("no bytes are a series")
+	if _, ok := b.CachedSeries(nil); ok {
+		t.Error("an empty key has a series")
 	}
 }
 
-// TestEachHalfOfADigestSeesEachBit has the lengths at which the hash of Go's runtime changes its way.
+// TestEachHalfOfADigestSeesEachBit covers the lengths at which Go's runtime hash switches algorithms.
 func TestEachHalfOfADigestSeesEachBit(t *testing.T) {
 	seen := map[[8]byte]bool{}
 	for _, length := range []int{1, 15, 16, 17, 32, 33, 64, 65, 128, 129, 256, 700} {

@@ -1,5 +1,5 @@
-// Package decimal reads decimal numbers from text for every ingest format. For short numbers, which most metrics have,
-// Scan takes a fraction of the time of strconv.
+// Package decimal parses decimal numbers for all ingest formats. For short numbers, which most metrics have, Scan takes
+// a fraction of the time of strconv.
 package decimal
 
 import (
@@ -14,9 +14,9 @@ var pow10 = [...]float64{
 }
 
 const (
-	mantissaExactMax  = 1 << 53        // float64 represents whole numbers up to this one exactly
+	mantissaExactMax  = 1 << 53        // float64 represents integers up to this one exactly
 	mantissaDigitsMax = 19             // any number of this many digits fits uint64
-	exponentTextMax   = 9              // digits of an exponent that are computed
+	exponentDigitsMax = 9              // exponent digits that are evaluated
 	exponentExactMax  = len(pow10) - 1 // scaling by a power up to this one rounds only once
 )
 
@@ -66,7 +66,7 @@ func Scan(data []byte, from int) (value float64, end int, outcome Outcome) {
 		exponent = fractionFrom - i
 	}
 	if i < len(data) && data[i]|0x20 == 'e' {
-		e, end := exponentOf(data, i+1)
+		e, end := parseExponent(data, i+1)
 		if end < 0 {
 			return 0, i + 1, Malformed
 		}
@@ -91,9 +91,9 @@ func Scan(data []byte, from int) (value float64, end int, outcome Outcome) {
 	return value, i, Finite
 }
 
-// exponentOf reads a sign and digits from i on. It returns the exponent and the index after it, or a negative index if
-// there are no digits. For a very long exponent it returns some large one.
-func exponentOf(data []byte, i int) (exponent, end int) {
+// parseExponent parses a sign and digits starting at i. It returns the exponent and the index after it, or a negative
+// index if there are no digits. For a very long exponent it returns an arbitrary large value.
+func parseExponent(data []byte, i int) (exponent, end int) {
 	negative := false
 	if i < len(data) && (data[i] == '+' || data[i] == '-') {
 		negative = data[i] == '-'
@@ -101,7 +101,7 @@ func exponentOf(data []byte, i int) (exponent, end int) {
 	}
 	from := i
 	for ; i < len(data) && isDigit(data[i]); i++ {
-		if i-from < exponentTextMax {
+		if i-from < exponentDigitsMax {
 			exponent = exponent*10 + int(data[i]-'0')
 		} else {
 			exponent = max(exponent, exponentExactMax+len(data)+1)
@@ -116,11 +116,11 @@ func exponentOf(data []byte, i int) (exponent, end int) {
 	return exponent, i
 }
 
-// Whole reads the digits that start at data[from] as a whole number. It returns the index after them, which is from if
-// there are none. For more than WholeDigitsMax digits the value is meaningless.
-func Whole(data []byte, from int) (value uint64, end int) {
+// ScanUint parses the digits that start at data[from] as an unsigned integer. It returns the index after them, which is
+// from if there are none. For more than UintDigitsMax digits the value is meaningless.
+func ScanUint(data []byte, from int) (value uint64, end int) {
 	end = from
-	for ; len(data)-end >= eight; end += eight {
+	for ; len(data)-end >= wordBytes; end += wordBytes {
 		part := binary.LittleEndian.Uint64(data[end:])
 		if !areDigits(part) {
 			break
@@ -133,21 +133,21 @@ func Whole(data []byte, from int) (value uint64, end int) {
 	return value, end
 }
 
-// WholeDigitsMax is how many digits Whole can read.
-const WholeDigitsMax = mantissaDigitsMax
+// UintDigitsMax is the number of digits that ScanUint can parse.
+const UintDigitsMax = mantissaDigitsMax
 
-// eight is how many bytes are read at once.
-const eight = 8
+// wordBytes is the number of bytes read at once.
+const wordBytes = 8
 
-// areDigits reports whether all eight bytes are digits. The upper half of a digit is 3, and stays 3 when 6 is added only
-// if the lower half is at most 9.
+// areDigits reports whether all eight bytes are digits. The high nibble of a digit is 3, and stays 3 when 6 is added
+// only if the low nibble is at most 9.
 func areDigits(part uint64) bool {
 	const upper, threes, sixes = 0xf0f0f0f0f0f0f0f0, 0x3030303030303030, 0x0606060606060606
 	return part&upper == threes && (part+sixes)&upper == threes
 }
 
-// eightDigits returns the number that eight digits spell, the first in the lowest byte. It joins neighbours to numbers
-// of two, then four, then eight digits.
+// eightDigits returns the value of eight ASCII digits, the first in the lowest byte. It combines neighbours into
+// numbers of two, then four, then eight digits.
 func eightDigits(part uint64) uint64 {
 	part -= 0x3030303030303030
 	part = (part*10 + part>>8) & 0x00ff00ff00ff00ff

@@ -19,7 +19,7 @@ func check(t interface{ Fatalf(string, ...any) }, text string) {
 	const before = "x"
 	value, end, outcome := Scan([]byte(before+text), len(before))
 	number := grammar.FindString(text)
-	// A number that goes on as none can is malformed where the grammar sees a shorter one: 01, 1., 1e.
+	// A number with an invalid continuation (01, 1., 1e) is malformed, although the grammar matches a prefix of it.
 	if rest := text[len(number):]; number == "" || regexp.MustCompile(`^([0-9]|\.|[eE])`).MatchString(rest) {
 		if outcome == Malformed {
 			return
@@ -61,14 +61,14 @@ func TestScanIsExact(t *testing.T) {
 	})
 }
 
-func TestWhole(t *testing.T) {
+func TestScanUint(t *testing.T) {
 	f := func(t interface{ Fatalf(string, ...any) }, text string) {
-		value, end := Whole([]byte("-"+text), 1)
+		value, end := ScanUint([]byte("-"+text), 1)
 		digits := regexp.MustCompile(`^[0-9]*`).FindString(text)
 		if end != 1+len(digits) {
 			t.Fatalf("%q: ends at %d, want %d", text, end, 1+len(digits))
 		}
-		if digits == "" || len(digits) > WholeDigitsMax {
+		if digits == "" || len(digits) > UintDigitsMax {
 			return
 		}
 		if want, err := strconv.ParseUint(digits, 10, 64); err != nil || value != want {

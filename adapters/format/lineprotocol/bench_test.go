@@ -17,7 +17,7 @@ var benchFields = [...]string{
 	"usage_irq", "usage_softirq", "usage_steal", "usage_guest", "usage_guest_nice",
 }
 
-// benchBody is a batch of samples of 1,000 series, two decimals, with so many fields a line.
+// benchBody returns a batch of samples of 1,000 series, with two decimals and the given number of fields per line.
 func benchBody(fields int) []byte {
 	var b bytes.Buffer
 	for line := range benchSamples / fields {
@@ -34,7 +34,7 @@ func benchBody(fields int) []byte {
 	return b.Bytes()
 }
 
-// cpu is what the process has used so far: on a busy machine the clock means little.
+// cpu returns the CPU time of the process, since wall-clock time means little on a busy machine.
 func cpu(tb testing.TB) time.Duration {
 	tb.Helper()
 	var usage syscall.Rusage

@@ -1,8 +1,8 @@
-// Package lineprotocol reads samples from Influx line protocol: measurement,tag=value field=v,field=v time.
+// Package lineprotocol parses samples in Influx line protocol: measurement,tag=value field=v,field=v time.
 //
-// Decoders share a Cache. Decode reads a request's body and returns observations; Reset makes the Decoder ready for the
-// next one. A point reads one line, and a group holds the series of all lines that begin alike. DESIGN.md says why
-// this is fast and which grammar it reads.
+// Decoders share a Cache. Decode reads a request body and returns observations; Reset prepares the Decoder for the next
+// request. A point parses one line, and a group holds the series of all lines with the same measurement and tags.
+// DESIGN.md describes the grammar and why this is fast.
 package lineprotocol
 
 import (
@@ -26,30 +26,31 @@ const (
 	chunkBytes = 64 << 10
 )
 
-// LineFault says what is wrong with one line of a batch.
+// LineFault describes what is wrong with one line of a batch.
 type LineFault struct {
-	Line   int    `json:"line"` // from 1
+	Line   int    `json:"line"` // 1-based
 	Field  string `json:"field,omitempty"`
 	Reason string `json:"reason"`
 }
 
-// Options say how to read a batch.
+// Options control how a batch is parsed.
 type Options struct {
 	Precision Precision
-	// Assumed says that the client named no precision, so a timestamp that is plainly in another unit counts in that.
+	// Assumed means that the client gave no precision, so a timestamp that is clearly in another unit is read in that
+	// unit.
 	Assumed bool
-	// RejectStrings makes a string field a fault of its line; else it is left out and counted.
+	// RejectStrings makes a string field an error for its line. Otherwise the field is skipped and counted.
 	RejectStrings bool
 }
 
-// Skipped reports what was left out.
+// Skipped reports what was not decoded.
 type Skipped struct {
-	Lines  int      // bad ones
-	Fields int      // with texts
-	Names  []string // metrics of the first of these, each once
+	Lines  int      // bad lines
+	Fields int      // string fields
+	Names  []string // distinct metric names of the first string fields
 }
 
-// Decoder turns lines into observations. It can be used again after Reset. It is not safe for concurrent use.
+// Decoder turns lines into observations. It can be reused after Reset. It is not safe for concurrent use.
 type Decoder struct {
 	cache        *Cache
 	options      Options
@@ -64,7 +65,7 @@ type Decoder struct {
 // NewDecoder returns a decoder. Decoders share the cache.
 func NewDecoder(cache *Cache) *Decoder { return &Decoder{cache: cache} }
 
-// Reset drops what was decoded. It keeps some buffers and groups.
+// Reset discards what was decoded. It keeps some buffers and groups.
 func (d *Decoder) Reset() {
 	clear(d.observations)
 	d.observations = d.observations[:0]
@@ -74,15 +75,15 @@ func (d *Decoder) Reset() {
 	if cap(d.chunk) > chunkBytes {
 		d.chunk = nil
 	}
-	d.point.forget()
+	d.point.release()
 	d.options, d.skipped, d.lineCount, d.reported = Options{}, Skipped{}, 0, nil
 }
 
-// Decode reads lines from r until its end. It buffers one chunk of r, or one line if that is longer. A batch without
-// samples is valid. The observations are valid until the next Reset. Decode returns these errors, and errors of r wrapped:
-//   - ErrBadLines, with the number of the first bad line as line, how many there are as bad, and up to ReportedMax LineFaults
-//     as errors. The observations are those of the other lines
-//   - TooLarge, too_many_samples or batch_too_large
+// Decode reads lines from r until EOF. It buffers one chunk of r, or one line if that is longer. A batch without
+// samples is valid. The observations are valid until the next Reset. Besides wrapped errors of r, Decode returns:
+//   - ErrBadLines, with the details line (the first bad line), bad (their count) and errors (up to ReportedMax
+//     LineFaults). The observations of the other lines are returned with it.
+//   - TooLarge, with the code too_many_samples or batch_too_large.
 func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Skipped, error) {
 	d.options = options
 	if d.chunk == nil {
@@ -93,14 +94,14 @@ func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Sk
 		if held == len(d.chunk) {
 			d.chunk = append(d.chunk, make([]byte, len(d.chunk))...)
 		}
-		// Filling the chunk bounds how often a line that it cuts is read again.
+		// Filling the whole chunk bounds how often a line that crosses its end is parsed again.
 		n, err := io.ReadFull(r, d.chunk[held:])
 		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 		if err != nil && !ended {
 			return nil, Skipped{}, fmt.Errorf("read lines: %w", err)
 		}
 		text := d.chunk[:held+n]
-		read, err := d.lines(text, ended)
+		read, err := d.parseLines(text, ended)
 		if err != nil {
 			return nil, Skipped{}, err
 		}
@@ -111,10 +112,10 @@ func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Sk
 	}
 }
 
-// lines reads the lines of text and returns how many bytes it has read. It leaves a line without an end for the next
-// call, unless text is the last of the body.
-func (d *Decoder) lines(text []byte, last bool) (read int, err error) {
-	if d.lineCount == 0 && bytes.HasPrefix(text, []byte("\ufeff")) { // as some editors begin a file
+// parseLines parses the lines in text and returns the number of bytes consumed. It leaves an unterminated line for the
+// next call, unless text is the end of the body.
+func (d *Decoder) parseLines(text []byte, last bool) (read int, err error) {
+	if d.lineCount == 0 && bytes.HasPrefix(text, []byte("\ufeff")) { // byte order mark
 		read = len("\ufeff")
 	}
 	for read < len(text) {
@@ -163,7 +164,7 @@ func (d *Decoder) accept() error {
 		}
 		d.observations = append(d.observations, o)
 	}
-	d.skip()
+	d.countSkipped()
 	return nil
 }
 
@@ -183,7 +184,7 @@ func (d *Decoder) reject(problem error) {
 	d.reported = append(d.reported, bad)
 }
 
-// ErrBadLines is the error of a batch with lines that cannot be read.
+// ErrBadLines is returned for a batch with lines that cannot be parsed.
 var ErrBadLines = fault.New(fault.Invalid, "invalid_lines", "some lines are bad")
 
 // batchFault returns the error for a batch with bad lines.

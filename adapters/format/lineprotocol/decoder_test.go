@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// shownSamples decodes body and writes each sample as key value time.
-func shownSamples(t *testing.T, d *Decoder, body string, o Options) []string {
+// formatSamples decodes body and formats each sample as "key value time".
+func formatSamples(t *testing.T, d *Decoder, body string, o Options) []string {
 	t.Helper()
 	d.Reset()
 	observations, _, err := d.Decode(strings.NewReader(body), o)
@@ -38,7 +38,7 @@ func TestLinesBecomeSamples(t *testing.T) {
 	d := newDecoder(t)
 	f := func(body string, want ...string) {
 		t.Helper()
-		if got := shownSamples(t, d, body, Options{}); !reflect.DeepEqual(got, want) {
+		if got := formatSamples(t, d, body, Options{}); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %q, want %q", body, got, want)
 		}
 	}
@@ -63,7 +63,7 @@ func TestPrecisions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := shownSamples(t, d, "m value=1 "+units, Options{Precision: p}), []string{"m 1 0"}; !reflect.DeepEqual(got, want) {
+		if got, want := formatSamples(t, d, "m value=1 "+units, Options{Precision: p}), []string{"m 1 0"}; !reflect.DeepEqual(got, want) {
 			t.Errorf("precision %q: %q", text, got)
 		}
 		if again, err := ParsePrecision(p.String()); err != nil || again != p {
@@ -75,24 +75,25 @@ func TestPrecisions(t *testing.T) {
 	}
 }
 
-// TestPlainUnits: without a precision, what is a recent time in another unit counts in that. Other times are nanoseconds.
-func TestPlainUnits(t *testing.T) {
+// TestInferredUnits checks that without a precision, a timestamp that is recent in another unit is read in that unit.
+// Other timestamps are nanoseconds.
+func TestInferredUnits(t *testing.T) {
 	d := newDecoder(t)
 	for units, micros := range map[string]metric.Timestamp{
 		"1722513600": received, "1722513600123": received + 123_000, "1722513600123456": received + 123_456, "1722513600123456789": received + 123_456,
 		"481077000000000000": 481_077_000_000_000, "0": 0, "1000": 1, "-1722513600000": -1_722_513_600,
 	} {
-		if got, want := shownSamples(t, d, "m value=1 "+units, Options{Assumed: true}), []string{fmt.Sprint("m 1 ", int64(micros-received))}; !reflect.DeepEqual(got, want) {
+		if got, want := formatSamples(t, d, "m value=1 "+units, Options{Assumed: true}), []string{fmt.Sprint("m 1 ", int64(micros-received))}; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s without a precision: %q, want %q", units, got, want)
 		}
 	}
-	if got, want := shownSamples(t, d, "m value=1 1722513600", Options{}), []string{fmt.Sprint("m 1 ", 1_722_513-int64(received))}; !reflect.DeepEqual(got, want) {
+	if got, want := formatSamples(t, d, "m value=1 1722513600", Options{}), []string{fmt.Sprint("m 1 ", 1_722_513-int64(received))}; !reflect.DeepEqual(got, want) {
 		t.Errorf("seconds with precision=ns: %q, want %q", got, want)
 	}
 }
 
-// TestAWrongPrecisionIsNamed: the client named a unit, and in another one the samples are live.
-func TestAWrongPrecisionIsNamed(t *testing.T) {
+// TestWrongPrecisionIsReported covers a client that specifies one unit while its samples are current in another.
+func TestWrongPrecisionIsReported(t *testing.T) {
 	d := newDecoder(t)
 	now := map[Precision]string{Nanoseconds: "1722513600000000000", Microseconds: "1722513600000000", Milliseconds: "1722513600000", Seconds: "1722513600"}
 	check := func(body string, p Precision) error {
@@ -115,16 +116,16 @@ func TestAWrongPrecisionIsNamed(t *testing.T) {
 		}
 	}
 	for _, body := range []string{
-		"", "m value=1", "m value=1 0", "m value=1 1722513600\nm value=1 1722427000", // an hour of January 1970 has 41 days' seconds
+		"", "m value=1", "m value=1 0", "m value=1 1722513600\nm value=1 1722427000", // 41 days in seconds, read as milliseconds, span an hour of January 1970
 		"m value=1 1728000000", "m value=1 -1722513600",
 	} {
 		if err := check(body, Milliseconds); err != nil {
-			t.Errorf("%q, which may be true: %v", body, err)
+			t.Errorf("%q, which may be correct: %v", body, err)
 		}
 	}
 }
 
-func TestBadLinesAreNamed(t *testing.T) {
+func TestBadLinesAreReported(t *testing.T) {
 	d := newDecoder(t)
 	f := func(body string, line int, parts ...string) {
 		t.Helper()
@@ -148,7 +149,7 @@ func TestBadLinesAreNamed(t *testing.T) {
 	f("m,t a=1", 1, `tag "t"`)
 	f("m a=1 noon", 1, "timestamp", "(ns)")
 	f("m a=1 5 6", 1, "has text after its end")
-	f("m a=\"x", 1, "without an end")
+	f("m a=\"x", 1, "unterminated string")
 	f(strings.Repeat("n", metric.NameBytesMax)+" a=1", 1, "metric_name", "4098 bytes")
 	f("m a\u0001=1", 1, "control characters")
 	f("m "+strings.Repeat("k", 1000)+"=x", 1, `"x"`)
@@ -204,7 +205,7 @@ func TestBatchesAreBounded(t *testing.T) {
 	d := newDecoder(t)
 	line := "m a=1,b=2\n"
 	if observations, _, err := d.Decode(strings.NewReader(strings.Repeat(line, metric.BatchSamplesMax/2)), Options{}); err != nil || len(observations) != metric.BatchSamplesMax {
-		t.Errorf("as many as may be: %d, %v", len(observations), err)
+		t.Errorf("at the limit: %d, %v", len(observations), err)
 	}
 	d.Reset()
 	_, _, err := d.Decode(strings.NewReader(strings.Repeat(line, metric.BatchSamplesMax/2)+"m a=1"), Options{})
@@ -213,11 +214,11 @@ func TestBatchesAreBounded(t *testing.T) {
 	}
 	d.Reset()
 	if cap(d.observations) > observationsKeptMax {
-		t.Errorf("room for %d samples is kept", cap(d.observations))
+		t.Errorf("capacity for %d samples is kept", cap(d.observations))
 	}
 }
 
-func TestErrorsOfTheReaderComeBack(t *testing.T) {
+func TestReaderErrorsAreReturned(t *testing.T) {
 	d, broken := newDecoder(t), errors.New("broken")
 	if _, _, err := d.Decode(iotest.ErrReader(broken), Options{}); !errors.Is(err, broken) {
 		t.Errorf("got %v", err)
@@ -239,7 +240,7 @@ func TestKnownSeriesCostNoAllocations(t *testing.T) {
 	}
 }
 
-// TestDecodersShareSeries fills one group from several decoders at once, in lines of different fields.
+// TestDecodersShareSeries fills one group from several decoders concurrently, with lines of different fields.
 func TestDecodersShareSeries(t *testing.T) {
 	first := newDecoder(t)
 	const fields = groupFieldsMax + 10
@@ -258,7 +259,7 @@ func TestDecodersShareSeries(t *testing.T) {
 		wg.Go(func() { fill(2*n + 1) })
 	}
 	wg.Wait()
-	fill(1) // of two that add a field at once, one may have lost it
+	fill(1) // of two concurrent additions, one may have been lost
 	g, known := first.cache.Get([]byte("m,host=a"))
 	if !known || len(g.fields) != groupFieldsMax || len(g.index) != groupFieldsMax {
 		t.Fatalf("the group holds %d fields, %d in its index", len(g.fields), len(g.index))
@@ -271,8 +272,8 @@ func TestDecodersShareSeries(t *testing.T) {
 	agree(t, first, "m,host=a f0=1,f1=2,f1033=3\nm,host=a f5=1", Options{})
 }
 
-// TestDecodersTakeOverWhatOthersMade reads a field that another decoder made since this one took the group.
-func TestDecodersTakeOverWhatOthersMade(t *testing.T) {
+// TestDecodersReuseSharedFields reads a field that another decoder added after this one fetched the group.
+func TestDecodersReuseSharedFields(t *testing.T) {
 	a := newDecoder(t)
 	b := NewDecoder(a.cache)
 	decode := func(d *Decoder, body string) metric.Series {

@@ -25,7 +25,7 @@ func newDecoder(tb testing.TB) *Decoder {
 	return NewDecoder(cache)
 }
 
-// fatalf is what both testing.T and rapid.T have.
+// fatalf is the method that testing.T and rapid.T share.
 type fatalf interface {
 	Fatalf(format string, args ...any)
 }
@@ -105,8 +105,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestSoupAgrees joins what lines consist of at random, which comes upon more of the grammar than bytes do.
-func TestSoupAgrees(t *testing.T) {
+// TestRandomTokensAgree joins random tokens, which covers more of the grammar than random bytes do.
+func TestRandomTokensAgree(t *testing.T) {
 	pieces := []string{
 		"m", "cpu", ",", " ", "=", "\n", "\r\n", "\\", `"`, "t", "1", "-", ".5", "i", "u", "e3", "12.34", "value", "a=1", ",t=v", ` s="x"`, "#", "1700000000000000000", "\t", "é", "\x00",
 	}
@@ -116,7 +116,7 @@ func TestSoupAgrees(t *testing.T) {
 	})
 }
 
-// TestLinesAgree makes lines that are mostly right, of few series, in changing order.
+// TestLinesAgree generates mostly valid lines of a few series, in varying order.
 func TestLinesAgree(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		heads := rapid.SampledFrom([]string{"m", "m,t=v", "m,t=v,u=w", `m\ n,t\==v\,w`})

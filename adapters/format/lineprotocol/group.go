@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// groupFieldsMax bounds the fields that a group remembers. The series of further ones are built each time.
+	// groupFieldsMax bounds the fields that a group caches. The series of further fields are built every time.
 	groupFieldsMax = 1024
-	// indexStep is how many fields are searched one by one before they go into an index.
+	// indexStep is how many fields are searched linearly before they are indexed.
 	indexStep = 16
-	// fieldOverheadBytes is roughly what one field of a group costs in addition to its texts.
+	// fieldOverheadBytes is the approximate memory of one field of a group, excluding its strings.
 	fieldOverheadBytes = 128
 	// valueField is the field whose metric has the name of the measurement alone.
 	valueField = "value"
@@ -30,7 +30,7 @@ func NewCache(config seriescache.Config) (*Cache, error) {
 	return seriescache.NewOf(config, func(g *group) int { return g.bytes })
 }
 
-// group is the series that share "measurement,tags", by field. A group in the cache is never changed.
+// group holds the series that share "measurement,tags", by field. A cached group is immutable.
 type group struct {
 	prefix      string // as written
 	measurement string
@@ -47,11 +47,11 @@ type fieldList struct {
 
 // field is one field and the series that its samples belong to.
 type field struct {
-	key    string // as written, with the = after it, which no key holds unescaped
+	key    string // as written, with the trailing =, which no key contains unescaped
 	series metric.Series
 }
 
-// newGroup parses and checks prefix, the text before the fields.
+// newGroup parses and validates prefix, the part of a line before the fields.
 func newGroup(prefix []byte) (*group, error) {
 	end := delimiter(prefix, ',')
 	g := &group{prefix: string(prefix), measurement: unescaped(prefix[:end], ", ")}
@@ -64,11 +64,11 @@ func newGroup(prefix []byte) (*group, error) {
 		length := delimiter(rest, ',')
 		equals := delimiter(rest[:length], '=')
 		if equals == length {
-			return nil, fault.Field("tag "+shown(rest[:length]), "is missing its value", "key=value, with commas, spaces and = in either written \\, \\  and \\=")
+			return nil, fault.Field("tag "+quote(rest[:length]), "is missing its value", "key=value, with commas, spaces and = in either written \\, \\  and \\=")
 		}
 		key, value := unescaped(rest[:equals], tagEscaped), rest[equals+1:length]
 		if delimiter(value, '=') < len(value) {
-			return nil, fault.Field("tags."+shown([]byte(key)), "holds an unescaped =", "= in a value written \\=")
+			return nil, fault.Field("tags."+quote([]byte(key)), "holds an unescaped =", "= in a value written \\=")
 		}
 		tags = append(tags, metric.Tag{Key: key, Value: unescaped(value, tagEscaped)})
 		end += 1 + length
@@ -101,8 +101,8 @@ func (l *fieldList) find(key []byte, guess int) (at int, found bool) {
 	return 0, false
 }
 
-// indexDue reports whether many fields are not in the index yet.
-func (l *fieldList) indexDue() bool { return len(l.fields)-len(l.index) >= indexStep }
+// needsIndex reports whether at least indexStep fields are not indexed yet.
+func (l *fieldList) needsIndex() bool { return len(l.fields)-len(l.index) >= indexStep }
 
 // extendIndex puts all fields into the index.
 func (l *fieldList) extendIndex() {
@@ -148,7 +148,7 @@ func (g *group) with(more []field) *group {
 	for i := range more {
 		grown.bytes += fieldOverheadBytes + 2*len(more[i].key) + len(more[i].series.Key())
 	}
-	if grown.indexDue() { // not for each field, because a copy of the index takes linear time
+	if grown.needsIndex() { // not for every field, because copying the index takes linear time
 		grown.index = maps.Clone(g.index)
 		grown.extendIndex()
 	}

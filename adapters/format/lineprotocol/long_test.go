@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// longLine is one line with so many fields, all different.
+// longLine returns one line with the given number of distinct fields.
 func longLine(fields int) []byte {
 	b := []byte("m f0=0")
 	for i := 1; i < fields; i++ {
@@ -37,11 +37,11 @@ func TestOneLineMayHoldAllSamplesOfABatch(t *testing.T) {
 		}
 	}
 	if d.Reset(); cap(d.point.values) > lineFieldsKeptMax || cap(d.point.created.fields) > lineFieldsKeptMax {
-		t.Errorf("room for %d fields of a line is kept", cap(d.point.values))
+		t.Errorf("capacity for %d fields of a line is kept", cap(d.point.values))
 	}
 }
 
-// TestLinesWithFarTooManyFieldsAreRejected does not end within a test's time if fields are compared with each other.
+// TestLinesWithFarTooManyFieldsAreRejected times out if fields are compared pairwise.
 func TestLinesWithFarTooManyFieldsAreRejected(t *testing.T) {
 	_, _, err := newDecoder(t).Decode(bytes.NewReader(longLine(20*metric.BatchSamplesMax)), Options{})
 	if !errors.Is(err, metric.ErrTooManySamples) {
@@ -49,8 +49,8 @@ func TestLinesWithFarTooManyFieldsAreRejected(t *testing.T) {
 	}
 }
 
-// TestStringsTakeNoMemoryEach: a long measurement stands before the name of every string field's metric.
-func TestStringsTakeNoMemoryEach(t *testing.T) {
+// TestStringFieldsUseBoundedMemory uses a long measurement, which prefixes the metric name of every string field.
+func TestStringFieldsUseBoundedMemory(t *testing.T) {
 	const fields, measurementBytes, allocatedMax = 10_000, 64 << 10, 16 << 20
 	d := newDecoder(t)
 	body := strings.Repeat("m", measurementBytes) + " " + strings.Repeat(`a="",b="",`, fields/2) + `c=""`
@@ -66,8 +66,8 @@ func TestStringsTakeNoMemoryEach(t *testing.T) {
 	}
 }
 
-// TestGroupsGrowWithoutANewIndexEachTime: lines that each bring a new field make a new group each.
-func TestGroupsGrowWithoutANewIndexEachTime(t *testing.T) {
+// TestGroupsGrowWithoutReindexing covers lines that each add a field, and therefore each create a new group.
+func TestGroupsGrowWithoutReindexing(t *testing.T) {
 	g, err := newGroup([]byte("m"))
 	if err != nil {
 		t.Fatal(err)

@@ -11,34 +11,34 @@ import (
 
 const lineForm = "measurement[,tag=value…] field=value[,field=value…] [timestamp]"
 
-// point reads one line and holds its values. It is reused for the next line.
+// point parses one line and holds its values. It is reused for the next line.
 type point struct {
 	values      []fieldValue
-	stringCount int      // string fields that were left out
-	stringKeys  [][]byte // the first few of their keys, each once
+	stringCount int      // skipped string fields
+	stringKeys  [][]byte // their first few distinct keys
 	at          metric.Timestamp
 	timed       bool
-	innerLines  int // line ends inside strings
+	innerLines  int // newlines inside strings
 
 	created       fieldList // fields that are not in the line's group yet
 	longKeysBytes int       // of the long series keys that were built for this request
 
 	// These let most lines avoid the shared cache.
-	last       *group            // of the line before
-	lastFrom   int               // position in last of the line's first field
-	lastBehind int               // position in last after the line's last field
-	near       [nearSlots]*group // groups of earlier lines, at their hash modulo nearSlots
+	last     *group             // group of the previous line
+	lastFrom int                // position in last of the line's first field
+	lastEnd  int                // position in last after the line's last field
+	local    [localSlots]*group // groups of earlier lines, indexed by hash modulo localSlots
 }
 
 const (
-	// nearSlots is how many groups a decoder keeps outside the shared cache.
-	nearSlots = 2048
-	// nearBytesMax bounds the size of such a group.
-	nearBytesMax = 8 << 10
+	// localSlots is the number of groups that a decoder keeps outside the shared cache.
+	localSlots = 2048
+	// localBytesMax bounds the size of such a group.
+	localBytesMax = 8 << 10
 	// lineFieldsKeptMax bounds the memory that Reset keeps, in fields of a line.
 	lineFieldsKeptMax = 4096
-	// Each field repeats the tags of its line in its series key, so a small request could take gigabytes. Keys above
-	// longKeyBytes may take longKeysBytesMax together, which is more than one write may have.
+	// Each field repeats the tags of its line in its series key, so a small request could take gigabytes. Keys longer
+	// than longKeyBytes may total longKeysBytesMax, which is more than one write allows.
 	longKeyBytes     = 8 << 10
 	longKeysBytesMax = 64 << 20
 )
@@ -52,8 +52,8 @@ type fieldValue struct {
 	value  float64
 }
 
-// forget releases the memory of the last line.
-func (p *point) forget() {
+// release drops the references to the last line.
+func (p *point) release() {
 	clear(p.values)
 	clear(p.created.fields)
 	clear(p.stringKeys)
@@ -79,7 +79,7 @@ func (p *point) begin() {
 // the error.
 func (p *point) read(cache *Cache, text []byte, from int, options Options) (end int, problem error) {
 	p.begin()
-	i := skipBlanks(text, from)
+	i := skipSpaces(text, from)
 	switch {
 	case i == len(text) || text[i] == '\n':
 		return i, nil
@@ -99,24 +99,24 @@ func (p *point) read(cache *Cache, text []byte, from int, options Options) (end 
 	if problem != nil {
 		return i, problem
 	}
-	if i, problem = p.fields(cache, g, text, skipBlanks(text, i+len(prefix)), options); problem != nil {
+	if i, problem = p.fields(cache, g, text, skipSpaces(text, i+len(prefix)), options); problem != nil {
 		return i, problem
 	}
 	if len(p.created.fields) > 0 {
-		p.hold(cache.Hash(prefix), p.last.with(p.created.fields))
+		p.cacheLocally(cache.Hash(prefix), p.last.with(p.created.fields))
 		cache.Replace(prefix, p.last)
 	}
-	if i = skipBlanks(text, i); i < len(text) && text[i] != '\n' && text[i] != '\r' {
+	if i = skipSpaces(text, i); i < len(text) && text[i] != '\n' && text[i] != '\r' {
 		if i, problem = p.timestamp(text, i, options); problem != nil {
 			return i, problem
 		}
-		i = skipBlanks(text, i)
+		i = skipSpaces(text, i)
 	}
 	return lineEnd(text, i)
 }
 
-// prefixWindowBytes is how far to look for a space at first. Text without any space must not be read to its end for
-// each line.
+// prefixWindowBytes is how far to search for a space at first, so that input without spaces is not scanned to its end
+// for every line.
 const prefixWindowBytes = 512
 
 // prefixOf returns the text up to the first space that is not escaped.
@@ -140,16 +140,16 @@ func prefixOf(text []byte) ([]byte, error) {
 	}
 }
 
-// group returns the group of a prefix, and sets lastBehind to where its next field probably is.
+// group returns the group of a prefix, and sets lastEnd to the likely position of its next field.
 func (p *point) group(cache *Cache, prefix []byte) (*group, error) {
 	if p.last != nil && p.last.prefix == string(prefix) {
 		return p.last, nil
 	}
-	p.lastBehind = p.lastFrom
+	p.lastEnd = p.lastFrom
 	hash := cache.Hash(prefix)
-	near := &p.near[hash%nearSlots]
-	if *near != nil && (*near).prefix == string(prefix) {
-		p.last = *near
+	local := &p.local[hash%localSlots]
+	if *local != nil && (*local).prefix == string(prefix) {
+		p.last = *local
 		return p.last, nil
 	}
 	g, known := cache.GetHashed(hash, prefix)
@@ -162,24 +162,24 @@ func (p *point) group(cache *Cache, prefix []byte) (*group, error) {
 			return nil, err
 		}
 	}
-	p.hold(hash, g)
+	p.cacheLocally(hash, g)
 	return g, nil
 }
 
-// hold keeps the group of the current line for the next ones.
-func (p *point) hold(hash uint64, g *group) {
+// cacheLocally keeps the group of the current line for later lines.
+func (p *point) cacheLocally(hash uint64, g *group) {
 	p.last = g
-	if g.bytes > nearBytesMax {
+	if g.bytes > localBytesMax {
 		g = nil
 	}
-	p.near[hash%nearSlots] = g
+	p.local[hash%localSlots] = g
 }
 
 // fields reads the fields that start at i and returns the index after the last one.
 func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Options) (end int, problem error) {
-	// Most lines of a group have the same fields in the same order. A line with one field has the next field of the
-	// group, or the field of the line before.
-	guess := p.lastBehind
+	// Most lines of a group have the same fields in the same order. A line with one field usually has the next field of
+	// the group, or the same field as the previous line.
+	guess := p.lastEnd
 	if guess >= len(g.fields) {
 		guess = 0
 	}
@@ -205,12 +205,12 @@ func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Optio
 		}
 		key := text[keyFrom : i-1]
 		if i < len(text) && text[i] == '"' {
-			if i, problem = p.text(key, text, i, options); problem != nil {
+			if i, problem = p.skipString(key, text, i, options); problem != nil {
 				return i, problem
 			}
 		} else {
 			var value float64
-			if value, i, problem = number(text, i); problem != nil {
+			if value, i, problem = parseNumber(text, i); problem != nil {
 				return i, problem
 			}
 			if series.IsZero() {
@@ -225,7 +225,7 @@ func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Optio
 			p.values = append(p.values, fieldValue{series: series, value: value})
 		}
 		if i == len(text) || text[i] != ',' {
-			p.lastBehind = guess
+			p.lastEnd = guess
 			return i, nil
 		}
 		i++
@@ -258,7 +258,7 @@ func fieldKey(text []byte, i int) (end int, problem error) {
 }
 
 func errNoValue(key []byte) error {
-	return fault.Field("field "+shown(key), "has no value", "key=value, with commas, spaces and = in the key written \\, \\  and \\=")
+	return fault.Field("field "+quote(key), "has no value", "key=value, with commas, spaces and = in the key written \\, \\  and \\=")
 }
 
 // create returns the series of a field that is missing in the decoder's copy of the group. key includes its =. Another
@@ -271,7 +271,7 @@ func (p *point) create(cache *Cache, key []byte) (metric.Series, error) {
 		prefix := []byte(p.last.prefix)
 		hash := cache.Hash(prefix)
 		if shared, known := cache.GetHashed(hash, prefix); known && shared != p.last {
-			p.hold(hash, shared)
+			p.cacheLocally(hash, shared)
 			if at, known := shared.find(key, 0); known {
 				return shared.fields[at].series, nil
 			}
@@ -288,16 +288,16 @@ func (p *point) create(cache *Cache, key []byte) (metric.Series, error) {
 		return metric.Series{}, errKeysTooLarge
 	}
 	p.created.fields = append(p.created.fields, made)
-	if p.created.indexDue() {
+	if p.created.needsIndex() {
 		p.created.extendIndex()
 	}
 	return made.series, nil
 }
 
-// text skips the string that starts at i.
-func (p *point) text(key, text []byte, i int, options Options) (end int, problem error) {
+// skipString skips the string value that starts at i.
+func (p *point) skipString(key, text []byte, i int, options Options) (end int, problem error) {
 	if options.RejectStrings {
-		return i, fault.Field("field "+shown(key), "is a string, which strings=error refuses", "a number or a boolean")
+		return i, fault.Field("field "+quote(key), "is a string, which strings=error rejects", "a number or a boolean")
 	}
 	for end = i + 1; end < len(text); end++ {
 		switch text[end] {
@@ -307,7 +307,7 @@ func (p *point) text(key, text []byte, i int, options Options) (end int, problem
 			p.innerLines++
 		case '"':
 			if end++; end < len(text) && !isValueEnd(text[end]) {
-				return end, fault.Field("field "+shown(key), "has text after its string", "a comma, a space or the end of the line there")
+				return end, fault.Field("field "+quote(key), "has text after its string", "a comma, a space or the end of the line there")
 			}
 			p.stringCount++
 			if len(p.stringKeys) < SkippedNamesMax && !slices.ContainsFunc(p.stringKeys, func(k []byte) bool { return bytes.Equal(k, key) }) {
@@ -316,11 +316,11 @@ func (p *point) text(key, text []byte, i int, options Options) (end int, problem
 			return end, nil
 		}
 	}
-	return len(text), fault.Field("field "+shown(key), "is a string without an end", `a " after it, and " and \ in it written \" and \\`)
+	return len(text), fault.Field("field "+quote(key), "is an unterminated string", `a " after it, and " and \ in it written \" and \\`)
 }
 
-// skipBlanks returns the index of the first byte from i on that is neither a space nor a tab.
-func skipBlanks(text []byte, i int) int {
+// skipSpaces returns the index of the first byte at or after i that is neither a space nor a tab.
+func skipSpaces(text []byte, i int) int {
 	for i < len(text) && (text[i] == ' ' || text[i] == '\t') {
 		i++
 	}

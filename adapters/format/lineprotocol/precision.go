@@ -32,7 +32,7 @@ var precisionNames = [...]string{"ns", "us", "ms", "s", "m", "h"}
 // microsOf is the length of each unit in microseconds; nanoseconds are a special case.
 var microsOf = [...]int64{0, 1, 1e3, 1e6, 60e6, 3600e6}
 
-// ParsePrecision reads a precision as clients of InfluxDB 1.x or 2.x write it.
+// ParsePrecision parses a precision as clients of InfluxDB 1.x or 2.x write it.
 func ParsePrecision(text string) (Precision, error) {
 	p, known := precisions[text]
 	if !known {
@@ -61,38 +61,38 @@ func (p Precision) micros(units int64) (int64, bool) {
 	return units * each, true
 }
 
-// Timestamps in these years are plain: a number is in at most one unit a time in them.
+// Timestamps in these years are plausible. A number falls into this range in at most one unit.
 const (
-	plainMin = 631_152_000_000_000   // 1990
-	plainMax = 4_102_444_800_000_000 // 2100
+	plausibleMin = 631_152_000_000_000   // 1990
+	plausibleMax = 4_102_444_800_000_000 // 2100
 )
 
-// plainUnits are the units that a timestamp may plainly be in.
-var plainUnits = [...]Precision{Nanoseconds, Microseconds, Milliseconds, Seconds}
+// plausibleUnits are the units that can be inferred from a timestamp.
+var plausibleUnits = [...]Precision{Nanoseconds, Microseconds, Milliseconds, Seconds}
 
-// plainUnit returns the unit in which a timestamp is a time from 1990 to 2099.
-func plainUnit(units int64) (Precision, bool) {
-	for _, p := range plainUnits {
-		if micros, fits := p.micros(units); fits && micros >= plainMin && micros < plainMax {
+// inferUnit returns the unit in which a timestamp lies between 1990 and 2099.
+func inferUnit(units int64) (Precision, bool) {
+	for _, p := range plausibleUnits {
+		if micros, fits := p.micros(units); fits && micros >= plausibleMin && micros < plausibleMax {
 			return p, true
 		}
 	}
 	return 0, false
 }
 
-// nowSpan is how far from now the times of live samples are, at most.
+// nowSpan is the maximum distance between now and the timestamps of live samples.
 const nowSpan = 24 * time.Hour
 
-// Check returns an error if p, which the client named, is plainly not the unit of a batch: in another one all its times
-// are now. Old times alone are no error: they may be true.
+// Check returns an error if p, which the client specified, is clearly not the unit of a batch, because in another unit
+// all its timestamps are current. Old timestamps alone are not an error: they may be correct.
 func (p Precision) Check(batch []metric.Observation, now metric.Timestamp) error {
-	for _, unit := range plainUnits {
+	for _, unit := range plausibleUnits {
 		ratio := unit.nanos() / p.nanos()
 		elsewhere := func(o metric.Observation) bool {
 			return !o.Timed() || math.Abs(float64(o.At(0).Timestamp())*ratio-float64(now)) > float64(nowSpan.Microseconds())
 		}
 		if unit != p && len(batch) > 0 && !slices.ContainsFunc(batch, elsewhere) {
-			return fault.Field("precision", "is "+p.String()+", and the timestamps are plainly in "+unit.String(), "the parameter precision="+unit.String())
+			return fault.Field("precision", "is "+p.String()+", and the timestamps are clearly in "+unit.String(), "the parameter precision="+unit.String())
 		}
 	}
 	return nil

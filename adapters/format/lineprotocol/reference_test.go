@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// plain is a sample as the reference reads it.
+// plain is a sample as the reference parser reads it.
 type plain struct {
 	series string
 	value  float64
@@ -19,13 +19,13 @@ type plain struct {
 	timed  bool
 }
 
-// reference reads a batch slowly: escapes become characters that nothing else uses, so that everything can be
-// split where it looks as if it could. It stops at the first bad line and returns its number.
+// reference is a slow, simple parser: it replaces escapes with otherwise unused characters, so that the input can be
+// split at every delimiter. It stops at the first bad line and returns its number.
 type reference struct {
 	samples []plain
 	skipped int
-	line    int // where the point at hand begins
-	inner   int // line ends in its strings
+	line    int // where the current point begins
+	inner   int // newlines in its strings
 }
 
 const escapedSigns = "\ue000\ue001\ue002"
@@ -169,7 +169,7 @@ func referenceTime(word string, p Precision) (metric.Timestamp, error) {
 	if units.CmpAbs(big.NewInt(math.MaxInt64)) > 0 {
 		return 0, errReference
 	}
-	micros := new(big.Int).Div(units.Mul(units, big.NewInt(nanos)), big.NewInt(1000)) // Euclidean: down
+	micros := new(big.Int).Div(units.Mul(units, big.NewInt(nanos)), big.NewInt(1000)) // Euclidean division rounds down
 	if !micros.IsInt64() {
 		return 0, errReference
 	}

@@ -2,8 +2,8 @@ package lineprotocol
 
 import "slices"
 
-// skip counts the string fields of the current line and keeps the first few names of their metrics.
-func (d *Decoder) skip() {
+// countSkipped counts the string fields of the current line and keeps the first few of their metric names.
+func (d *Decoder) countSkipped() {
 	d.skipped.Fields += d.point.stringCount
 	for _, key := range d.point.stringKeys {
 		if len(d.skipped.Names) == SkippedNamesMax {

@@ -9,22 +9,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// number reads the number or boolean that starts at i and returns the index after it.
-func number(text []byte, i int) (value float64, end int, problem error) {
+// parseNumber parses the number or boolean that starts at i and returns the index after it.
+func parseNumber(text []byte, i int) (value float64, end int, problem error) {
 	value, end, outcome := decimal.Scan(text, i)
 	if outcome == decimal.Finite && (end == len(text) || isValueEnd(text[end])) {
 		return value, end, nil
 	}
-	if outcome == decimal.Finite && isWhole(text, i, end) {
+	if outcome == decimal.Finite && isInteger(text, i, end) {
 		return value + 0, end + 1, nil // integers have no negative zero
 	}
-	return irregular(text, i)
+	return parseNumberSlow(text, i)
 }
 
-// isWhole reports whether text[from:end], a number, is followed by i or u and certainly fits that type.
-func isWhole(text []byte, from, end int) bool {
-	behind := end + 1
-	if text[end] != 'i' && text[end] != 'u' || behind < len(text) && !isValueEnd(text[behind]) {
+// isInteger reports whether the number text[from:end] is followed by i or u and certainly fits that type.
+func isInteger(text []byte, from, end int) bool {
+	after := end + 1
+	if text[end] != 'i' && text[end] != 'u' || after < len(text) && !isValueEnd(text[after]) {
 		return false
 	}
 	if text[from] == '-' {
@@ -32,12 +32,12 @@ func isWhole(text []byte, from, end int) bool {
 			return false
 		}
 	}
-	_, digitsEnd := decimal.Whole(text, from)
-	return digitsEnd == end && digitsEnd-from < decimal.WholeDigitsMax
+	_, digitsEnd := decimal.ScanUint(text, from)
+	return digitsEnd == end && digitsEnd-from < decimal.UintDigitsMax
 }
 
-// irregular is number for unusual spellings.
-func irregular(text []byte, i int) (value float64, end int, problem error) {
+// parseNumberSlow is the slow path of parseNumber, for unusual formats.
+func parseNumberSlow(text []byte, i int) (value float64, end int, problem error) {
 	for end = i; end < len(text) && !isValueEnd(text[end]); {
 		end++
 	}
@@ -64,12 +64,12 @@ func irregular(text []byte, i int) (value float64, end int, problem error) {
 		value = float64(whole)
 	default:
 		if !isDecimal(word) {
-			return 0, i, fault.Field("value "+shown(word), "is not a number", valueForm)
+			return 0, i, fault.Field("value "+quote(word), "is not a number", valueForm)
 		}
 		value, err = strconv.ParseFloat(string(word), 64)
 	}
 	if err != nil || math.IsInf(value, 0) {
-		return 0, i, fault.Field("value "+shown(word), "is out of range", valueForm)
+		return 0, i, fault.Field("value "+quote(word), "is out of range", valueForm)
 	}
 	return value, end, nil
 }
@@ -99,7 +99,7 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 		end++
 	}
 	from := end
-	magnitude, end := decimal.Whole(text, from)
+	magnitude, end := decimal.ScanUint(text, from)
 	if end == from || end < len(text) && (!isValueEnd(text[end]) || text[end] == ',') {
 		return i, fault.Field("timestamp", "is not a whole number", "the time since 1970 in units of precision= ("+precision.String()+")")
 	}
@@ -108,15 +108,15 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 		units = -units
 	}
 	micros, fits := precision.micros(units)
-	if options.Assumed && micros < plainMin {
-		if unit, plain := plainUnit(units); plain {
+	if options.Assumed && micros < plausibleMin {
+		if unit, plain := inferUnit(units); plain {
 			micros, fits = unit.micros(units)
 		}
 	}
 	at, err := metric.NewTimestamp(micros)
-	if err != nil || !fits || magnitude > math.MaxInt64 || end-from > decimal.WholeDigitsMax {
-		if unit, plain := plainUnit(units); plain {
-			return i, fault.Field("timestamp", "is "+string(text[i:end])+", which is plainly in "+unit.String()+" and not in "+precision.String(),
+	if err != nil || !fits || magnitude > math.MaxInt64 || end-from > decimal.UintDigitsMax {
+		if unit, plain := inferUnit(units); plain {
+			return i, fault.Field("timestamp", "is "+string(text[i:end])+", which is clearly in "+unit.String()+" and not in "+precision.String(),
 				"the parameter precision="+unit.String())
 		}
 		return i, fault.Field("timestamp", "is outside the years 1 to 9999", "a time in them, in units of precision= ("+precision.String()+")")
@@ -125,5 +125,5 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 	return end, nil
 }
 
-// shown returns the client's text in quotes, for messages.
-func shown(text []byte) string { return `"` + fault.Excerpt(text) + `"` }
+// quote returns an excerpt of client input in quotes, for error messages.
+func quote(text []byte) string { return `"` + fault.Excerpt(text) + `"` }

@@ -1,13 +1,13 @@
-// Package otlp reads the metrics that OpenTelemetry sends: the protocol OTLP/HTTP, as Protocol Buffers and as JSON.
+// Package otlp decodes OpenTelemetry metrics sent over OTLP/HTTP, as Protocol Buffers or JSON.
 //
-// A Decoder adds what a request has to a readings.Batch. Names and labels are those that Prometheus gives: resources become
-// the labels job and instance and the metric target_info (labels.go), and data points become the samples that Prometheus
-// would scrape (points.go).
+// A Decoder adds the contents of a request to an appender.Batch. Names and labels follow Prometheus: resources become
+// the labels job and instance and the metric target_info (labels.go), and data points become the samples that
+// Prometheus would scrape (points.go).
 //
-// translator_test.go compares the mapping with Prometheus' own translator and its default settings. It differs on purpose in
-// three ways. A fault costs only the data point that has it, where Prometheus refuses the whole request. Exemplars go to the
-// bucket that their value belongs to, also when they are not sorted. A request has at most targetInfoMax samples of
-// target_info for a resource.
+// translator_test.go compares the mapping with Prometheus' own translator at its default settings. There are three
+// deliberate differences. An invalid data point is dropped by itself, whereas Prometheus rejects the whole request.
+// Exemplars go to the bucket that their value belongs to, even if they are not sorted. A request yields at most
+// targetInfoMax samples of target_info per resource.
 package otlp
 
 import (
@@ -27,7 +27,7 @@ import (
 
 const (
 	targetInfo = "target_info"
-	// targetInfoStep is the time between samples of target_info. Questions find a sample for twice as long.
+	// targetInfoStep is the interval between samples of target_info. Queries look back twice as far.
 	targetInfoStep = 150 * time.Second
 	// targetInfoMax bounds its samples in a request.
 	targetInfoMax = 1000
@@ -36,20 +36,20 @@ const (
 var (
 	errDelta = fault.New(fault.Invalid, "delta_temporality", "counters and histograms are stored only with cumulative temporality: "+
 		"set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative where they come from, or add the processor deltatocumulative to the collector")
-	errNothing = fault.New(fault.Invalid, "unknown_metric_type", "a metric has a type that is not known")
+	errUnknownType = fault.New(fault.Invalid, "unknown_metric_type", "a metric has an unknown type")
 )
 
-// Decoder reads requests. It is for one goroutine and can be used again.
+// Decoder decodes requests. It is reusable, but not safe for concurrent use.
 type Decoder struct {
 	batch      *appender.Batch
 	metrics    otlptranslator.MetricNamer
 	units      otlptranslator.UnitNamer
 	names      otlptranslator.LabelNamer
 	resource   []label // job and instance
-	labels     []label // of the present data point
-	text       []byte  // scratch
-	first, end int64   // times of the data points of a resource, in milliseconds
-	now        int64   // of the request, in milliseconds: the time of data points without one
+	labels     []label // of the current data point
+	buf        []byte  // scratch
+	first, end int64   // time range of a resource's data points, in milliseconds
+	now        int64   // request time in milliseconds, for data points without a timestamp
 	points     int32   // data points so far
 }
 
@@ -63,17 +63,17 @@ func NewDecoder(batch *appender.Batch) *Decoder {
 	}
 }
 
-// Decode adds what body has to the batch, and has the batch record it. The request arrived now. Batch.Lost has the number of data
-// points that cannot be stored. An error of kind Invalid says that the body is malformed; what stood before the fault may be
-// stored. Others are those of Batch.Flush.
+// Decode adds the contents of body to the batch and flushes it. now is when the request arrived. Batch.RejectedUnits
+// returns the number of data points that cannot be stored. An error of kind Invalid means that the body is malformed;
+// the data before the defect may be stored. Other errors come from Batch.Flush.
 func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 	resources, err := split(body, asJSON)
 	if err != nil {
 		return err
 	}
 	d.points, d.now = 0, now.UnixMilli()
-	for _, text := range resources { // one at a time, since a message takes far more memory than its text
-		r, err := unmarshal(text, asJSON)
+	for _, data := range resources { // one at a time: a decoded message is far larger than its encoding
+		r, err := unmarshal(data, asJSON)
 		if err == nil {
 			err = d.addResource(r)
 		}
@@ -98,9 +98,9 @@ func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 	return d.addTargetInfo(attributes)
 }
 
-// addTargetInfo adds a metric whose labels are the attributes of a resource that say more than which one it is.
+// addTargetInfo adds the target_info metric, whose labels are the non-identifying attributes of a resource.
 func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
-	d.batch.Of(0) // it is no data point
+	d.batch.SetUnit(0) // not a data point
 	var more []*common.KeyValue
 	for _, a := range attributes {
 		if key := a.GetKey(); key != serviceName && key != serviceNamespace && key != serviceInstance {
@@ -121,7 +121,7 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 	}
 	series, err := d.series(targetInfo)
 	if err != nil || series.IsExtended() { // The series is the same at every format level.
-		d.shorten()
+		d.truncateLabels()
 		series, err = d.series(targetInfo)
 	}
 	if err != nil {
@@ -148,22 +148,22 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	var count int
 	switch data := m.GetData().(type) {
 	case *metrics.Metric_Gauge:
-		about.Type, count = otlptranslator.MetricTypeGauge, noteTimes(d, data.Gauge.GetDataPoints())
+		about.Type, count = otlptranslator.MetricTypeGauge, trackTimes(d, data.Gauge.GetDataPoints())
 	case *metrics.Metric_Sum:
-		about.Type, count, temporality = otlptranslator.MetricTypeNonMonotonicCounter, noteTimes(d, data.Sum.GetDataPoints()), data.Sum.GetAggregationTemporality()
+		about.Type, count, temporality = otlptranslator.MetricTypeNonMonotonicCounter, trackTimes(d, data.Sum.GetDataPoints()), data.Sum.GetAggregationTemporality()
 		if data.Sum.GetIsMonotonic() {
 			about.Type, kind = otlptranslator.MetricTypeMonotonicCounter, prompb.MetricMetadata_COUNTER
 		}
 	case *metrics.Metric_Histogram:
 		about.Type, kind = otlptranslator.MetricTypeHistogram, prompb.MetricMetadata_HISTOGRAM
-		count, temporality = noteTimes(d, data.Histogram.GetDataPoints()), data.Histogram.GetAggregationTemporality()
+		count, temporality = trackTimes(d, data.Histogram.GetDataPoints()), data.Histogram.GetAggregationTemporality()
 	case *metrics.Metric_ExponentialHistogram:
 		about.Type, kind = otlptranslator.MetricTypeExponentialHistogram, prompb.MetricMetadata_HISTOGRAM
-		count, temporality = noteTimes(d, data.ExponentialHistogram.GetDataPoints()), data.ExponentialHistogram.GetAggregationTemporality()
+		count, temporality = trackTimes(d, data.ExponentialHistogram.GetDataPoints()), data.ExponentialHistogram.GetAggregationTemporality()
 	case *metrics.Metric_Summary:
-		about.Type, kind, count = otlptranslator.MetricTypeSummary, prompb.MetricMetadata_SUMMARY, noteTimes(d, data.Summary.GetDataPoints())
+		about.Type, kind, count = otlptranslator.MetricTypeSummary, prompb.MetricMetadata_SUMMARY, trackTimes(d, data.Summary.GetDataPoints())
 	default:
-		d.batch.Reject(appender.Metadata, errNothing)
+		d.batch.Reject(appender.Metadata, errUnknownType)
 		return nil
 	}
 	name, err := d.metrics.Build(about)
@@ -177,7 +177,7 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	}
 	if err != nil {
 		for range count {
-			d.next()
+			d.nextPoint()
 			d.batch.Reject(appender.Number, err)
 		}
 		return nil

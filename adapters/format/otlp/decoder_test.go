@@ -25,8 +25,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// exported is a request as SDKs send it, with a metric of each type. It is the example of the protocol's specification,
-// with more in it.
+// exported is a request as SDKs send it, with a metric of each type. It extends the example in the protocol's
+// specification.
 const exported = `{"resourceMetrics":[{
  "resource":{"attributes":[
   {"key":"service.name","value":{"stringValue":"shop"}},{"key":"service.namespace","value":{"stringValue":"eu"}},
@@ -46,48 +46,48 @@ const exported = `{"resourceMetrics":[{
   {"name":"changes","sum":{"aggregationTemporality":1,"isMonotonic":true,"dataPoints":[{"asInt":"1","timeUnixNano":"2000000000"}]}}
  ]}]}]}`
 
-// rig is a decoder whose numbers are kept.
-type rig struct {
+// fixture is a decoder whose float samples are captured.
+type fixture struct {
 	batch   *appender.Batch
 	decoder *otlp.Decoder
 	numbers map[string]float64 // by series and time in seconds
 	others  map[string][]float64
 }
 
-func newRig(t *testing.T) *rig {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	known, err := appender.NewKnown()
 	if err != nil {
 		t.Fatal(err)
 	}
-	rg := &rig{batch: appender.NewBatch(known)}
-	rg.decoder = otlp.NewDecoder(rg.batch)
-	return rg
+	fx := &fixture{batch: appender.NewBatch(known)}
+	fx.decoder = otlp.NewDecoder(fx.batch)
+	return fx
 }
 
-func (rg *rig) decode(body []byte, asJSON bool) error {
-	rg.batch.Reset()
-	rg.numbers, rg.others = map[string]float64{}, map[string][]float64{}
-	rg.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+func (fx *fixture) decode(body []byte, asJSON bool) error {
+	fx.batch.Reset()
+	fx.numbers, fx.others = map[string]float64{}, map[string][]float64{}
+	fx.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		for _, o := range req.Observations {
 			s := o.At(0)
 			if part, _ := metric.IsPayload(s.Value()); part {
-				rg.others[s.Series().Key()] = append(rg.others[s.Series().Key()], s.Value())
+				fx.others[s.Series().Key()] = append(fx.others[s.Series().Key()], s.Value())
 				continue
 			}
-			rg.numbers[fmt.Sprintf("%s %d", s.Series().Key(), s.Timestamp()/1_000_000)] = s.Value()
+			fx.numbers[fmt.Sprintf("%s %d", s.Series().Key(), s.Timestamp()/1_000_000)] = s.Value()
 		}
 		return inbound.RecordReply{}, nil
 	})
-	return rg.decoder.Decode(body, asJSON, time.Unix(7200, 0))
+	return fx.decoder.Decode(body, asJSON, time.Unix(7200, 0))
 }
 
-func TestMetricsBecomeThoseOfPrometheus(t *testing.T) {
-	rg := newRig(t)
-	err := rg.decode([]byte(exported), true)
-	rejected, why := rg.batch.Rejected()
-	if err != nil || rg.batch.Lost() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(why), "cumulative") {
-		t.Fatalf("%v; lost %d, refused %v: %v", err, rg.batch.Lost(), rejected, why)
+func TestMetricsAreTranslated(t *testing.T) {
+	fx := newFixture(t)
+	err := fx.decode([]byte(exported), true)
+	rejected, reason := fx.batch.Rejected()
+	if err != nil || fx.batch.Lost() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(reason), "cumulative") {
+		t.Fatalf("%v; lost %d, rejected %v: %v", err, fx.batch.Lost(), rejected, reason)
 	}
 	const of = `instance="i-1",job="eu/shop"`
 	want := map[string]float64{
@@ -104,20 +104,20 @@ func TestMetricsBecomeThoseOfPrometheus(t *testing.T) {
 		`target_info{host_cpus="8",` + of + `} 2`:             1,
 		`target_info{host_cpus="8",` + of + `} 3`:             1,
 	}
-	if stale := `queue_size{` + of + `} 3`; !metric.IsStale(rg.numbers[stale]) {
-		t.Errorf("%s is %v, want a stale marker", stale, rg.numbers[stale])
+	if stale := `queue_size{` + of + `} 3`; !metric.IsStale(fx.numbers[stale]) {
+		t.Errorf("%s is %v, want a stale marker", stale, fx.numbers[stale])
 	} else {
-		delete(rg.numbers, stale)
+		delete(fx.numbers, stale)
 	}
-	if !maps.Equal(rg.numbers, want) {
-		t.Errorf("got %v\nwant %v", rg.numbers, want)
+	if !maps.Equal(fx.numbers, want) {
+		t.Errorf("got %v\nwant %v", fx.numbers, want)
 	}
 	orders, err := metric.ParseSeriesKey(`__exemplars__{__metric__="orders_total",http_method="GET;true",` + of + `}`)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := 0
-	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, rg.others[orders.Key()])}}, func(e *prompb.Exemplar) bool {
+	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, fx.others[orders.Key()])}}, func(e *prompb.Exemplar) bool {
 		found++
 		want := []prompb.Label{{Name: "span_id", Value: "eee19b7ec3c1b174"}, {Name: "trace_id", Value: "5b8efff798038103d269b633813fc60c"}, {Name: "user", Value: "x"}}
 		if e.Value != 3 || !slices.EqualFunc(e.Labels, want, func(a, b prompb.Label) bool { return a.Name == b.Name && a.Value == b.Value }) {
@@ -125,18 +125,18 @@ func TestMetricsBecomeThoseOfPrometheus(t *testing.T) {
 		}
 		return true
 	})
-	if found != 1 || len(rg.others[`size_bytes{`+of+`}`]) == 0 || len(rg.others[`__metadata__{__metric__="orders_total"}`]) == 0 {
-		t.Errorf("%d exemplars; payloads of %v", found, slices.Sorted(maps.Keys(rg.others)))
+	if found != 1 || len(fx.others[`size_bytes{`+of+`}`]) == 0 || len(fx.others[`__metadata__{__metric__="orders_total"}`]) == 0 {
+		t.Errorf("%d exemplars; payloads of %v", found, slices.Sorted(maps.Keys(fx.others)))
 	}
 }
 
-// TestBothEncodingsAreReadAlike sends the same request as Protocol Buffers.
-func TestBothEncodingsAreReadAlike(t *testing.T) {
-	rg := newRig(t)
-	if err := rg.decode([]byte(exported), true); err != nil {
+// TestEncodingsAreEquivalent sends the same request as Protocol Buffers.
+func TestEncodingsAreEquivalent(t *testing.T) {
+	fx := newFixture(t)
+	if err := fx.decode([]byte(exported), true); err != nil {
 		t.Fatal(err)
 	}
-	numbers := rg.numbers
+	numbers := fx.numbers
 	var data metrics.MetricsData
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal([]byte(exported), &data); err != nil {
 		t.Fatal(err)
@@ -145,33 +145,34 @@ func TestBothEncodingsAreReadAlike(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = rg.decode(body, false)
+	err = fx.decode(body, false)
 	same := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
-	if err != nil || !maps.EqualFunc(rg.numbers, numbers, same) {
-		t.Errorf("%v: %v, want %v", err, rg.numbers, numbers)
+	if err != nil || !maps.EqualFunc(fx.numbers, numbers, same) {
+		t.Errorf("%v: %v, want %v", err, fx.numbers, numbers)
 	}
 }
 
-// TestPointsAreCounted sends data points that become several samples, without a time, and a resource with a long attribute.
+// TestPointsAreCounted sends data points that have no timestamp and become several samples, and a resource with a long
+// attribute.
 func TestPointsAreCounted(t *testing.T) {
-	rg := newRig(t)
+	fx := newFixture(t)
 	const point = `{"count":"6","sum":1,"bucketCounts":["1","5"],"explicitBounds":[1],"exemplars":[{"asInt":"1","spanId":"0000000000000000"}]%s}`
 	body := `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}},
 	 {"key":"process.command_line","value":{"stringValue":"java ` + strings.Repeat("é", 5000) + `"}}]},
 	 "scopeMetrics":[{"metrics":[{"name":"latency","histogram":{"aggregationTemporality":2,"dataPoints":[` + fmt.Sprintf(point, "") + "," +
 		fmt.Sprintf(point, `,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) +
 		`]}}]}]}]}`
-	if err := rg.decode([]byte(body), true); err != nil || rg.batch.Lost() != 1 {
-		t.Errorf("%v: %d of 2 data points are lost, want 1", err, rg.batch.Lost())
+	if err := fx.decode([]byte(body), true); err != nil || fx.batch.Lost() != 1 {
+		t.Errorf("%v: %d of 2 data points are lost, want 1", err, fx.batch.Lost())
 	}
-	if rg.numbers[`latency_count{job="shop"} 7200`] != 6 {
-		t.Errorf("%v, want the count at the time of the request", rg.numbers)
+	if fx.numbers[`latency_count{job="shop"} 7200`] != 6 {
+		t.Errorf("%v, want the count at the time of the request", fx.numbers)
 	}
-	about := slices.DeleteFunc(slices.Collect(maps.Keys(rg.numbers)), func(key string) bool { return !strings.HasPrefix(key, "target_info{") })
+	about := slices.DeleteFunc(slices.Collect(maps.Keys(fx.numbers)), func(key string) bool { return !strings.HasPrefix(key, "target_info{") })
 	if len(about) != 1 || !strings.Contains(about[0], `"java éé`) || !strings.Contains(about[0], `é…"`) {
-		t.Errorf("%.100q, want the begin of the long attribute", about)
+		t.Errorf("%.100q, want the start of the long attribute", about)
 	}
-	exemplars := rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, rg.others[`__exemplars__{__metric__="latency_bucket",job="shop",le="1"}`])}}
+	exemplars := rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, fx.others[`__exemplars__{__metric__="latency_bucket",job="shop",le="1"}`])}}
 	payload.EachExemplar(exemplars, func(e *prompb.Exemplar) bool {
 		if len(e.Labels) != 0 {
 			t.Errorf("an exemplar has the labels %v, want none", e.Labels)
@@ -181,7 +182,7 @@ func TestPointsAreCounted(t *testing.T) {
 }
 
 func TestBadBodies(t *testing.T) {
-	rg := newRig(t)
+	fx := newFixture(t)
 	deep := &common.AnyValue{}
 	for range 200 {
 		deep = &common.AnyValue{Value: &common.AnyValue_ArrayValue{ArrayValue: &common.ArrayValue{Values: []*common.AnyValue{deep}}}}
@@ -204,16 +205,16 @@ func TestBadBodies(t *testing.T) {
 		"many scopes":   {`{"resourceMetrics":[{"scopeMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}]}", true, fault.TooLarge},
 		"many objects":  {`{"resourceMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}", true, fault.TooLarge},
 	} {
-		if err := rg.decode([]byte(c.body), c.asJSON); fault.KindOf(err) != c.want || err == nil {
+		if err := fx.decode([]byte(c.body), c.asJSON); fault.KindOf(err) != c.want || err == nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := rg.decode(nil, false); err != nil {
+	if err := fx.decode(nil, false); err != nil {
 		t.Errorf("an empty request: %v, want no error", err)
 	}
 }
 
-func TestAnswer(t *testing.T) {
+func TestResponse(t *testing.T) {
 	var result struct {
 		PartialSuccess struct{ RejectedDataPoints, ErrorMessage string }
 	}
@@ -224,6 +225,6 @@ func TestAnswer(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	if len(otlp.Answer(0, "", false)) != 0 || string(otlp.Answer(0, "", true)) != "{}" {
-		t.Error("a whole success says something")
+		t.Error("the response for a full success is not empty")
 	}
 }

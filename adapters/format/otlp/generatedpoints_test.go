@@ -53,7 +53,7 @@ func (g *generator) numberPoint() *metrics.NumberDataPoint {
 	return p
 }
 
-// histogram returns one with its exemplars in the order of its buckets, as SDKs have them.
+// histogram returns a data point with its exemplars in bucket order, as SDKs send them.
 func (g *generator) histogram() *metrics.HistogramDataPoint {
 	p := &metrics.HistogramDataPoint{
 		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(), Exemplars: several(g, 4, g.exemplar),

@@ -10,11 +10,12 @@ import (
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 )
 
-// generator makes requests with odd but valid content. Prometheus drops the rest of a metric, or all of a request, for some
-// faults of a single data point, and this program only the data point. So such faults are not among it.
+// generator creates requests with unusual but valid content. For some defects of a single data point, Prometheus drops
+// the rest of the metric or the whole request, whereas the decoder drops only that point. The generator avoids those
+// defects.
 type generator struct {
 	*rand.Rand
-	exemplars uint64 // so far: each has a time of its own
+	exemplars uint64 // generated so far; each has its own timestamp
 }
 
 const (
@@ -26,7 +27,7 @@ func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
 
 func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 
-// several returns at most a number of things.
+// several returns up to most values from next.
 func several[T any](g *generator, most int, next func() T) []T {
 	things := make([]T, g.IntN(most+1))
 	for i := range things {
@@ -68,7 +69,7 @@ func (g *generator) value(depth int) *common.AnyValue {
 	return &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: g.text()}}
 }
 
-// attributes returns at most a number of attributes with some of keys, each once.
+// attributes returns up to most attributes, with distinct keys taken from keys.
 func (g *generator) attributes(most, depth int, keys ...string) []*common.KeyValue {
 	keys = slices.Clone(keys)
 	g.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
@@ -103,7 +104,7 @@ func (g *generator) exemplar() *metrics.Exemplar {
 		e.Value = &metrics.Exemplar_AsInt{AsInt: g.Int64N(20)}
 	}
 	if g.chance(50) {
-		e.TraceId, e.SpanId = make([]byte, 16), make([]byte, 8) // zeros: there is none
+		e.TraceId, e.SpanId = make([]byte, 16), make([]byte, 8) // all zeros means unset
 	}
 	if g.chance(50) {
 		e.TraceId, e.SpanId = []byte("sixteen bytes ok"), []byte("eight ok")

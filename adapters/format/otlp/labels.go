@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// The attributes that say which resource it is.
+// The attributes that identify a resource.
 const (
 	serviceName      = "service.name"
 	serviceNamespace = "service.namespace"
@@ -25,7 +25,7 @@ const (
 
 type label struct{ name, value string }
 
-// setResource notes the labels job and instance, which all data points of a resource get.
+// setResource sets the labels job and instance, which all data points of a resource get.
 func (d *Decoder) setResource(attributes []*common.KeyValue) {
 	d.resource = d.resource[:0]
 	if job, ok := valueOf(attributes, serviceName); ok {
@@ -42,13 +42,13 @@ func (d *Decoder) setResource(attributes []*common.KeyValue) {
 func valueOf(attributes []*common.KeyValue, key string) (string, bool) {
 	for _, a := range attributes {
 		if a.GetKey() == key {
-			return textOf(a.GetValue()), true
+			return stringOf(a.GetValue()), true
 		}
 	}
 	return "", false
 }
 
-// setLabels makes labels of attributes. Where several get the same name their values are joined, in the order of their keys.
+// setLabels converts attributes to labels. If several map to the same name, their values are joined in key order.
 func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 	attributes = slices.Clone(attributes)
 	slices.SortStableFunc(attributes, func(a, b *common.KeyValue) int { return cmp.Compare(a.GetKey(), b.GetKey()) })
@@ -61,7 +61,7 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		if name == model.MetricNameLabel {
 			continue
 		}
-		value := textOf(a.GetValue())
+		value := stringOf(a.GetValue())
 		if i := slices.IndexFunc(d.labels, func(l label) bool { return l.name == name && l.value != "" }); i >= 0 {
 			d.labels[i].value += ";" + value
 		} else {
@@ -76,39 +76,39 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 	return nil
 }
 
-// shortenedBytes is how much of a long value is kept, such as the command line of a Java process.
-const shortenedBytes = 512
+// truncatedBytes is how much of a long value, such as the command line of a Java process, is kept.
+const truncatedBytes = 512
 
-// shorten cuts the long values of labels.
-func (d *Decoder) shorten() {
+// truncateLabels truncates long label values.
+func (d *Decoder) truncateLabels() {
 	for i := range d.labels {
-		if l := &d.labels[i]; len(l.value) > shortenedBytes {
-			l.value = strings.ToValidUTF8(l.value[:shortenedBytes], "") + "…"
+		if l := &d.labels[i]; len(l.value) > truncatedBytes {
+			l.value = strings.ToValidUTF8(l.value[:truncatedBytes], "") + "…"
 		}
 	}
 }
 
-// set adds a label in place of one with the same name.
+// set adds a label, replacing any with the same name.
 func (d *Decoder) set(l label) {
 	d.labels = append(slices.DeleteFunc(d.labels, func(other label) bool { return other.name == l.name }), l)
 }
 
-// series returns the series of a metric with the present labels and more.
+// series returns the series of a metric with the current labels and the additional ones.
 func (d *Decoder) series(name string, more ...label) (metric.Series, error) {
-	d.text = appender.AppendLabel(d.text[:0], model.MetricNameLabel, name)
+	d.buf = appender.AppendLabel(d.buf[:0], model.MetricNameLabel, name)
 	for _, l := range d.labels {
 		if !slices.ContainsFunc(more, func(other label) bool { return other.name == l.name }) {
-			d.text = appender.AppendLabel(d.text, l.name, l.value)
+			d.buf = appender.AppendLabel(d.buf, l.name, l.value)
 		}
 	}
 	for _, l := range more {
-		d.text = appender.AppendLabel(d.text, l.name, l.value)
+		d.buf = appender.AppendLabel(d.buf, l.name, l.value)
 	}
-	return d.batch.Series(d.text)
+	return d.batch.Series(d.buf)
 }
 
-// textOf returns a value as text: lists and maps as JSON, bytes as base64.
-func textOf(v *common.AnyValue) string {
+// stringOf formats a value as a string: lists and maps as JSON, bytes as base64.
+func stringOf(v *common.AnyValue) string {
 	switch value := v.GetValue().(type) {
 	case nil:
 		return ""
@@ -129,14 +129,14 @@ func textOf(v *common.AnyValue) string {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(plainOf(v)); err != nil {
+	if err := encoder.Encode(jsonValueOf(v)); err != nil {
 		return ""
 	}
 	return strings.TrimSuffix(text.String(), "\n")
 }
 
-// plainOf returns a value for encoding/json.
-func plainOf(v *common.AnyValue) any {
+// jsonValueOf converts a value for encoding/json.
+func jsonValueOf(v *common.AnyValue) any {
 	switch value := v.GetValue().(type) {
 	case *common.AnyValue_StringValue:
 		return value.StringValue
@@ -151,13 +151,13 @@ func plainOf(v *common.AnyValue) any {
 	case *common.AnyValue_ArrayValue:
 		list := []any{}
 		for _, item := range value.ArrayValue.GetValues() {
-			list = append(list, plainOf(item))
+			list = append(list, jsonValueOf(item))
 		}
 		return list
 	case *common.AnyValue_KvlistValue:
 		fields := map[string]any{}
 		for _, item := range value.KvlistValue.GetValues() {
-			fields[item.GetKey()] = plainOf(item.GetValue())
+			fields[item.GetKey()] = jsonValueOf(item.GetValue())
 		}
 		return fields
 	}

@@ -18,22 +18,24 @@ import (
 )
 
 const (
-	// PartsMax bounds the messages in a resource, each of which takes memory however short it is.
+	// PartsMax bounds the nested messages in a resource, each of which takes memory however short it is.
 	PartsMax = 1_000_000
-	// resourcesMax bounds the resources in a body, and everything in one of JSON, in which they are counted late.
+	// resourcesMax bounds the resources in a body. jsonPartsMax bounds all objects in a JSON body, whose resources are
+	// counted only after parsing.
 	resourcesMax = PartsMax
 	jsonPartsMax = 4 * PartsMax
-	// depthMax bounds how deeply messages contain each other. Attributes may contain lists of lists.
+	// depthMax bounds the nesting of messages. Attributes may contain lists of lists.
 	depthMax = 100
 )
 
-// ErrTooManyParts is the error of a resource of more than PartsMax messages.
+// ErrTooManyParts is returned for a resource with more than PartsMax messages.
 var ErrTooManyParts = fault.Newf(fault.TooLarge, "too_many_parts", "a resource in the body has more than %d data points and attributes; send them in parts", PartsMax).
 	WithDetail("limit", PartsMax)
 
 var errMalformed = fault.New(fault.Invalid, "invalid_metrics", "the body is not a valid ExportMetricsServiceRequest of its Content-Type")
 
-// split returns the resources of a body, each as the text of a ResourceMetrics, and checks how much memory they will take.
+// split returns each resource of a body as an encoded ResourceMetrics, and checks how much memory decoding it will
+// take.
 func split(body []byte, asJSON bool) (resources [][]byte, err error) {
 	if asJSON {
 		resources, err = splitJSON(body)
@@ -44,12 +46,12 @@ func split(body []byte, asJSON bool) (resources [][]byte, err error) {
 		return nil, err
 	}
 	of := (&metrics.ResourceMetrics{}).ProtoReflect().Descriptor()
-	for _, text := range resources {
+	for _, data := range resources {
 		left := PartsMax
 		switch {
 		case asJSON:
-			left -= bytes.Count(text, []byte("{"))
-		case !countParts(of, text, &left, depthMax) && left > 0:
+			left -= bytes.Count(data, []byte("{"))
+		case !countParts(of, data, &left, depthMax) && left > 0:
 			return nil, errMalformed
 		}
 		if left <= 0 {
@@ -73,8 +75,8 @@ func splitJSON(body []byte) (resources [][]byte, err error) {
 	if len(request.Camel)+len(request.Snake) > resourcesMax {
 		return nil, ErrTooManyParts
 	}
-	for _, text := range append(request.Camel, request.Snake...) {
-		resources = append(resources, text)
+	for _, data := range append(request.Camel, request.Snake...) {
+		resources = append(resources, data)
 	}
 	return resources, nil
 }
@@ -93,22 +95,22 @@ func splitMessage(body []byte) (resources [][]byte, err error) {
 			if len(resources) == resourcesMax {
 				return nil, ErrTooManyParts
 			}
-			text, _ := protowire.ConsumeBytes(body[n:])
-			resources = append(resources, text)
+			data, _ := protowire.ConsumeBytes(body[n:])
+			resources = append(resources, data)
 		}
 		body = body[n+size:]
 	}
 	return resources, nil
 }
 
-// unmarshal reads a resource.
-func unmarshal(text []byte, asJSON bool) (*metrics.ResourceMetrics, error) {
+// unmarshal decodes a resource.
+func unmarshal(data []byte, asJSON bool) (*metrics.ResourceMetrics, error) {
 	r := &metrics.ResourceMetrics{}
 	var err error
 	if asJSON {
-		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, r)
+		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, r)
 	} else {
-		err = proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, r)
+		err = proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, r)
 	}
 	if err != nil {
 		return nil, errMalformed.WithCause(err)
@@ -116,19 +118,20 @@ func unmarshal(text []byte, asJSON bool) (*metrics.ResourceMetrics, error) {
 	return r, nil
 }
 
-// countParts takes the messages within a message off left. It returns false if they are too many, or malformed.
-func countParts(of protoreflect.MessageDescriptor, text []byte, left *int, depth int) bool {
-	for len(text) > 0 {
-		number, kind, n := protowire.ConsumeTag(text)
+// countParts subtracts the number of nested messages from left. It returns false if there are too many or they are
+// malformed.
+func countParts(of protoreflect.MessageDescriptor, data []byte, left *int, depth int) bool {
+	for len(data) > 0 {
+		number, kind, n := protowire.ConsumeTag(data)
 		if n < 0 {
 			return false
 		}
-		value := text[n:]
+		value := data[n:]
 		size := protowire.ConsumeFieldValue(number, kind, value)
 		if size < 0 {
 			return false
 		}
-		text = value[size:]
+		data = value[size:]
 		field := of.Fields().ByNumber(number)
 		if kind != protowire.BytesType || field == nil || field.Message() == nil {
 			continue
@@ -142,8 +145,8 @@ func countParts(of protoreflect.MessageDescriptor, text []byte, left *int, depth
 	return true
 }
 
-// hexOf returns an id as hexadecimal digits. JSON has these digits where Protocol Buffers otherwise have base64, so that the
-// generated code has decoded them as such.
+// hexOf returns an ID in hexadecimal. OTLP's JSON uses hexadecimal where protobuf JSON normally uses base64, so the
+// generated code has decoded such an ID as base64.
 func hexOf(id []byte) string {
 	const traceBytes, spanBytes = 16, 8
 	if len(id) == traceBytes*3/2 || len(id) == spanBytes*3/2 {
@@ -152,28 +155,29 @@ func hexOf(id []byte) string {
 	return hex.EncodeToString(id)
 }
 
-// isID reports whether an id of hexadecimal digits is set: zeros say that it is not.
+// isID reports whether a hexadecimal ID is set. All zeros means unset.
 func isID(id string) bool { return strings.Trim(id, "0") != "" }
 
-// Answer returns an ExportMetricsServiceResponse. It says how many data points were rejected, if any, and why.
-func Answer(rejected int, why string, asJSON bool) []byte {
+// Response returns an encoded ExportMetricsServiceResponse, which reports how many data points were rejected, if any,
+// and why.
+func Answer(rejected int, reason string, asJSON bool) []byte {
 	if asJSON {
-		if why == "" {
+		if reason == "" {
 			return []byte("{}")
 		}
-		text, err := json.Marshal(map[string]any{"partialSuccess": map[string]string{
-			"rejectedDataPoints": strconv.Itoa(rejected), "errorMessage": why,
+		data, err := json.Marshal(map[string]any{"partialSuccess": map[string]string{
+			"rejectedDataPoints": strconv.Itoa(rejected), "errorMessage": reason,
 		}})
 		if err != nil {
-			panic(err) // texts can always be written
+			panic(err) // strings always marshal
 		}
-		return text
+		return data
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
 	partial := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), uint64(rejected))
-	partial = protowire.AppendString(protowire.AppendTag(partial, 2, protowire.BytesType), why)
+	partial = protowire.AppendString(protowire.AppendTag(partial, 2, protowire.BytesType), reason)
 	return protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), partial)
 }
 

@@ -21,20 +21,21 @@ import (
 
 const (
 	nanosPerMilli = 1_000_000
-	// exemplarRunesMax bounds the labels of an exemplar, as OpenMetrics does. Attributes beyond it are left out.
+	// exemplarRunesMax bounds the labels of an exemplar, as OpenMetrics does. If they exceed it, the attributes are
+	// dropped.
 	exemplarRunesMax = 128
-	// zeroThreshold is how small values are that count as zero in an exponential histogram.
+	// zeroThreshold is the width of the zero bucket of an exponential histogram.
 	zeroThreshold = 1e-128
 )
 
-// point is what all data points have.
+// point is the interface common to all data points.
 type point interface {
 	GetAttributes() []*common.KeyValue
 	GetTimeUnixNano() uint64
 	GetFlags() uint32
 }
 
-// timeOf returns the time of p. SDKs always set it; where somebody else did not, p is as old as the request.
+// timeOf returns the timestamp of p. SDKs always set it; if another client did not, the request time is used.
 func (d *Decoder) timeOf(p point) int64 {
 	if p.GetTimeUnixNano() == 0 {
 		return d.now
@@ -42,23 +43,23 @@ func (d *Decoder) timeOf(p point) int64 {
 	return int64(p.GetTimeUnixNano()) / nanosPerMilli
 }
 
-// noteTimes widens the time of the present resource to that of its data points, and returns their number.
-func noteTimes[P point](d *Decoder, points []P) int {
+// trackTimes extends the time range of the current resource to cover points, and returns their number.
+func trackTimes[P point](d *Decoder, points []P) int {
 	for _, p := range points {
 		d.first, d.end = min(d.first, d.timeOf(p)), max(d.end, d.timeOf(p))
 	}
 	return len(points)
 }
 
-// next begins a data point.
-func (d *Decoder) next() {
+// nextPoint starts a data point.
+func (d *Decoder) nextPoint() {
 	d.points++
-	d.batch.Of(d.points)
+	d.batch.SetUnit(d.points)
 }
 
-// begin reads what p has in common with others. It returns false if p cannot be stored.
+// begin decodes the fields common to all data points. It returns false if p cannot be stored.
 func (d *Decoder) begin(p point, kind appender.Kind) (at int64, ok bool) {
-	d.next()
+	d.nextPoint()
 	at = d.timeOf(p)
 	if err := d.setLabels(p.GetAttributes()); err != nil {
 		d.batch.Reject(kind, err)
@@ -67,8 +68,8 @@ func (d *Decoder) begin(p point, kind appender.Kind) (at int64, ok bool) {
 	return at, true
 }
 
-// present returns number, or the stale marker if p says that there is no value any more.
-func present(p point, number float64) float64 {
+// valueOrStale returns number, or the stale marker if p is flagged as having no recorded value.
+func valueOrStale(p point, number float64) float64 {
 	if p.GetFlags()&uint32(metrics.DataPointFlags_DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK) != 0 {
 		return metric.StaleMarker
 	}
@@ -99,8 +100,8 @@ func (d *Decoder) addPoints(name string, m *metrics.Metric) error {
 	return nil
 }
 
-// number adds a sample to the series of a metric with the present labels and more, and exemplars to the series.
-func (d *Decoder) number(name string, at int64, number float64, exemplars []*metrics.Exemplar, more ...label) error {
+// addSample adds a sample and its exemplars to the series with the current labels and the additional ones.
+func (d *Decoder) addSample(name string, at int64, number float64, exemplars []*metrics.Exemplar, more ...label) error {
 	series, err := d.series(name, more...)
 	if err != nil {
 		d.batch.Reject(appender.Number, err)
@@ -112,7 +113,7 @@ func (d *Decoder) number(name string, at int64, number float64, exemplars []*met
 	return d.addExemplars(series, exemplars)
 }
 
-func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, counted bool) error {
+func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, isSum bool) error {
 	at, ok := d.begin(p, appender.Number)
 	if !ok {
 		return nil
@@ -122,25 +123,25 @@ func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, counted boo
 		number = float64(whole.AsInt)
 	}
 	var exemplars []*metrics.Exemplar
-	if counted { // Prometheus has none for gauges
+	if isSum { // Prometheus has none for gauges
 		exemplars = p.GetExemplars()
 	}
-	return d.number(name, at, present(p, number), exemplars)
+	return d.addSample(name, at, valueOrStale(p, number), exemplars)
 }
 
-// addHistogram adds the series that Prometheus has for a histogram with explicit bounds.
+// addHistogram adds a histogram with explicit bounds as the series of a classic Prometheus histogram.
 func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error {
 	at, ok := d.begin(p, appender.Number)
 	if !ok {
 		return nil
 	}
 	if p.Sum != nil {
-		if err := d.number(name+"_sum", at, present(p, p.GetSum()), nil); err != nil {
+		if err := d.addSample(name+"_sum", at, valueOrStale(p, p.GetSum()), nil); err != nil {
 			return err
 		}
 	}
-	all := present(p, float64(p.GetCount()))
-	if err := d.number(name+"_count", at, all, nil); err != nil {
+	all := valueOrStale(p, float64(p.GetCount()))
+	if err := d.addSample(name+"_count", at, all, nil); err != nil {
 		return err
 	}
 	exemplars := slices.Clone(p.GetExemplars())
@@ -156,12 +157,12 @@ func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error
 		if le.value == "+Inf" {
 			break
 		}
-		if err := d.number(name+"_bucket", at, present(p, float64(below)), exemplars[:of], le); err != nil {
+		if err := d.addSample(name+"_bucket", at, valueOrStale(p, float64(below)), exemplars[:of], le); err != nil {
 			return err
 		}
 		exemplars = exemplars[of:]
 	}
-	return d.number(name+"_bucket", at, all, exemplars, label{model.BucketLabel, "+Inf"})
+	return d.addSample(name+"_bucket", at, all, exemplars, label{model.BucketLabel, "+Inf"})
 }
 
 func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
@@ -169,22 +170,22 @@ func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
 	if !ok {
 		return nil
 	}
-	if err := d.number(name+"_sum", at, present(p, p.GetSum()), nil); err != nil {
+	if err := d.addSample(name+"_sum", at, valueOrStale(p, p.GetSum()), nil); err != nil {
 		return err
 	}
-	if err := d.number(name+"_count", at, present(p, float64(p.GetCount())), nil); err != nil {
+	if err := d.addSample(name+"_count", at, valueOrStale(p, float64(p.GetCount())), nil); err != nil {
 		return err
 	}
 	for _, q := range p.GetQuantileValues() {
 		quantile := label{model.QuantileLabel, strconv.FormatFloat(q.GetQuantile(), 'f', -1, 64)}
-		if err := d.number(name, at, present(p, q.GetValue()), nil, quantile); err != nil {
+		if err := d.addSample(name, at, valueOrStale(p, q.GetValue()), nil, quantile); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// errScale refuses histograms that are coarser than native ones can be.
+// errScale rejects histograms that are coarser than native histograms allow.
 var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d", histogram.ExponentialSchemaMin)
 
 // addExponential adds an exponential histogram as a native one.
@@ -206,7 +207,7 @@ func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDat
 	}
 	h.PositiveSpans, h.PositiveBuckets = buckets(p.GetPositive())
 	h.NegativeSpans, h.NegativeBuckets = buckets(p.GetNegative())
-	if metric.IsStale(present(p, 0)) {
+	if metric.IsStale(valueOrStale(p, 0)) {
 		h = &histogram.Histogram{Sum: metric.StaleMarker, Count: value.StaleNaN}
 	}
 	message := writev2.FromIntHistogram(int64(p.GetStartTimeUnixNano())/nanosPerMilli, at, h.Compact(0))
@@ -216,7 +217,7 @@ func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDat
 	return d.addExemplars(series, p.GetExemplars())
 }
 
-// buckets returns buckets as Prometheus has them: by their upper bounds, each as the difference to the one before.
+// buckets converts buckets to Prometheus' representation: indexed by upper bound and delta-encoded.
 func buckets(b *metrics.ExponentialHistogramDataPoint_Buckets) (spans []histogram.Span, deltas []int64) {
 	counts := b.GetBucketCounts()
 	if len(counts) == 0 {
@@ -254,7 +255,7 @@ func (d *Decoder) addExemplars(series metric.Series, exemplars []*metrics.Exempl
 		ids := len(message.Labels)
 		for _, a := range e.GetFilteredAttributes() {
 			if !slices.ContainsFunc(message.Labels[:ids], func(l prompb.Label) bool { return l.Name == a.GetKey() }) {
-				add(a.GetKey(), textOf(a.GetValue()))
+				add(a.GetKey(), stringOf(a.GetValue()))
 			}
 		}
 		if runes > exemplarRunesMax {

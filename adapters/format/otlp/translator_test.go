@@ -26,10 +26,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// recorded has what a batch records: the bits of the value of each series at each microsecond.
+// recorded holds what a batch records: the bits of each series' value at each microsecond.
 type recorded map[string]string
 
-// record has a batch record what use adds to it.
+// record returns what a batch records after use has added to it.
 func record(t *testing.T, use func(*appender.Batch) error) recorded {
 	t.Helper()
 	known, err := appender.NewKnown()
@@ -58,7 +58,7 @@ func (translated) Commit() error { return nil }
 
 func (translated) Rollback() error { return nil }
 
-// Append implements storage.AppenderV2. Like Prometheus without special features it keeps no start of a number.
+// Append implements storage.AppenderV2. Like Prometheus without feature flags, it drops the start timestamp of a float.
 func (a translated) Append(_ storage.SeriesRef, ls labels.Labels, start, at int64, number float64, h *histogram.Histogram,
 	_ *histogram.FloatHistogram, more storage.AOptions,
 ) (storage.SeriesRef, error) {
@@ -71,7 +71,7 @@ func (a translated) Append(_ storage.SeriesRef, ls labels.Labels, start, at int6
 	switch {
 	case h == nil:
 		err = a.batch.Number(series, at, number, 0)
-	case value.IsStaleNaN(h.Sum): // where a series ends Prometheus' storage keeps only that
+	case value.IsStaleNaN(h.Sum): // Prometheus' storage keeps only the stale marker
 		h = &histogram.Histogram{Sum: h.Sum, Count: h.Count}
 		fallthrough
 	default:
@@ -91,7 +91,7 @@ func (a translated) Append(_ storage.SeriesRef, ls labels.Labels, start, at int6
 	})
 }
 
-// translate adds what Prometheus makes of a request by default. What it refuses it leaves out.
+// translate adds the output of Prometheus' translator at its default settings, omitting what that rejects.
 func translate(t *testing.T, batch *appender.Batch, body []byte) error {
 	t.Helper()
 	data, err := (&pmetric.ProtoUnmarshaler{}).UnmarshalMetrics(body)
@@ -108,7 +108,7 @@ func translate(t *testing.T, batch *appender.Batch, body []byte) error {
 	return batch.Flush()
 }
 
-// TestMapsAsPrometheusDoes compares what random requests become with what Prometheus' own translator makes of them.
+// TestMapsAsPrometheusDoes compares the decoder with Prometheus' own translator on random requests.
 func TestMapsAsPrometheusDoes(t *testing.T) {
 	const messages = 1000
 	compared := 0
@@ -120,7 +120,7 @@ func TestMapsAsPrometheusDoes(t *testing.T) {
 		}
 		want := record(t, func(b *appender.Batch) error { return translate(t, b, body) })
 		got := record(t, func(b *appender.Batch) error {
-			return otlp.NewDecoder(b).Decode(body, false, time.Unix(0, 0)) // which Prometheus takes where there is no time
+			return otlp.NewDecoder(b).Decode(body, false, time.Unix(0, 0)) // Prometheus' default for a missing timestamp
 		})
 		compared += len(want)
 		if diff := cmp.Diff(want, got); diff != "" {

@@ -1,5 +1,5 @@
-// Package payload writes and reads what clients of Prometheus store beyond numbers: native histograms, exemplars, metadata, and when
-// counters began. Each is a payload, several samples that carry its bytes, see package sample.
+// Package payload encodes and decodes what Prometheus clients store besides floats: native histograms, exemplars,
+// metadata and start timestamps. Each is a payload, a sequence of samples that carry its bytes; see package metric.
 package payload
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Exemplars and metadata are payloads of series of their own. So they are replicated, backed up and deleted as samples are,
-// and a retention rule may name them. Only questions that ask for them read them.
+// Exemplars and metadata are stored as payloads in series of their own. They are therefore replicated, backed up and
+// deleted like samples, and a retention rule may name them. Only queries that request them read them.
 const (
 	ExemplarsMetric = metric.ExemplarsName
 	MetadataMetric  = metric.MetadataName
@@ -27,24 +27,24 @@ const (
 // BytesMax bounds an encoded native histogram, exemplar or metadata.
 const BytesMax = metric.PayloadBytesMax - 1
 
-// ErrTooLarge has the kind and code of the error for more than BytesMax.
+// ErrTooLarge has the kind and code of the error for a payload above BytesMax.
 var ErrTooLarge = fault.New(fault.Invalid, "payload_too_large", "a histogram, exemplar or metadata is too large")
 
-// The first byte of a payload says what follows.
+// The first byte of a payload is its type.
 const (
-	// payloadHistogram: the message Histogram of remote write 2.0, without its time.
+	// payloadHistogram is the Histogram message of remote write 2.0, without its timestamp.
 	payloadHistogram = 'h'
-	// payloadStart: when the counter of the value before it began, as a varint, and that value. If the value is another
-	// one it was replaced by one without start, and the payload is out of date.
+	// payloadStart holds the preceding value and, as a varint, the start timestamp of its counter. If the preceding
+	// value differs, it was replaced by one without a start timestamp and the payload is obsolete.
 	payloadStart = 's'
-	// payloadExemplar: the message Exemplar of remote write 1.0, without its time.
+	// payloadExemplar is the Exemplar message of remote write 1.0, without its timestamp.
 	payloadExemplar = 'e'
-	// payloadMetadata: the message MetricMetadata of remote write 1.0, without the name.
+	// payloadMetadata is the MetricMetadata message of remote write 1.0, without the name.
 	payloadMetadata = 'm'
 )
 
-// AppendHistogram appends the stored values of a histogram, for consecutive microseconds from its own time on. Its buckets
-// are merged where they are finer than Prometheus has them.
+// AppendHistogram appends the stored values of a histogram, which occupy consecutive microseconds from its timestamp.
+// Its resolution is reduced if it is higher than Prometheus supports.
 func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) {
 	if metric.IsStale(h.Sum) { // As a plain marker it cannot replace the parts of another histogram.
 		return append(values, metric.StaleMarker), nil
@@ -54,14 +54,14 @@ func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) 
 	var err error
 	if h.IsFloatHistogram() {
 		exact := h.ToFloatHistogram()
-		if tooFine(h.Schema) {
+		if isTooFine(h.Schema) {
 			err = exact.ReduceResolution(histogram.ExponentialSchemaMax)
 			timeless = writev2.FromFloatHistogram(h.StartTimestamp, 0, exact)
 		}
 		err = errors.Join(err, exact.Validate())
 	} else {
 		exact := h.ToIntHistogram()
-		if tooFine(h.Schema) {
+		if isTooFine(h.Schema) {
 			err = exact.ReduceResolution(histogram.ExponentialSchemaMax)
 			timeless = writev2.FromIntHistogram(h.StartTimestamp, 0, exact)
 		}
@@ -73,12 +73,12 @@ func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) 
 	return appendMessage(values, payloadHistogram, &timeless)
 }
 
-// tooFine reports whether a schema has more buckets than Prometheus' engine reads.
-func tooFine(schema int32) bool {
+// isTooFine reports whether a schema has a higher resolution than Prometheus' engine supports.
+func isTooFine(schema int32) bool {
 	return schema > histogram.ExponentialSchemaMax && histogram.IsExponentialSchemaReserved(schema)
 }
 
-// AppendValue appends the stored values of a number whose counter began at start, in milliseconds; 0 is unknown.
+// AppendValue appends the stored values of a float whose counter started at start, in milliseconds; 0 means unknown.
 func AppendValue(values []float64, number float64, start int64) []float64 {
 	number = metric.Canonical(number)
 	values = append(values, number)
@@ -89,7 +89,8 @@ func AppendValue(values []float64, number float64, start int64) []float64 {
 	return metric.AppendPayload(values, binary.AppendVarint(data, start))
 }
 
-// DecodeStart returns when the counter of value began, which the payload after it says, or false if data is another payload.
+// DecodeStart returns the start timestamp of value from the payload that follows it, or false if data is another
+// payload.
 func DecodeStart(data []byte, value float64) (start int64, ok bool) {
 	if len(data) <= 1+8 || data[0] != payloadStart || binary.LittleEndian.Uint64(data[1:]) != math.Float64bits(value) {
 		return 0, false
@@ -98,12 +99,12 @@ func DecodeStart(data []byte, value float64) (start int64, ok bool) {
 	return start, true
 }
 
-// DecodeHistogram returns the histogram that a payload has, without its time, or false if data is another payload.
+// DecodeHistogram returns the histogram in a payload, without its timestamp, or false if data is another payload.
 func DecodeHistogram(data []byte) (h writev2.Histogram, ok bool) {
 	return h, len(data) > 0 && data[0] == payloadHistogram && h.Unmarshal(data[1:]) == nil
 }
 
-// marshaler is a message that a payload has.
+// marshaler is a message that can be stored as a payload.
 type marshaler interface{ Marshal() ([]byte, error) }
 
 // appendMessage appends the stored values of a message, for consecutive microseconds.
@@ -114,7 +115,7 @@ func appendMessage(values []float64, kind byte, message marshaler) ([]float64, e
 	}
 	if len(data) > BytesMax {
 		return values, fault.Newf(fault.Invalid, ErrTooLarge.Code(),
-			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter texts", len(data), BytesMax)
+			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter strings", len(data), BytesMax)
 	}
 	return metric.AppendPayload(values, append([]byte{kind}, data...)), nil
 }
@@ -148,7 +149,7 @@ func eachPayload(columns []rawdata.Column, kind byte, use func(at int64, data []
 	}
 }
 
-// EachExemplar calls use for each exemplar of one of the Series, until it returns false. The exemplar is valid during the call.
+// EachExemplar calls use for each exemplar in s until it returns false. The exemplar is valid only during the call.
 func EachExemplar(s rawdata.Series, use func(*prompb.Exemplar) bool) {
 	var exemplar prompb.Exemplar
 	eachPayload(s.Columns, payloadExemplar, func(at int64, data []byte) bool {
@@ -161,7 +162,7 @@ func EachExemplar(s rawdata.Series, use func(*prompb.Exemplar) bool) {
 	})
 }
 
-// MetadataOf returns the newest metadata of one of the Series, and whether there is any.
+// MetadataOf returns the newest metadata in s, and whether there is any.
 func MetadataOf(s rawdata.Series) (m prompb.MetricMetadata, found bool) {
 	eachPayload(s.Columns, payloadMetadata, func(_ int64, data []byte) bool {
 		var next prompb.MetricMetadata

@@ -5,9 +5,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Position is the place of the next stored sample of a series.
+// Position is a cursor at the next stored sample of a series.
 type Position struct {
-	Columns []rawdata.Column // those not read yet; the first one from index on
+	Columns []rawdata.Column // not read yet; the first one from Index on
 	Index   int
 }
 
@@ -23,8 +23,8 @@ func (p *Position) Peek() (at int64, value float64, ok bool) {
 	return c.At(p.Index), c.Values()[p.Index], true
 }
 
-// Read appends to data the payload whose first value has been read, in a millisecond. It returns false if a part of
-// it is missing, which others have replaced.
+// Read appends to data the payload whose first value has just been read and which lies in the millisecond in. It
+// returns false if a part is missing because other samples have replaced it.
 func (p *Position) Read(data []byte, first float64, in int64) (_ []byte, whole bool) {
 	length := metric.PayloadLen(first)
 	for len(data) < length {

@@ -19,13 +19,13 @@ const (
 	idLength = 26 // of a block's name
 )
 
-// block is a directory with the samples of some hours or weeks. Nobody changes it.
+// block is an immutable directory with the samples of some hours or weeks.
 type block struct {
 	path string
 	meta struct {
 		MinTime, MaxTime int64
 		Compaction       struct {
-			Hints   []string // of blocks with late samples and other parts of their time
+			Hints   []string // set on out-of-order and other partial blocks
 			Parents []struct {
 				ID string `json:"ulid"`
 			}
@@ -37,7 +37,8 @@ type block struct {
 	failure error // why it could not be opened
 }
 
-// open opens the files. Each reads the index: all of them would take much memory.
+// open opens the files. The index is not parsed until Each, because the indexes of all blocks would take a lot of
+// memory.
 func (b *block) open() error {
 	var err error
 	if b.index, err = fileutil.OpenMmapFile(filepath.Join(b.path, "index")); err == nil {
@@ -77,15 +78,15 @@ func (b *block) Close() (err error) {
 	return err
 }
 
-// mapped is a file in memory, as package index reads it.
+// mapped adapts a memory-mapped file to package index.
 type mapped []byte
 
 func (m mapped) Len() int                           { return len(m) }
 func (m mapped) Range(start, end int) []byte        { return m[start:end] }
 func (m mapped) Sub(start, end int) index.ByteSlice { return m[start:end] }
 
-// usedError is an error of who gets samples.
-type usedError struct{ error }
+// callbackError wraps an error from the callback that receives samples.
+type callbackError struct{ error }
 
 // Each implements Part.
 func (b *block) Each(ctx context.Context, use func(Series) error, read func(int64)) (err error) {
@@ -95,7 +96,7 @@ func (b *block) Each(ctx context.Context, use func(Series) error, read func(int6
 		}
 	}()
 	err = b.each(ctx, use, read)
-	if used, ok := errors.AsType[usedError](err); ok {
+	if used, ok := errors.AsType[callbackError](err); ok {
 		return used.error
 	}
 	if err != nil && ctx.Err() == nil {
@@ -136,16 +137,16 @@ func (b *block) each(ctx context.Context, use func(Series) error, read func(int6
 				return err
 			}
 			if s.Samples == nil && chunk.Encoding() == chunkenc.EncXOR {
-				s.Samples = make([]prompb.Sample, 0, min(chunk.NumSamples()*(len(metas)-i), heldMax+chunk.NumSamples()))
+				s.Samples = make([]prompb.Sample, 0, min(chunk.NumSamples()*(len(metas)-i), bufferedMax+chunk.NumSamples()))
 			}
 			values = chunk.Iterator(values)
 			if err := s.add(values, deleted); err != nil {
 				return err
 			}
 			read(int64(len(chunk.Bytes())))
-			if len(s.Samples)+len(s.Histograms) >= heldMax || i == len(metas)-1 {
+			if len(s.Samples)+len(s.Histograms) >= bufferedMax || i == len(metas)-1 {
 				if err := use(s); err != nil {
-					return usedError{err}
+					return callbackError{err}
 				}
 				s.Samples, s.Histograms = nil, nil
 			}

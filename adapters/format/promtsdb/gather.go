@@ -13,21 +13,21 @@ import (
 	"github.com/prometheus/prometheus/tsdb/tombstones"
 )
 
-// gatheredMax is how many samples of a log are held to sort them by series: a record has one of each.
+// gatheredMax is how many WAL samples are buffered to group them by series. A record has one sample per series.
 const gatheredMax = 1_000_000
 
-var errRecordKind = errors.New("a record has an unknown form; a newer Prometheus may have written it")
+var errRecordKind = errors.New("a record has an unknown format; a newer Prometheus may have written it")
 
-// gatherer sorts the samples of a log by series.
+// gatherer groups the samples of a WAL by series.
 type gatherer struct {
-	use     func(Series) error
-	decode  record.Decoder
-	series  map[chunks.HeadSeriesRef]labels.Labels
-	deleted map[chunks.HeadSeriesRef]tombstones.Intervals
-	held    map[chunks.HeadSeriesRef]*Series
-	count   int // of samples in held
+	use      func(Series) error
+	decode   record.Decoder
+	series   map[chunks.HeadSeriesRef]labels.Labels
+	deleted  map[chunks.HeadSeriesRef]tombstones.Intervals
+	buffered map[chunks.HeadSeriesRef]*Series
+	count    int // of buffered samples
 
-	// These are scratch.
+	// Scratch buffers.
 	listed     []record.RefSeries
 	stones     []tombstones.Stone
 	samples    []record.RefSample
@@ -38,20 +38,20 @@ type gatherer struct {
 func newGatherer(use func(Series) error) *gatherer {
 	return &gatherer{
 		use: use, decode: record.NewDecoder(nil, slog.New(slog.DiscardHandler)), series: map[chunks.HeadSeriesRef]labels.Labels{},
-		deleted: map[chunks.HeadSeriesRef]tombstones.Intervals{}, held: map[chunks.HeadSeriesRef]*Series{},
+		deleted: map[chunks.HeadSeriesRef]tombstones.Intervals{}, buffered: map[chunks.HeadSeriesRef]*Series{},
 	}
 }
 
-// learn reads which series there are, and what was deleted.
-func (g *gatherer) learn(text []byte) (err error) {
-	switch g.decode.Type(text) {
+// readSeries reads the series and tombstone records.
+func (g *gatherer) readSeries(data []byte) (err error) {
+	switch g.decode.Type(data) {
 	case record.Series:
-		g.listed, err = g.decode.Series(text, g.listed[:0])
+		g.listed, err = g.decode.Series(data, g.listed[:0])
 		for _, s := range g.listed {
 			g.series[s.Ref] = s.Labels
 		}
 	case record.Tombstones:
-		g.stones, err = g.decode.Tombstones(text, g.stones[:0])
+		g.stones, err = g.decode.Tombstones(data, g.stones[:0])
 		for _, s := range g.stones {
 			ref := chunks.HeadSeriesRef(s.Ref)
 			g.deleted[ref] = append(g.deleted[ref], s.Intervals...)
@@ -63,27 +63,27 @@ func (g *gatherer) learn(text []byte) (err error) {
 	return err
 }
 
-// gather adds the samples of a record from a time on.
-func (g *gatherer) gather(text []byte, from int64) (err error) {
-	switch g.decode.Type(text) {
+// gather adds the samples of a record that are at or after from.
+func (g *gatherer) gather(data []byte, from int64) (err error) {
+	switch g.decode.Type(data) {
 	case record.Samples, record.SamplesV2:
-		g.samples, err = g.decode.Samples(text, g.samples[:0])
+		g.samples, err = g.decode.Samples(data, g.samples[:0])
 		for _, s := range g.samples {
-			if of := g.of(s.Ref, s.T, from); of != nil {
+			if of := g.seriesFor(s.Ref, s.T, from); of != nil {
 				of.Samples = append(of.Samples, prompb.Sample{Timestamp: s.T, Value: s.V})
 			}
 		}
 	case record.HistogramSamples, record.CustomBucketsHistogramSamples, record.HistogramSamplesV2:
-		g.histograms, err = g.decode.HistogramSamples(text, g.histograms[:0])
+		g.histograms, err = g.decode.HistogramSamples(data, g.histograms[:0])
 		for _, s := range g.histograms {
-			if of := g.of(s.Ref, s.T, from); of != nil {
+			if of := g.seriesFor(s.Ref, s.T, from); of != nil {
 				of.Histograms = append(of.Histograms, prompb.FromIntHistogram(s.T, s.H))
 			}
 		}
 	case record.FloatHistogramSamples, record.CustomBucketsFloatHistogramSamples, record.FloatHistogramSamplesV2:
-		g.floats, err = g.decode.FloatHistogramSamples(text, g.floats[:0])
+		g.floats, err = g.decode.FloatHistogramSamples(data, g.floats[:0])
 		for _, s := range g.floats {
-			if of := g.of(s.Ref, s.T, from); of != nil {
+			if of := g.seriesFor(s.Ref, s.T, from); of != nil {
 				of.Histograms = append(of.Histograms, prompb.FromFloatHistogram(s.T, s.FH))
 			}
 		}
@@ -93,24 +93,24 @@ func (g *gatherer) gather(text []byte, from int64) (err error) {
 		return err
 	}
 	if err := g.flush(); err != nil {
-		return usedError{err}
+		return callbackError{err}
 	}
 	return nil
 }
 
-// of returns where to add a sample, or nil if it was deleted, or stands elsewhere.
-func (g *gatherer) of(ref chunks.HeadSeriesRef, at, from int64) *Series {
+// seriesFor returns the buffer for a sample, or nil if the sample was deleted, is in a block or has no known series.
+func (g *gatherer) seriesFor(ref chunks.HeadSeriesRef, at, from int64) *Series {
 	if at < from {
 		return nil
 	}
-	s := g.held[ref]
+	s := g.buffered[ref]
 	if s == nil {
 		ls, known := g.series[ref]
 		if !known {
 			return nil
 		}
 		s = &Series{Labels: ls}
-		g.held[ref] = s
+		g.buffered[ref] = s
 	}
 	if isDeleted(at, g.deleted[ref]) {
 		return nil
@@ -119,16 +119,16 @@ func (g *gatherer) of(ref chunks.HeadSeriesRef, at, from int64) *Series {
 	return s
 }
 
-// flush passes on what is held.
+// flush passes the buffered samples to the callback.
 func (g *gatherer) flush() error {
-	for _, ref := range slices.Sorted(maps.Keys(g.held)) {
-		if s := g.held[ref]; len(s.Samples)+len(s.Histograms) > 0 {
+	for _, ref := range slices.Sorted(maps.Keys(g.buffered)) {
+		if s := g.buffered[ref]; len(s.Samples)+len(s.Histograms) > 0 {
 			if err := g.use(*s); err != nil {
 				return err
 			}
 		}
 	}
-	clear(g.held)
+	clear(g.buffered)
 	g.count = 0
 	return nil
 }

@@ -1,8 +1,9 @@
-// Package promtsdb reads the data directory of a Prometheus server: its blocks, and the log of the last hours. It only reads, and the
-// server may go on: what it deletes meanwhile stays readable, because everything is opened at the beginning.
+// Package promtsdb reads the data directory of a Prometheus server: its blocks and its WAL. It never writes, and the
+// server may keep running: all files are opened up front, so those that the server deletes in the meantime stay
+// readable.
 //
-// block.go reads blocks with Prometheus' packages for their files. log.go reads the records of a log, whose package would bring much
-// with it, and recent.go what they mean.
+// block.go reads blocks with Prometheus' own packages. segment.go reads WAL records, because Prometheus' package for
+// that has many dependencies, and wal.go interprets them.
 package promtsdb
 
 import (
@@ -25,50 +26,50 @@ import (
 )
 
 const (
-	// heldMax is how many samples of a series are passed on at once.
-	heldMax = 20_000
-	// Damaged is the code of an error that says that a part is damaged.
+	// bufferedMax is how many samples of a series are passed to the callback at once.
+	bufferedMax = 20_000
+	// Damaged is the error code for a corrupt part.
 	Damaged = "damaged_history"
-	// openAttemptsMax is how often a directory is opened that changes meanwhile.
+	// openAttemptsMax bounds the attempts to open a directory that changes concurrently.
 	openAttemptsMax = 5
 )
 
-// Series is a part of a series. Who gets it keeps it.
+// Series holds some of the samples of a series. The receiver owns it.
 type Series struct {
 	Labels     labels.Labels
 	Samples    []prompb.Sample
 	Histograms []prompb.Histogram
 }
 
-// Cut leaves the samples between two times, which both count, and returns how many these are.
+// Cut keeps the samples between from and to, inclusive, and returns their number.
 func (s *Series) Cut(from, to int64) int {
 	s.Samples = slices.DeleteFunc(s.Samples, func(one prompb.Sample) bool { return one.Timestamp < from || one.Timestamp > to })
 	s.Histograms = slices.DeleteFunc(s.Histograms, func(one prompb.Histogram) bool { return one.Timestamp < from || one.Timestamp > to })
 	return len(s.Samples) + len(s.Histograms)
 }
 
-// Part is a part of what a server has stored.
+// Part is a block or a write-ahead log of the server.
 type Part interface {
-	// Name is that of the file or directory.
+	// Name returns the name of the file or directory.
 	Name() string
-	// Begin is the time from which on all samples are, in milliseconds since 1970.
+	// Begin returns the inclusive lower bound of the timestamps, in Unix milliseconds.
 	Begin() int64
-	// End is the time before which all samples are, likewise.
+	// End returns the exclusive upper bound of the timestamps, in Unix milliseconds.
 	End() int64
-	// Size is how many bytes Each reads.
+	// Size returns how many bytes Each reads.
 	Size() int64
-	// Each passes all samples on. read gets how many bytes were read since the last call. An error with the code Damaged says
-	// that the rest of the part can't be read.
+	// Each passes all samples to use. read receives the number of bytes read since its last call. An error with the
+	// code Damaged means that the rest of the part cannot be read.
 	Each(ctx context.Context, use func(Series) error, read func(bytes int64)) error
 	// Close closes the files.
 	Close() error
 }
 
-// Open opens the parts of a data directory: those that begin later stand later.
+// Open opens the parts of a data directory, ordered by start time.
 func Open(path string) (parts []Part, err error) {
 	for attempt := range openAttemptsMax {
 		if parts, err = open(path, attempt == openAttemptsMax-1); !errors.Is(err, fs.ErrNotExist) {
-			break // else the server has deleted something that it has replaced
+			break // otherwise the server has just replaced and deleted a file
 		}
 	}
 	switch {
@@ -81,7 +82,8 @@ func Open(path string) (parts []Part, err error) {
 	return parts, nil
 }
 
-// open opens the parts. It returns fs.ErrNotExist if a block lacks a file; the last attempt takes such a block as damaged.
+// open opens the parts. It returns fs.ErrNotExist if a block lacks a file; the last attempt treats such a block as
+// damaged.
 func open(path string, last bool) (parts []Part, err error) {
 	defer func() {
 		if err != nil {
@@ -89,19 +91,19 @@ func open(path string, last bool) (parts []Part, err error) {
 			parts = nil
 		}
 	}()
-	late, err := openRecent(path, lateFolder) // first the logs: what leaves them is in a block
+	wbl, err := openWAL(path, wblDir) // logs first: what is truncated from them is in a block
 	if err != nil {
 		return nil, err
 	}
-	if late != nil {
-		parts = append(parts, late)
+	if wbl != nil {
+		parts = append(parts, wbl)
 	}
-	recent, err := openRecent(path, logFolder)
+	wal, err := openWAL(path, walDir)
 	if err != nil {
 		return parts, err
 	}
-	if recent != nil {
-		defer func() { parts = append(parts, recent) }()
+	if wal != nil {
+		defer func() { parts = append(parts, wal) }()
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -120,7 +122,7 @@ func open(path string, last bool) (parts []Part, err error) {
 		}
 		if blocks = append(blocks, b); err != nil {
 			b.failure = fmt.Errorf("%s: %w", metaFile, err)
-			b.meta.MinTime, b.meta.MaxTime = math.MinInt64, math.MaxInt64 // which are not known
+			b.meta.MinTime, b.meta.MaxTime = math.MinInt64, math.MaxInt64 // unknown
 			continue
 		}
 		for _, of := range b.meta.Compaction.Parents {
@@ -140,8 +142,8 @@ func open(path string, last bool) (parts []Part, err error) {
 		if errors.Is(err, fs.ErrNotExist) && !last {
 			return parts, err
 		}
-		if err == nil && recent != nil && len(b.meta.Compaction.Hints) == 0 {
-			recent.from = max(recent.from, b.meta.MaxTime) // of a damaged block the log may have samples
+		if err == nil && wal != nil && len(b.meta.Compaction.Hints) == 0 {
+			wal.from = max(wal.from, b.meta.MaxTime) // the WAL may still have samples of a damaged block
 		}
 	}
 	return parts, nil
@@ -156,12 +158,12 @@ func Close(parts []Part) error {
 	return errors.Join(errs...)
 }
 
-// damaged is the error of a part that cannot be read.
+// damaged returns the error for a part that cannot be read.
 func damaged(p Part, why any) error {
 	return fault.Newf(fault.Internal, Damaged, "%s is damaged: %v", p.Name(), why)
 }
 
-// isDeleted reports whether samples of a time were deleted.
+// isDeleted reports whether a tombstone covers the timestamp.
 func isDeleted(at int64, deleted tombstones.Intervals) bool {
 	for _, d := range deleted {
 		if d.InBounds(at) {

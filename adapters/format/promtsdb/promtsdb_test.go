@@ -24,7 +24,7 @@ import (
 
 const hour = int64(3_600_000)
 
-// serve returns a database as a running server has it: two blocks, the head in the log, and deletions in both.
+// serve returns the database of a running server: two blocks, the head in the WAL, and deletions in both.
 func serve(t *testing.T, change func(*tsdb.Options)) *tsdb.DB {
 	t.Helper()
 	o := tsdb.DefaultOptions()
@@ -96,8 +96,8 @@ func write(t *testing.T, db *tsdb.DB, at int64) {
 	}
 }
 
-// answered returns what the server itself finds, a line a sample.
-func answered(t *testing.T, db *tsdb.DB) []string {
+// queried returns what the server's own querier finds, one line per sample.
+func queried(t *testing.T, db *tsdb.DB) []string {
 	t.Helper()
 	q, err := db.Querier(math.MinInt64, math.MaxInt64)
 	if err != nil {
@@ -163,8 +163,8 @@ func imported(t *testing.T, path string) []string {
 	return slices.Compact(lines)
 }
 
-// TestOfARunningServer reads everything that a server has, and changes nothing.
-func TestOfARunningServer(t *testing.T) {
+// TestRunningServer reads all data of a running server and checks that no file changes.
+func TestRunningServer(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*tsdb.Options){
 		"plain":  func(*tsdb.Options) {},
@@ -178,7 +178,7 @@ func TestOfARunningServer(t *testing.T) {
 				t.Fatalf("%d blocks", len(db.Blocks()))
 			}
 			before := listed(t, db.Dir())
-			got, want := imported(t, db.Dir()), answered(t, db)
+			got, want := imported(t, db.Dir()), queried(t, db)
 			if !slices.Equal(got, want) {
 				t.Errorf("got %d samples, want %d; the first that differ: %s", len(got), len(want), firstOf(got, want))
 			}
@@ -264,7 +264,7 @@ func TestDamagedParts(t *testing.T) { //nolint:tparallel // its parts damage the
 	}
 }
 
-// flipped returns a text of which every hundredth byte is wrong.
+// flipped returns the data with every hundredth byte corrupted.
 func flipped(text []byte) []byte {
 	text = slices.Clone(text)
 	for i := 0; i < len(text); i += 100 {
@@ -282,7 +282,7 @@ func checkDamage(t *testing.T, path, file string, count int) {
 	mustFail := strings.HasSuffix(t.Name(), "changed") || strings.HasSuffix(t.Name(), "gone") || filepath.Base(file) == metaFile
 	for _, p := range parts {
 		err := p.Each(t.Context(), func(Series) error { return nil }, func(int64) {})
-		isIn := strings.Contains(file, p.Name()) || p.Name() == lateFolder && strings.Contains(file, logFolder) // which has its series
+		isIn := strings.Contains(file, p.Name()) || p.Name() == wblDir && strings.Contains(file, walDir) // which has its series
 		if err != nil && (!isIn || fault.From(err).Code() != Damaged) {
 			t.Errorf("%s is damaged, and reading %s fails with %v", file, p.Name(), err)
 		}
@@ -295,8 +295,8 @@ func checkDamage(t *testing.T, path, file string, count int) {
 	}
 }
 
-// TestTheLogStandsInForADamagedBlock has the newest block without an index.
-func TestTheLogStandsInForADamagedBlock(t *testing.T) {
+// TestWALCoversDamagedBlock removes the index of the newest block.
+func TestWALCoversDamagedBlock(t *testing.T) {
 	t.Parallel()
 	db := serve(t, func(*tsdb.Options) {})
 	blocks := slices.Clone(db.Blocks())
@@ -311,7 +311,7 @@ func TestTheLogStandsInForADamagedBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := parts[len(parts)-1]; got.Name() != logFolder || got.Begin() > newest.MinTime() {
+	if got := parts[len(parts)-1]; got.Name() != walDir || got.Begin() > newest.MinTime() {
 		t.Errorf("%s begins at %d, after the damaged block did at %d", got.Name(), got.Begin(), newest.MinTime())
 	}
 	if err := Close(parts); err != nil {

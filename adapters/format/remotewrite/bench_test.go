@@ -12,10 +12,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// BenchmarkAgain decodes series that came before in the same order, as from a Prometheus: 30,000 in requests of 2,000.
-func BenchmarkAgain(b *testing.B) {
+// BenchmarkRepeatedSeries decodes known series in a repeating order, as Prometheus sends them: 30,000 in requests of
+// 2,000.
+func BenchmarkRepeatedSeries(b *testing.B) {
 	const requests, series = 15, 2000
-	rg := newRig(b)
+	fx := newFixture(b)
 	var bodies [requests][]byte
 	for r := range bodies {
 		var w prompb.WriteRequest
@@ -30,12 +31,12 @@ func BenchmarkAgain(b *testing.B) {
 	}
 	decode := func() {
 		for _, body := range bodies {
-			rg.batch.Reset()
-			rg.decoder.Reset()
-			rg.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+			fx.batch.Reset()
+			fx.decoder.Reset()
+			fx.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 				return inbound.RecordReply{Stored: len(req.Observations)}, nil
 			})
-			if err := rg.decoder.Decode(remotewrite.Version1, body); err != nil {
+			if err := fx.decoder.Decode(remotewrite.Version1, body); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -1,8 +1,7 @@
-// Package remotewrite reads the requests with which Prometheus and others write samples: the protocol Remote Write in its
-// versions 1.0 and 2.0.
+// Package remotewrite decodes requests of the Prometheus Remote Write protocol, versions 1.0 and 2.0.
 //
-// A Decoder adds what a request has to a readings.Batch. version1.go and version2.go differ in how a series has its labels;
-// message.go reads Protocol Buffers.
+// A Decoder adds the contents of a request to an appender.Batch. version1.go and version2.go differ in how a series
+// carries its labels; message.go reads the protobuf wire format.
 package remotewrite
 
 import (
@@ -42,10 +41,10 @@ func VersionOf(contentType string) (Version, error) {
 		"cannot read Content-Type %.100q; send application/x-protobuf, with proto=io.prometheus.write.v2.Request for version 2.0", contentType)
 }
 
-// Decoder reads requests. It is for one goroutine and can be used again.
+// Decoder decodes requests. It is reusable, but not safe for concurrent use.
 type Decoder struct {
 	batch   *appender.Batch
-	labels  []byte   // scratch: of the present series
+	labels  []byte   // scratch: of the current series
 	symbols [][]byte // of a request of version 2
 	refs    []uint32 // scratch
 }
@@ -53,8 +52,8 @@ type Decoder struct {
 // NewDecoder returns a decoder that adds to batch.
 func NewDecoder(batch *appender.Batch) *Decoder { return &Decoder{batch: batch} }
 
-// Decode adds what body has to the batch, and has the batch record it. An error of kind Invalid says that the body is
-// malformed; what stood before the fault may be stored. Others are those of Batch.Flush.
+// Decode adds the contents of body to the batch and flushes it. An error of kind Invalid means that the body is
+// malformed; the data before the defect may be stored. Other errors come from Batch.Flush.
 func (d *Decoder) Decode(version Version, body []byte) error {
 	decode := d.decode1
 	if version == Version2 {
@@ -74,9 +73,9 @@ func (d *Decoder) Reset() {
 	}
 }
 
-// sample adds the message Sample, which both versions have.
-func (d *Decoder) sample(series metric.Series, text []byte) error {
-	m := message{rest: text}
+// sample adds a Sample message, which is the same in both versions.
+func (d *Decoder) sample(series metric.Series, data []byte) error {
+	m := message{rest: data}
 	var value float64
 	var at, start int64
 	for m.next() {
@@ -95,23 +94,23 @@ func (d *Decoder) sample(series metric.Series, text []byte) error {
 	return d.batch.Number(series, at, value, start)
 }
 
-// histogram adds the message Histogram. That of version 2 is that of version 1 with a further field.
-func (d *Decoder) histogram(series metric.Series, text []byte) error {
+// histogram adds a Histogram message. Version 2 only adds a field to that of version 1.
+func (d *Decoder) histogram(series metric.Series, data []byte) error {
 	var h writev2.Histogram
-	if err := h.Unmarshal(text); err != nil {
+	if err := h.Unmarshal(data); err != nil {
 		return errMalformed.WithCause(err)
 	}
 	return d.batch.Histogram(series, &h)
 }
 
-// rejectSeries counts all samples of a series that cannot be stored because of why. The numbers are those of the fields
-// with its samples, histograms and exemplars.
-func (d *Decoder) rejectSeries(text []byte, numbers [3]int, why error) error {
-	m := message{rest: text}
+// rejectSeries rejects all samples of a series for the given reason. numbers are the field numbers of its samples,
+// histograms and exemplars.
+func (d *Decoder) rejectSeries(data []byte, numbers [3]int, reason error) error {
+	m := message{rest: data}
 	for m.next() {
 		for i, kind := range []appender.Kind{appender.Number, appender.Histogram, appender.Exemplar} {
 			if m.number == numbers[i] {
-				d.batch.Reject(kind, why)
+				d.batch.Reject(kind, reason)
 			}
 		}
 	}

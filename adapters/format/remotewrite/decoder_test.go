@@ -18,35 +18,35 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// rig is a decoder with its batch.
-type rig struct {
+// fixture is a decoder with its batch.
+type fixture struct {
 	batch   *appender.Batch
 	decoder *remotewrite.Decoder
 }
 
-func newRig(tb testing.TB) *rig {
+func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
 	known, err := appender.NewKnown()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	rg := &rig{batch: appender.NewBatch(known)}
-	rg.decoder = remotewrite.NewDecoder(rg.batch)
-	return rg
+	fx := &fixture{batch: appender.NewBatch(known)}
+	fx.decoder = remotewrite.NewDecoder(fx.batch)
+	return fx
 }
 
-// decode returns what a body has, by the keys of series.
-func (rg *rig) decode(version remotewrite.Version, body []byte) (map[string][]float64, error) {
-	rg.batch.Reset()
-	rg.decoder.Reset()
+// decode returns the values in a body by series key.
+func (fx *fixture) decode(version remotewrite.Version, body []byte) (map[string][]float64, error) {
+	fx.batch.Reset()
+	fx.decoder.Reset()
 	found := map[string][]float64{}
-	rg.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+	fx.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		for _, o := range req.Observations {
 			found[o.Series().Key()] = append(found[o.Series().Key()], float64(o.At(0).Timestamp()), o.At(0).Value())
 		}
 		return inbound.RecordReply{Stored: len(req.Observations)}, nil
 	})
-	return found, rg.decoder.Decode(version, body)
+	return found, fx.decoder.Decode(version, body)
 }
 
 func marshaled(tb testing.TB, message interface{ Marshal() ([]byte, error) }) []byte {
@@ -67,9 +67,9 @@ func labels(pairs ...string) (list []prompb.Label) {
 
 var latency = histogram.Histogram{Count: 3, Sum: 4.5, ZeroThreshold: 0.001, PositiveSpans: []histogram.Span{{Length: 2}}, PositiveBuckets: []int64{1, 1}}
 
-// TestBothVersionsAreReadAlike sends the same samples in both versions.
-func TestBothVersionsAreReadAlike(t *testing.T) {
-	rg := newRig(t)
+// TestVersionsAreEquivalent sends the same samples in both versions.
+func TestVersionsAreEquivalent(t *testing.T) {
+	fx := newFixture(t)
 	h1 := prompb.FromIntHistogram(3000, &latency)
 	one := prompb.WriteRequest{
 		Timeseries: []prompb.TimeSeries{
@@ -97,12 +97,12 @@ func TestBothVersionsAreReadAlike(t *testing.T) {
 		},
 	}}
 	two.Symbols = symbols.Symbols()
-	by1, err1 := rg.decode(remotewrite.Version1, marshaled(t, &one))
-	stored := rg.batch.Stored()
-	rg = newRig(t) // which does not know the metadata
-	by2, err2 := rg.decode(remotewrite.Version2, marshaled(t, &two))
-	if err1 != nil || err2 != nil || stored != rg.batch.Stored() || stored != (appender.Counts{2, 1, 2, 1}) {
-		t.Fatalf("stored %v and %v, %v and %v", stored, rg.batch.Stored(), err1, err2)
+	by1, err1 := fx.decode(remotewrite.Version1, marshaled(t, &one))
+	stored := fx.batch.Stored()
+	fx = newFixture(t) // with an empty metadata cache
+	by2, err2 := fx.decode(remotewrite.Version2, marshaled(t, &two))
+	if err1 != nil || err2 != nil || stored != fx.batch.Stored() || stored != (appender.Counts{2, 1, 2, 1}) {
+		t.Fatalf("stored %v and %v, %v and %v", stored, fx.batch.Stored(), err1, err2)
 	}
 	if len(by1) != 4 || len(by2) != 4 {
 		t.Fatalf("series %v and %v, want 4", by1, by2)
@@ -117,13 +117,13 @@ func TestBothVersionsAreReadAlike(t *testing.T) {
 	}
 }
 
-// TestOneBadSampleCostsOneSample: what cannot be stored is refused by itself.
-func TestOneBadSampleCostsOneSample(t *testing.T) {
-	rg := newRig(t)
+// TestBadSampleIsRejectedAlone checks that the rest of the request is stored.
+func TestBadSampleIsRejectedAlone(t *testing.T) {
+	fx := newFixture(t)
 	bad := latency
 	bad.Count = 17
 	good := []prompb.Sample{{Value: 1, Timestamp: 1000}}
-	found, err := rg.decode(remotewrite.Version1, marshaled(t, &prompb.WriteRequest{Timeseries: []prompb.TimeSeries{
+	found, err := fx.decode(remotewrite.Version1, marshaled(t, &prompb.WriteRequest{Timeseries: []prompb.TimeSeries{
 		{Labels: labels("job", "a"), Samples: good, Exemplars: []prompb.Exemplar{{}}},
 		{Labels: labels("__name__", "a", "x", "1", "x", "2"), Samples: good},
 		{Labels: labels("__name__", "a", "__name__", "b"), Samples: good},
@@ -131,20 +131,20 @@ func TestOneBadSampleCostsOneSample(t *testing.T) {
 		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Timestamp: math.MaxInt64}, {Timestamp: math.MinInt64}, {Value: 2, Timestamp: 1000}}},
 		{Labels: labels("__name__", "h"), Histograms: []prompb.Histogram{prompb.FromIntHistogram(1000, &bad)}},
 	}}))
-	rejected, why := rg.batch.Rejected()
+	rejected, reason := fx.batch.Rejected()
 	if err != nil || len(found) != 1 || !slices.Equal(found["a"], []float64{1_000_000, 2}) {
 		t.Errorf("stored %v, %v, want one sample of a", found, err)
 	}
-	if rejected != (appender.Counts{6, 1, 1}) || why == nil || !strings.Contains(why.Error(), "__name__") {
-		t.Errorf("refused %v: %v", rejected, why)
+	if rejected != (appender.Counts{6, 1, 1}) || reason == nil || !strings.Contains(reason.Error(), "__name__") {
+		t.Errorf("rejected %v: %v", rejected, reason)
 	}
 }
 
 func TestSymbolsAreChecked(t *testing.T) {
-	rg := newRig(t)
+	fx := newFixture(t)
 	series := []writev2.TimeSeries{{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{Value: 1, Timestamp: 1000}}}}
 	for _, symbols := range [][]string{nil, {"__name__", "", "a"}} {
-		if _, err := rg.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: symbols, Timeseries: series})); fault.KindOf(err) != fault.Invalid {
+		if _, err := fx.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: symbols, Timeseries: series})); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("symbols %q: %v, want an invalid request", symbols, err)
 		}
 	}
@@ -156,9 +156,9 @@ func TestSymbolsAreChecked(t *testing.T) {
 			LabelsRefs: []uint32{1, 2}, Exemplars: []writev2.Exemplar{{LabelsRefs: []uint32{7, 8}}, {LabelsRefs: []uint32{3, 3, 3, 3}}},
 			Metadata: writev2.Metadata{HelpRef: 9},
 		})
-	found, err := rg.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: []string{"", "__name__", "a", long}, Timeseries: series}))
-	if rejected, _ := rg.batch.Rejected(); err != nil || len(found) != 1 || rejected != (appender.Counts{3, 0, 2, 1}) {
-		t.Errorf("stored %v, refused %v, %v", found, rejected, err)
+	found, err := fx.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: []string{"", "__name__", "a", long}, Timeseries: series}))
+	if rejected, _ := fx.batch.Rejected(); err != nil || len(found) != 1 || rejected != (appender.Counts{3, 0, 2, 1}) {
+		t.Errorf("stored %v, rejected %v, %v", found, rejected, err)
 	}
 }
 
@@ -179,14 +179,14 @@ func TestVersionOf(t *testing.T) {
 	}
 }
 
-// FuzzDecode looks for bodies that crash the decoder, or that it reads otherwise than the generated code.
+// FuzzDecode looks for bodies that crash the decoder, or that it decodes differently from the generated code.
 func FuzzDecode(f *testing.F) {
 	f.Add(false, marshaled(f, &prompb.WriteRequest{Timeseries: []prompb.TimeSeries{{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Value: 1, Timestamp: 1}}}}}))
 	f.Add(true, marshaled(f, &writev2.Request{Symbols: []string{"", "__name__", "a"}, Timeseries: []writev2.TimeSeries{
 		{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{Value: 1, Timestamp: 1}}, Metadata: writev2.Metadata{Type: 1}},
 	}}))
 	f.Fuzz(func(t *testing.T, second bool, body []byte) {
-		rg := newRig(t)
+		fx := newFixture(t)
 		version, one, two := remotewrite.Version1, prompb.WriteRequest{}, writev2.Request{}
 		valid := one.Unmarshal
 		if second {
@@ -200,9 +200,9 @@ func FuzzDecode(f *testing.F) {
 		for i := range two.Timeseries {
 			want += len(two.Timeseries[i].Samples)
 		}
-		_, err := rg.decode(version, body)
-		rejected, _ := rg.batch.Rejected()
-		if got := rg.batch.Stored()[appender.Number] + rejected[appender.Number]; err == nil && rejection == nil && got != want {
+		_, err := fx.decode(version, body)
+		rejected, _ := fx.batch.Rejected()
+		if got := fx.batch.Stored()[appender.Number] + rejected[appender.Number]; err == nil && rejection == nil && got != want {
 			t.Errorf("%q: %d samples, want %d", body, got, want)
 		}
 	})

@@ -8,26 +8,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// errMalformed is the error of a body that is not the message that its type says.
+// errMalformed is returned for a body that is not a valid message of its content type.
 var errMalformed = fault.New(fault.Invalid, "invalid_protobuf", "the body is not a valid message of its Content-Type")
 
-// message reads the fields of a message one after the other. Reading series by series takes little memory, whatever a body
-// contains: decoded as a whole, an empty message of two bytes may take hundreds.
+// message iterates over the fields of a protobuf message. Decoding series by series takes little memory whatever the
+// body contains; decoded as a whole, an empty message of two bytes may take hundreds.
 type message struct {
 	rest   []byte
-	number int    // of the present field
+	number int    // of the current field
 	bits   uint64 // its value, if it is a number
-	bytes  []byte // its text or message; shares the memory of the body
+	bytes  []byte // its string or message; aliases the body
 	failed bool
 }
 
-// next goes to the next field. It returns false at the end, and if the message is malformed.
+// next advances to the next field. It returns false at the end or if the message is malformed.
 func (m *message) next() bool {
 	if len(m.rest) == 0 || m.failed {
 		return false
 	}
 	number, kind, n := protowire.Number(m.rest[0]>>3), protowire.Type(m.rest[0]&7), 1
-	if number == 0 || m.rest[0] >= 1<<7 { // not a tag of one byte, as nearly all are
+	if number == 0 || m.rest[0] >= 1<<7 { // nearly all tags take one byte
 		if number, kind, n = protowire.ConsumeTag(m.rest); n < 0 {
 			m.failed = true
 			return false
@@ -52,7 +52,7 @@ func (m *message) next() bool {
 	return true
 }
 
-// err returns errMalformed if the message is malformed. Ask after next has returned false.
+// err returns errMalformed if the message is malformed. Call it after next has returned false.
 func (m *message) err() error {
 	if m.failed {
 		return errMalformed
@@ -60,8 +60,8 @@ func (m *message) err() error {
 	return nil
 }
 
-// integer returns the present field as a signed number.
+// integer returns the current field as a signed integer.
 func (m *message) integer() int64 { return int64(m.bits) }
 
-// double returns the present field as a float.
+// double returns the current field as a float.
 func (m *message) double() float64 { return math.Float64frombits(m.bits) }

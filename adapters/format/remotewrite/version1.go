@@ -16,11 +16,11 @@ func (d *Decoder) decode1(body []byte) error {
 		case 1:
 			err = d.series1(m.bytes)
 		case 3:
-			var about prompb.MetricMetadata
-			if about.Unmarshal(m.bytes) != nil {
+			var meta prompb.MetricMetadata
+			if meta.Unmarshal(m.bytes) != nil {
 				return errMalformed
 			}
-			err = d.metadata(about)
+			err = d.metadata(meta)
 		}
 		if err != nil {
 			return err
@@ -29,13 +29,13 @@ func (d *Decoder) decode1(body []byte) error {
 	return m.err()
 }
 
-func (d *Decoder) series1(text []byte) error {
-	labels, values := splitLabels(text)
-	if series, ok := d.batch.Spelled(labels); ok {
+func (d *Decoder) series1(data []byte) error {
+	labels, values := splitLabels(data)
+	if series, ok := d.batch.CachedSeries(labels); ok {
 		return d.values1(series, values)
 	}
 	d.labels = d.labels[:0]
-	m := message{rest: text}
+	m := message{rest: data}
 	for m.next() {
 		if m.number == 1 {
 			if err := d.label1(m.bytes); err != nil {
@@ -47,50 +47,50 @@ func (d *Decoder) series1(text []byte) error {
 		return errMalformed
 	}
 	find := d.batch.NewSeries
-	if len(labels) == 0 { // Spell cannot remember it.
+	if len(labels) == 0 { // CacheSeries cannot cache it.
 		find = d.batch.Series
 	}
 	series, err := find(d.labels)
 	if err != nil {
-		return d.rejectSeries(text, [3]int{2, 4, 3}, err)
+		return d.rejectSeries(data, [3]int{2, 4, 3}, err)
 	}
-	d.batch.Spell(labels, series)
-	return d.values1(series, text)
+	d.batch.CacheSeries(labels, series)
+	return d.values1(series, data)
 }
 
-// splitLabels splits the message TimeSeries behind its labels, with which all known senders begin. Where labels may stand
-// among the values, too, it returns none.
-func splitLabels(text []byte) (labels, values []byte) {
-	const labelTag, sampleTag = 1<<3 | 2, 2<<3 | 2 // fields 1 and 2, with a length
+// splitLabels splits a TimeSeries message after its labels, which all known senders write first. If labels may also
+// appear among the values, it returns no labels.
+func splitLabels(data []byte) (labels, values []byte) {
+	const labelTag, sampleTag = 1<<3 | 2, 2<<3 | 2 // fields 1 and 2, length-delimited
 	n := 0
-	for n+1 < len(text) && text[n] == labelTag {
-		length := int(text[n+1])
-		if n += 2; length >= 1<<7 { // as the ids of containers have
-			if n == len(text) || text[n] >= 1<<7 {
-				return nil, text
+	for n+1 < len(data) && data[n] == labelTag {
+		length := int(data[n+1])
+		if n += 2; length >= 1<<7 { // common with container IDs
+			if n == len(data) || data[n] >= 1<<7 {
+				return nil, data
 			}
-			length += int(text[n])<<7 - 1<<7
+			length += int(data[n])<<7 - 1<<7
 			n++
 		}
 		n += length
 	}
-	if n > len(text) {
-		return nil, text
+	if n > len(data) {
+		return nil, data
 	}
-	if values = text[n:]; len(values) > 1 && values[1] < 1<<7 && values[0] == sampleTag && int(values[1]) == len(values)-2 {
-		return text[:n], values // one sample, as mostly
+	if values = data[n:]; len(values) > 1 && values[1] < 1<<7 && values[0] == sampleTag && int(values[1]) == len(values)-2 {
+		return data[:n], values // the usual case: one sample
 	}
-	for m := (message{rest: text[n:]}); m.next(); {
+	for m := (message{rest: data[n:]}); m.next(); {
 		if m.number == 1 {
-			return nil, text
+			return nil, data
 		}
 	}
-	return text[:n], text[n:]
+	return data[:n], data[n:]
 }
 
 // values1 adds the samples, exemplars and histograms of a series.
-func (d *Decoder) values1(series metric.Series, text []byte) error {
-	m := message{rest: text}
+func (d *Decoder) values1(series metric.Series, data []byte) error {
+	m := message{rest: data}
 	for m.next() {
 		var err error
 		switch m.number {
@@ -112,9 +112,9 @@ func (d *Decoder) values1(series metric.Series, text []byte) error {
 	return m.err()
 }
 
-func (d *Decoder) label1(text []byte) error {
+func (d *Decoder) label1(data []byte) error {
 	var name, value []byte
-	m := message{rest: text}
+	m := message{rest: data}
 	for m.next() {
 		switch m.number {
 		case 1:

@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	// SymbolsMax bounds the texts of a request.
+	// SymbolsMax bounds the symbol table of a request.
 	SymbolsMax = 1 << 20
 	// symbolsKeptMax bounds the memory that Reset keeps, in symbols.
 	symbolsKeptMax = 20_000
-	// labelsBytesMax bounds the labels of a series or an exemplar. They may refer to the same long symbol again and again.
+	// labelsBytesMax bounds the labels of a series or an exemplar, which may refer to the same long symbol repeatedly.
 	labelsBytesMax = 2 * metric.SeriesKeyBytesMax
 )
 
-// ErrTooManySymbols is the error of a request of more than SymbolsMax symbols.
+// ErrTooManySymbols is returned for a request with more than SymbolsMax symbols.
 var ErrTooManySymbols = fault.Newf(fault.TooLarge, "too_many_symbols", "the request has more than %d symbols; send it in parts", SymbolsMax).
 	WithDetail("limit", SymbolsMax)
 
 var (
-	errSymbols   = fault.New(fault.Invalid, "invalid_symbols", "the symbols of the request are missing or do not begin with an empty text")
+	errSymbols   = fault.New(fault.Invalid, "invalid_symbols", "the symbols of the request are missing or do not begin with an empty string")
 	errLabels    = fault.Field("labels", "are longer than "+strconv.Itoa(labelsBytesMax)+" bytes", "shorter names and values")
 	errReference = fault.New(fault.Invalid, "invalid_reference", "a series refers to symbols that the request does not have")
 )
@@ -35,7 +35,7 @@ var (
 func (d *Decoder) decode2(body []byte) error {
 	d.symbols = d.symbols[:0]
 	m := message{rest: body}
-	for m.next() { // symbols may stand behind the series that use them
+	for m.next() { // symbols may follow the series that use them
 		if m.number == 4 {
 			if len(d.symbols) == SymbolsMax {
 				return ErrTooManySymbols
@@ -59,9 +59,9 @@ func (d *Decoder) decode2(body []byte) error {
 	return nil
 }
 
-func (d *Decoder) series2(text []byte) error {
+func (d *Decoder) series2(data []byte) error {
 	d.refs = d.refs[:0]
-	m := message{rest: text}
+	m := message{rest: data}
 	for m.next() {
 		if m.number == 1 {
 			if err := d.references(&m); err != nil {
@@ -74,9 +74,9 @@ func (d *Decoder) series2(text []byte) error {
 	}
 	series, err := d.seriesOf(d.refs)
 	if err != nil {
-		return d.rejectSeries(text, [3]int{2, 3, 4}, err)
+		return d.rejectSeries(data, [3]int{2, 3, 4}, err)
 	}
-	for m = (message{rest: text}); m.next(); {
+	for m = (message{rest: data}); m.next(); {
 		var err error
 		switch m.number {
 		case 2:
@@ -99,7 +99,7 @@ func (d *Decoder) series2(text []byte) error {
 	return nil
 }
 
-// references adds the present field to d.refs: numbers in a row, or a single one.
+// references adds the current field to d.refs: a packed list of numbers, or a single one.
 func (d *Decoder) references(m *message) error {
 	if m.bytes == nil {
 		d.refs = append(d.refs, uint32(m.bits))
@@ -155,18 +155,18 @@ func (d *Decoder) exemplar2(series metric.Series, e writev2.Exemplar) error {
 	return d.batch.Exemplar(series, as1)
 }
 
-func (d *Decoder) metadata2(name string, text []byte) error {
-	var about writev2.Metadata
-	if about.Unmarshal(text) != nil {
+func (d *Decoder) metadata2(name string, data []byte) error {
+	var meta writev2.Metadata
+	if meta.Unmarshal(data) != nil {
 		return errMalformed
 	}
-	if int(max(about.HelpRef, about.UnitRef)) >= len(d.symbols) {
+	if int(max(meta.HelpRef, meta.UnitRef)) >= len(d.symbols) {
 		d.batch.Reject(appender.Metadata, errReference)
 		return nil
 	}
-	help, unit := d.symbols[about.HelpRef], d.symbols[about.UnitRef]
+	help, unit := d.symbols[meta.HelpRef], d.symbols[meta.UnitRef]
 	return d.metadata(prompb.MetricMetadata{
-		MetricFamilyName: name, Type: prompb.MetricMetadata_MetricType(about.Type), // both versions count alike
+		MetricFamilyName: name, Type: prompb.MetricMetadata_MetricType(meta.Type), // same values in both versions
 		Help: string(help[:min(len(help), appender.TextBytesMax)]), Unit: string(unit[:min(len(unit), appender.TextBytesMax)]),
 	})
 }

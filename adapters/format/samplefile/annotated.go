@@ -7,12 +7,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// findAnnotated reads the columns of a table of InfluxDB 2, which says of each what it has. Fields have rows of their own, or
-// after pivot columns.
+// findAnnotated assigns the columns of an annotated CSV table from InfluxDB 2, which declares the type of each. Fields
+// have rows of their own or, after a pivot, columns.
 func (c *columns) findAnnotated(l layout, o Options) error {
 	at := columnOf(c.names, "_time")
 	if at < 0 {
-		return fault.Field("--time", "is missing", "the column with the time: one of "+listed(c.names))
+		return fault.Field("--time", "is missing", "the column with the time: one of "+quoteNames(c.names))
 	}
 	c.times = []int{at}
 	if o.Metric == "" {
@@ -24,22 +24,22 @@ func (c *columns) findAnnotated(l layout, o Options) error {
 	}
 	add := func(i int, v valueColumn) {
 		if isText(i) {
-			c.texts = append(c.texts, i)
+			c.stringColumns = append(c.stringColumns, i)
 			return
 		}
-		v.at, v.truth, v.numbers = i, is(l.types, i, "boolean"), &numbers{name: c.names[i], mark: '.'}
+		v.at, v.isBool, v.numberParser = i, is(l.types, i, "boolean"), &numberParser{name: c.names[i], mark: '.'}
 		c.values = append(c.values, v)
 	}
 	value := columnOf(c.names, "_value")
 	if value >= 0 {
 		add(value, valueColumn{metric: o.Metric})
 	}
-	grouped := false // by texts, so that others are fields
+	grouped := false // by string columns, so the other strings are fields
 	for i := range c.names {
 		grouped = grouped || is(l.groups, i, "true") && is(l.types, i, "string")
 	}
 	for i, name := range c.names {
-		part := name == "_measurement" || name == "_field" // of the metric's name, or else of the tags
+		part := name == "_measurement" || name == "_field" // part of the metric name, or else a tag
 		switch {
 		case name == "" || name == "result" || name == "table" || name[0] == '_' && (!part || o.Metric == ""):
 		case value >= 0 || part || is(l.groups, i, "true") || isText(i) && !grouped:
@@ -52,8 +52,8 @@ func (c *columns) findAnnotated(l layout, o Options) error {
 			add(i, valueColumn{metric: name})
 		}
 	}
-	if len(c.values)+len(c.texts) == 0 {
-		return fault.Field("--value", "is missing", "the columns with numbers: some of "+listed(c.names))
+	if len(c.values)+len(c.stringColumns) == 0 {
+		return fault.Field("--value", "is missing", "the columns with numbers: some of "+quoteNames(c.names))
 	}
 	return nil
 }

@@ -11,19 +11,19 @@ import (
 // keyCellsMax bounds the cells that keyRows holds.
 const keyCellsMax = 1 << 16
 
-// keyRows finds the columns that distinguish rows of one time, as the numbers of meters do. Of a long table it holds some times
-// with all their rows.
+// keyRows finds the columns that distinguish rows with the same time, such as meter numbers. For a long table it keeps
+// a sample of the times, each with all its rows.
 type keyRows struct {
-	at    []int // the columns in question
-	texts []int // those that distinguish rows in any case
-	rows  []keyRow
-	skip  uint64 // times whose hash has one of these bits are left out
-	full  bool
+	at            []int // the candidate columns
+	stringColumns []int // string columns, which always distinguish rows
+	rows          []keyRow
+	skip          uint64 // times whose hash has one of these bits are skipped
+	full          bool
 }
 
 type keyRow struct {
-	time, group, all uint64   // hashes of its time, of that with the texts, and of all cells
-	cells            []uint64 // 0 for a gap
+	time, group, all uint64   // hashes of the time, of time and strings, and of all cells
+	cells            []uint64 // 0 for a missing value
 }
 
 func mix(hash uint64, text string) uint64 { return hash*31 + xxhash.Sum64String(text) }
@@ -34,7 +34,7 @@ func (k *keyRows) add(time string, cells []string) {
 		return
 	}
 	r.group = r.time
-	for _, at := range k.texts {
+	for _, at := range k.stringColumns {
 		r.group = mix(r.group, cells[at])
 	}
 	for _, cell := range cells {
@@ -58,8 +58,8 @@ func (k *keyRows) add(time string, cells []string) {
 	}
 }
 
-// shared returns the rows that have their time and texts in common with others, and how many the largest such group has. It
-// returns none if they are the exception, as in the hour that occurs twice. Equal rows count once.
+// shared returns the rows that have the same time and strings as others, and the size of the largest such group. It
+// returns none if such rows are the exception, as in the repeated hour at the end of DST. Identical rows count once.
 func (k *keyRows) shared() (rows []keyRow, most int) {
 	seen, groups := map[uint64]bool{}, map[uint64]int{}
 	for _, r := range k.rows {
@@ -77,9 +77,9 @@ func (k *keyRows) shared() (rows []keyRow, most int) {
 	return rows, most
 }
 
-// find returns the fewest columns that distinguish rows of one time, by values that come back at other times. Where others
-// would do as well, those that are named for it come first; without such a name it is unsure.
-func (k *keyRows) find(named func(at int) bool) (keys []int, unsure bool) {
+// find returns the fewest columns that distinguish rows with the same time, by values that recur at other times. Among
+// equally good columns, those with a suitable name come first; without such a name the result is ambiguous.
+func (k *keyRows) find(named func(at int) bool) (keys []int, ambiguous bool) {
 	rows, most := k.shared()
 	apart := func(columns ...int) int {
 		seen := map[uint64]bool{}
@@ -94,7 +94,7 @@ func (k *keyRows) find(named func(at int) bool) (keys []int, unsure bool) {
 	}
 	enough := func(count int) bool { return count*10 >= len(rows)*9 }
 	type candidate struct{ i, values, rank int }
-	var could []candidate
+	var candidates []candidate
 	times := map[uint64]bool{}
 	for _, r := range rows {
 		times[r.time] = true
@@ -111,34 +111,34 @@ func (k *keyRows) find(named func(at int) bool) (keys []int, unsure bool) {
 			if named(at) {
 				c.rank = 0
 			}
-			could = append(could, c)
+			candidates = append(candidates, c)
 		}
 	}
-	slices.SortStableFunc(could, func(a, b candidate) int { return cmp.Or(a.rank-b.rank, a.values-b.values) })
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Or(a.rank-b.rank, a.values-b.values) })
 	var found []int
-	told := apart()
-	for _, c := range could {
-		if enough(told) {
+	distinguished := apart()
+	for _, c := range candidates {
+		if enough(distinguished) {
 			break
 		}
-		if more := apart(append(slices.Clone(found), c.i)...); more > told {
-			found, told = append(found, c.i), more
+		if more := apart(append(slices.Clone(found), c.i)...); more > distinguished {
+			found, distinguished = append(found, c.i), more
 		}
 	}
-	if len(found) == 0 || !enough(told) {
+	if len(found) == 0 || !enough(distinguished) {
 		return nil, false
 	}
 	for _, i := range slices.Clone(found) {
-		if rest := slices.DeleteFunc(slices.Clone(found), func(other int) bool { return other == i }); apart(rest...) == told {
+		if rest := slices.DeleteFunc(slices.Clone(found), func(other int) bool { return other == i }); apart(rest...) == distinguished {
 			found = rest
 		}
 	}
 	for _, i := range found {
 		keys = append(keys, k.at[i])
 	}
-	first := could[slices.IndexFunc(could, func(c candidate) bool { return c.i == found[0] })]
-	unsure = len(found) == 1 && first.rank == 1 && slices.ContainsFunc(could, func(c candidate) bool {
+	first := candidates[slices.IndexFunc(candidates, func(c candidate) bool { return c.i == found[0] })]
+	ambiguous = len(found) == 1 && first.rank == 1 && slices.ContainsFunc(candidates, func(c candidate) bool {
 		return c.i != first.i && c.values == first.values && enough(apart(c.i))
 	})
-	return keys, unsure
+	return keys, ambiguous
 }

@@ -13,25 +13,25 @@ import (
 )
 
 const (
-	// headBytes and headRowsMax bound the beginning of a table that shows what its columns are.
+	// headBytes and headRowsMax bound the head of a table, from which the roles of its columns are inferred.
 	headBytes   = 1 << 20
 	headRowsMax = 10_000
 )
 
-// layout is how a table is written.
+// layout describes how a table is written.
 type layout struct {
 	separator byte
-	header    []string // the names of the columns
-	written   []string // the same with their blanks
+	header    []string // the column names
+	written   []string // the same, untrimmed
 	line      int      // of the header
 	annotated bool     // with lines such as #datatype, as InfluxDB 2 writes them
 	types     []string // of the columns, if it is annotated
-	groups    []string // "true" where a column is a key of series, if it is annotated
+	groups    []string // "true" for each group key column, if it is annotated
 	rows      [][]string
 	records   bool // it is JSON, see records
 }
 
-// annotate keeps what a line before the header says about the columns.
+// annotate records an annotation line that precedes the header.
 func (l *layout) annotate(cells []string) {
 	switch strings.TrimSpace(cells[0]) {
 	case "#datatype":
@@ -44,13 +44,13 @@ func (l *layout) annotate(cells []string) {
 	l.annotated = true
 }
 
-// layoutOf finds the separator and the header of a table by its beginning. wanted are names that the header must have.
+// layoutOf detects the separator and the header from the head of a table. The header must contain the wanted names.
 func layoutOf(head string, wanted []string) (best layout, err error) {
-	said := byte(0)
+	declared := byte(0)
 	for line := range strings.Lines(head) {
 		if line = strings.TrimSpace(line); line != "" {
 			if sep, is := strings.CutPrefix(strings.ToLower(line), "sep="); is && len(sep) <= 1 {
-				said = (sep + "\t")[0]
+				declared = (sep + "\t")[0]
 			}
 			break
 		}
@@ -58,7 +58,7 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 	var read []row
 	most, widest := 0, 1
 	for _, separator := range []byte(";\t|,") {
-		if said != 0 && separator != said {
+		if declared != 0 && separator != declared {
 			continue
 		}
 		found := headRows(head, separator)
@@ -99,7 +99,7 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 	return best, nil
 }
 
-// row is a row of the head that is not blank.
+// row is a non-empty row of the head.
 type row struct {
 	cells []string
 	line  int
@@ -108,24 +108,24 @@ type row struct {
 func (r row) isComment() bool { return strings.HasPrefix(r.cells[0], "#") }
 
 func headRows(head string, separator byte) (found []row) {
-	in := rows{lines: &lines{in: bufio.NewReader(strings.NewReader(head))}, separator: separator}
+	in := rowReader{lineReader: &lineReader{in: bufio.NewReader(strings.NewReader(head))}, separator: separator}
 	for len(found) < headRowsMax {
 		cells, err := in.next()
-		if err != nil { // the end, or a quote that is closed behind it
+		if err != nil { // the end, or a quote that is closed after the head
 			return found
 		}
-		if !isBlank(cells) && !strings.HasPrefix(strings.ToLower(cells[0]), "sep=") {
+		if !isEmptyRow(cells) && !strings.HasPrefix(strings.ToLower(cells[0]), "sep=") {
 			found = append(found, row{slices.Clone(cells), in.first})
 		}
 	}
 	return found
 }
 
-func isBlank(cells []string) bool {
+func isEmptyRow(cells []string) bool {
 	return !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
 }
 
-// usualWidth returns how many cells most rows have, and how many rows that are.
+// usualWidth returns the most common number of cells per row, and how many rows have it.
 func usualWidth(read []row) (count, width int) {
 	counts := map[int]int{}
 	for _, r := range read {
@@ -139,9 +139,9 @@ func usualWidth(read []row) (count, width int) {
 	return count, width
 }
 
-// headerOf returns which row has the names of the columns, -1 without one. It has all wanted names, or it is the last one
-// before the first row with a time and a number. Rows of the usual width come first, for what a file says about itself may be a
-// table of its own.
+// headerOf returns the index of the header row, or -1. That is the row with all wanted names, or else the last one
+// before the first row with a time and a number. Rows of the usual width are preferred, because the preamble of a file
+// may be a table of its own.
 func headerOf(read []row, width int, wanted []string) int {
 	if len(wanted) > 0 {
 		if at := slices.IndexFunc(read, func(r row) bool {
@@ -161,15 +161,15 @@ func headerOf(read []row, width int, wanted []string) int {
 			pass == 0 && hasSerials(read[i:]) {
 			continue
 		}
-		if at := loggerNames(read[:i]); at >= 0 {
+		if at := loggerHeader(read[:i]); at >= 0 {
 			return at
 		}
 		at := i - 1
-		for at >= 0 && slices.ContainsFunc(read[at].cells, isTime) { // a row with a mistake
+		for at >= 0 && slices.ContainsFunc(read[at].cells, isTime) { // a malformed data row
 			at--
 		}
 		for at > 0 && len(read[at-1].cells) >= width && !read[at-1].isComment() && isUnits(read[at].cells) {
-			if !areNamed(read[at].cells, read[at-1].cells) { // a title
+			if !hasNamesForUnits(read[at].cells, read[at-1].cells) { // a title
 				break
 			}
 			at--
@@ -182,8 +182,8 @@ func headerOf(read []row, width int, wanted []string) int {
 	return slices.IndexFunc(read, func(r row) bool { return len(r.cells) >= width && !r.isComment() })
 }
 
-// hasSerials reports whether the first row has numbers of devices, which look like epochs, and no time: the next row has none,
-// and further ones have dates.
+// hasSerials reports whether the first row holds device serial numbers that look like Unix timestamps: the next row has
+// no time, and later rows have dates.
 func hasSerials(read []row) bool {
 	isDate := func(cell string) bool {
 		return isTime(strings.TrimSpace(cell)) && strings.Trim(cell, " 0123456789") != ""
@@ -195,13 +195,14 @@ func hasSerials(read []row) bool {
 	return next >= 0 && slices.ContainsFunc(read[1+next].cells, isDate)
 }
 
-// loggerNames returns which of the rows before the first time names the columns in files of loggers that write more about them
-// below, -1 in others: Campbell's begin with TOA5, and SMA's have a row with Counter and Analog, and one with the form of times.
-func loggerNames(read []row) int {
+// loggerHeader returns the index of the header among the rows before the data, for data loggers that write further
+// descriptions below it, and -1 for other files. Campbell's files begin with TOA5. SMA's have a row with Counter and
+// Analog, and one with the time format.
+func loggerHeader(read []row) int {
 	if len(read) == 4 && read[0].cells[0] == "TOA5" {
 		return 1
 	}
-	if at := len(read) - 3; at >= 0 && timeForm.MatchString(strings.ToLower(read[at+2].cells[0])) && !slices.ContainsFunc(read[at+1].cells, func(cell string) bool {
+	if at := len(read) - 3; at >= 0 && timePattern.MatchString(strings.ToLower(read[at+2].cells[0])) && !slices.ContainsFunc(read[at+1].cells, func(cell string) bool {
 		return cell != "" && cell != "Counter" && cell != "Analog" && cell != "Digital"
 	}) {
 		return at
@@ -209,8 +210,8 @@ func loggerNames(read []row) int {
 	return -1
 }
 
-// areNamed reports whether a row has a name for one of the columns that have units below it, besides the first.
-func areNamed(units, names []string) bool {
+// hasNamesForUnits reports whether a row names any column, other than the first, that has a unit below it.
+func hasNamesForUnits(units, names []string) bool {
 	for i := 1; i < min(len(units), len(names)); i++ {
 		if strings.TrimSpace(units[i]) != "" && strings.TrimSpace(names[i]) != "" {
 			return true
@@ -219,11 +220,11 @@ func areNamed(units, names []string) bool {
 	return false
 }
 
-// timeName matches what the column with the times is surely called.
+// timeName matches names that certainly denote the time column.
 var timeName = regexp.MustCompile(`(?i)^(time ?stamp|date|time|date ?/?time|datum|zeit|zeitstempel)\b`)
 
-// nameRow returns which of the rows up to the one at an index names the columns: that one, unless it has no name for the column
-// with the times, and one above it has. Loggers write units, and what they are about, between the names and the first time.
+// nameRow returns the index of the header among the rows up to at. That is at itself, unless it has no name for the
+// time column and a row above it does. Data loggers write units and descriptions between the header and the data.
 func nameRow(read []row, at, timeAt int) int {
 	if at < 0 || timeAt < 0 || timeAt >= len(read[at].cells) {
 		return at
@@ -234,18 +235,18 @@ func nameRow(read []row, at, timeAt int) int {
 		if len(r.cells) != len(next.cells) || r.line+1 != next.line || r.isComment() {
 			break
 		}
-		if slices.ContainsFunc(r.cells, func(cell string) bool { return isLooseTime(strings.TrimSpace(cell)) }) { // what a file says about itself
+		if slices.ContainsFunc(r.cells, func(cell string) bool { return isLooseTime(strings.TrimSpace(cell)) }) { // part of the preamble
 			continue
 		}
 		name, of := strings.TrimSpace(r.cells[timeAt]), strings.ToLower(strings.TrimSpace(read[found].cells[timeAt]))
-		if filled(r.cells) >= filled(read[found].cells) && (of == "" || timeForm.MatchString(of)) && timeName.MatchString(name) {
+		if filled(r.cells) >= filled(read[found].cells) && (of == "" || timePattern.MatchString(of)) && timeName.MatchString(name) {
 			found = above
 		}
 	}
 	return found
 }
 
-// filled returns how many cells of a row are not blank.
+// filled returns the number of non-empty cells in a row.
 func filled(cells []string) (n int) {
 	for _, cell := range cells {
 		if strings.TrimSpace(cell) != "" {
@@ -255,7 +256,7 @@ func filled(cells []string) (n int) {
 	return n
 }
 
-// isData reports whether a row has a time, and a number or a gap in another cell.
+// isData reports whether a row has a time, and a number or a missing value in another cell.
 func isData(cells []string, isTime func(string) bool) bool {
 	timed, valued := false, false
 	for _, cell := range cells {
@@ -270,10 +271,10 @@ func isData(cells []string, isTime func(string) bool) bool {
 	return timed && valued
 }
 
-// isTime reports whether a cell is a date that is no ordinary number, and surely a date.
+// isTime reports whether a cell is certainly a date, rather than an ordinary number.
 func isTime(text string) bool {
 	if strings.Trim(text, "0123456789.") != "" || strings.Count(text, ".") > 1 {
-		m, ok := readMoment(text)
+		m, ok := parseMoment(text)
 		return ok && !m.loose && m.parts+min(m.month, 1) == 3 && m.orders() != 0
 	}
 	if len(text) < len("20060102") {
@@ -287,33 +288,34 @@ func isTime(text string) bool {
 	return at.Time().Year() >= 2000 && at.Time().Year() < 2100
 }
 
-// isLooseTime reports whether a cell is a date in any spelling. Some count as times only in tables without another column of them.
+// isLooseTime reports whether a cell is a date in any format. Some formats count as times only in tables without
+// another time column.
 func isLooseTime(text string) bool {
-	m, ok := readMoment(text)
+	m, ok := parseMoment(text)
 	return isTime(text) || ok && m.loose && m.parts+min(m.month, 1) == 3 && m.orders() != 0
 }
 
 // isClock reports whether a cell is a time of day without a date.
 func isClock(text string) bool {
-	m, ok := readMoment(text)
+	m, ok := parseMoment(text)
 	return ok && !m.loose && m.parts == 0
 }
 
-// isNumber reports whether a cell is a number, with a unit that is known.
+// isNumber reports whether a cell is a number, optionally with a known unit.
 func isNumber(text string) bool {
 	if text == "" {
 		return false
 	}
-	number, unit := split(text)
-	_, point := readNumber(number, '.')
-	_, comma := readNumber(number, ',')
+	number, unit := splitUnit(text)
+	_, point := parseNumber(number, '.')
+	_, comma := parseNumber(number, ',')
 	return (point || comma) && (unit == "" || strings.Contains(units, " "+strings.ToLower(unit)+" ") || strings.IndexFunc(unit, unicode.IsLetter) < 0)
 }
 
-// timeForm matches how times are written, such as dd.MM.yyyy HH:mm, in lower case.
-var timeForm = regexp.MustCompile(`^[dmyhs/:., -]*(yy|hh)[dmyhs/:., -]*$`)
+// timePattern matches a lower-cased time format, such as dd.MM.yyyy HH:mm.
+var timePattern = regexp.MustCompile(`^[dmyhs/:., -]*(yy|hh)[dmyhs/:., -]*$`)
 
-// isUnits reports whether a row below the names of the columns has their units.
+// isUnits reports whether a row below the header holds the units of the columns.
 func isUnits(cells []string) bool {
 	return !slices.ContainsFunc(cells, func(cell string) bool {
 		cell = strings.ToLower(strings.Trim(cell, " []()"))
@@ -322,8 +324,7 @@ func isUnits(cells []string) bool {
 	})
 }
 
-// columnOf returns where the column of a name is, -1 without one. The case of letters counts only if names differ in nothing
-// else.
+// columnOf returns the index of the named column, or -1. Case matters only between names that differ in nothing else.
 func columnOf(names []string, name string) int {
 	trimmed := func(c string) string { return strings.TrimLeft(strings.TrimSpace(c), "#\ufeff ") }
 	if i := slices.IndexFunc(names, func(c string) bool { return strings.TrimSpace(c) == name }); i >= 0 {
@@ -332,13 +333,13 @@ func columnOf(names []string, name string) int {
 	return slices.IndexFunc(names, func(c string) bool { return strings.EqualFold(trimmed(c), name) })
 }
 
-// readHead returns the beginning of a text.
+// readHead returns the first headBytes of the input.
 func readHead(text io.Reader) (string, error) {
 	head := make([]byte, headBytes)
 	n, err := io.ReadFull(text, head)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = nil
-	} else if err == nil { // the last line may be cut
+	} else if err == nil { // the last line may be truncated
 		n = strings.LastIndexByte(string(head), '\n') + 1
 		if n == 0 {
 			n = len(head)

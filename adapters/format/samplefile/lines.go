@@ -7,20 +7,22 @@ import (
 	"strings"
 )
 
-// lineBytesMax bounds a line, and a row whose cells have line ends.
+// lineBytesMax bounds a line, and a row whose cells contain newlines.
 const lineBytesMax = 16 << 20
 
-// lines reads the lines of a text.
-type lines struct {
+// lineReader reads input line by line.
+type lineReader struct {
 	in     *bufio.Reader
-	number int // of the latest line, from 1
+	number int // of the last line read, 1-based
 	long   []byte
 }
 
-func newLines(text io.Reader) *lines { return &lines{in: bufio.NewReaderSize(text, 64<<10)} }
+func newLineReader(text io.Reader) *lineReader {
+	return &lineReader{in: bufio.NewReaderSize(text, 64<<10)}
+}
 
-// next returns the next line without its end, and io.EOF after the last one.
-func (l *lines) next() (string, error) {
+// next returns the next line without its newline, or io.EOF after the last one.
+func (l *lineReader) next() (string, error) {
 	l.number++
 	line, err := l.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -40,27 +42,27 @@ func (l *lines) next() (string, error) {
 	if line[len(line)-1] == '\n' {
 		line = line[:len(line)-1]
 	}
-	return strings.TrimPrefix(string(line), "\ufeff"), nil // of a file that was put behind another
+	return strings.TrimPrefix(string(line), "\ufeff"), nil // byte order mark of a concatenated file
 }
 
-// rows reads the rows of a table.
-type rows struct {
-	*lines
+// rowReader reads the rows of a table.
+type rowReader struct {
+	*lineReader
 	separator byte
-	first     int // the line on which the latest row begins
+	first     int // the line on which the last row began
 	cells     []string
 	quoted    []bool   // whether a cell was in quotes
-	records   *records // has the rows, if it is not nil
+	records   *records // the source of the rows, if not nil
 }
 
 // next returns the cells of the next row, which are valid until the following call.
-func (r *rows) next() ([]string, error) {
+func (r *rowReader) next() ([]string, error) {
 	if r.records != nil {
 		cells, err := r.records.next(false)
 		r.first, r.quoted = r.records.objects.began, []bool{true}
 		return cells, err
 	}
-	line, err := r.lines.next()
+	line, err := r.lineReader.next()
 	if err != nil {
 		return nil, err
 	}
@@ -90,18 +92,19 @@ func (r *rows) next() ([]string, error) {
 	}
 }
 
-// quotedCell returns the text up to the quote that ends it, and what follows: nothing, or what begins with a separator.
-func (r *rows) quotedCell(text string) (cell, after string, err error) {
+// quotedCell returns the content up to the closing quote, and the rest of the line, which is empty or starts with a
+// separator.
+func (r *rowReader) quotedCell(text string) (cell, after string, err error) {
 	var parts strings.Builder
 	for {
 		end := strings.IndexByte(text, '"')
-		if end < 0 { // the line end belongs to the cell
+		if end < 0 { // the newline belongs to the cell
 			parts.WriteString(text)
 			parts.WriteByte('\n')
 			if parts.Len() > lineBytesMax {
 				return "", "", r.unclosed()
 			}
-			if text, err = r.lines.next(); errors.Is(err, io.EOF) {
+			if text, err = r.lineReader.next(); errors.Is(err, io.EOF) {
 				return "", "", r.unclosed()
 			} else if err != nil {
 				return "", "", err
@@ -125,6 +128,6 @@ func (r *rows) quotedCell(text string) (cell, after string, err error) {
 	}
 }
 
-func (r *rows) unclosed() error {
-	return invalid("line %d has a quote that nothing closes", r.first)
+func (r *rowReader) unclosed() error {
+	return invalid("line %d has an unclosed quote", r.first)
 }

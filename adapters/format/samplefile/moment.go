@@ -7,54 +7,55 @@ import (
 	"unicode/utf8"
 )
 
-// moment is a time as a cell has it, before it is known which number is the day.
+// moment is a time as written in a cell, before the order of day, month and year is known.
 type moment struct {
-	date   [3]int // in the order in which they stand
+	date   [3]int // in written order
 	digits [3]int // how many digits each has
 	parts  int    // of date that there are
-	month  int    // 1 to 12 if it has a name, which is then not in date
+	month  int    // 1 to 12 if given by name, and then not in date
 	mark   byte   // between the parts of the date
 	timed  bool
 	clock  time.Duration // since midnight
 	zoned  bool
 	offset time.Duration // from UTC, if zoned
-	minus  bool          // the offset has a minus, which may also stand between the ends of a span
-	zone   string        // an abbreviation that only a time zone explains, such as CET
-	loose  bool          // it may as well name something: a month, a span such as 06:00 - 14:00, or 20251127_103000
+	minus  bool          // the offset has a minus, which may also separate the ends of a span
+	zone   string        // an abbreviation that needs a time zone to resolve, such as CET
+	loose  bool          // it could also be a label: a month, a span such as 06:00 - 14:00, or 20251127_103000
 }
 
-// months are the names of months by their first letters, in English, German, French, Italian, Spanish and Portuguese.
+// months maps the first letters of month names to their numbers, in English, German, French, Italian, Spanish and
+// Portuguese.
 var months = map[string]int{
 	"jan": 1, "gen": 1, "ene": 1, "feb": 2, "fév": 2, "fev": 2, "mar": 3, "mär": 3, "mrz": 3, "apr": 4, "avr": 4, "abr": 4, "may": 5, "mai": 5,
 	"mag": 5, "jun": 6, "jui": 6, "giu": 6, "jul": 7, "lug": 7, "aug": 8, "aoû": 8, "ago": 8, "sep": 9, "set": 9, "oct": 10, "okt": 10,
 	"ott": 10, "out": 10, "nov": 11, "dec": 12, "dez": 12, "déc": 12, "dic": 12,
 }
 
-// weekdays are words that say nothing new, by their first letters.
+// weekdays lists abbreviated weekdays and filler words, which are ignored.
 const weekdays = " mon tue wed thu fri sat sun mo di mi do fr sa so lun mer jeu ven sam dim gio sab dom mié jue vie at um à "
 
-// readMoment reads a date, a time of day or both, in any order of their parts. Of a span of time such as 10:00 - 11:00 it reads
-// the beginning. It returns false for anything else.
-func readMoment(text string) (m moment, ok bool) {
-	text = strings.ReplaceAll(text, "–", " - ") // it is no minus
+// parseMoment parses a date, a time of day or both, with their parts in any order. For a span such as 10:00 - 11:00 it
+// returns the start. It returns false for anything else.
+func parseMoment(text string) (m moment, ok bool) {
+	text = strings.ReplaceAll(text, "–", " - ") // an en dash is not a minus
 	if from, to, is := strings.Cut(text, " - "); is {
-		end, ok := readMoment(to)
+		end, ok := parseMoment(to)
 		if !ok {
 			return m, false
 		}
-		m, ok = readMoment(from)
+		m, ok = parseMoment(from)
 		if ok && m.timed != end.timed && (m.parts+m.month == 0 || end.parts+end.month == 0) { // a date and its time of day
-			m, ok = readMoment(from + " " + to)
+			m, ok = parseMoment(from + " " + to)
 		}
 		m.loose = true
 		return m, ok
 	}
-	m.loose = len(text) > len("20060102") && digitsOf(text) == len("20060102") && strings.IndexByte("_-", text[len("20060102")]) >= 0
-	for rest := spaced(text); rest != ""; {
+	m.loose = len(text) > len("20060102") && leadingDigits(text) == len("20060102") && strings.IndexByte("_-", text[len("20060102")]) >= 0
+	for rest := expandISO(text); rest != ""; {
 		c := rest[0]
 		switch {
 		case isDigit(c):
-			end := digitsOf(rest)
+			end := leadingDigits(rest)
 			if end < len(rest) && rest[end] == ':' && !m.timed {
 				if rest, ok = m.readClock(rest); !ok {
 					return m, false
@@ -77,7 +78,7 @@ func readMoment(text string) (m moment, ok bool) {
 			if rest, ok = m.readOffset(rest); !ok {
 				return m, false
 			}
-		case c == '[' && m.zoned && rest[len(rest)-1] == ']': // Java writes the place behind the offset
+		case c == '[' && m.zoned && rest[len(rest)-1] == ']': // Java appends the zone name to the offset
 			rest, m.loose = "", true
 		case c == '@' && m.parts > 0 || c == '.' && m.parts+m.month == 0:
 			rest, m.loose = rest[1:], true
@@ -98,12 +99,12 @@ func readMoment(text string) (m moment, ok bool) {
 			rest = rest[end:]
 		}
 	}
-	m.beginMonth()
+	m.defaultToFirstDay()
 	return m, m.parts == 0 && m.month == 0 && m.timed || m.parts == 3 && m.month == 0 || m.parts == 2 && m.month > 0
 }
 
-// beginMonth adds the first day to a month such as 2025-11, 11/2025 or Nov 2025.
-func (m *moment) beginMonth() {
+// defaultToFirstDay adds the first day to a month such as 2025-11, 11/2025 or Nov 2025.
+func (m *moment) defaultToFirstDay() {
 	isYear := func(at int) bool { return m.digits[at] == 4 && m.date[at] >= 1900 && m.date[at] <= 2100 }
 	switch {
 	case m.timed:
@@ -118,14 +119,14 @@ func (m *moment) beginMonth() {
 	}
 }
 
-// spaced writes the basic form of ISO 8601, 20251127T103000 or with another mark, as the extended one.
-func spaced(text string) string {
+// expandISO converts the basic format of ISO 8601, 20251127T103000 or with another separator, to the extended format.
+func expandISO(text string) string {
 	const date = len("20060102")
-	if len(text) < date+len("T1504") || digitsOf(text) != date || strings.IndexByte("T _-", text[date]) < 0 {
+	if len(text) < date+len("T1504") || leadingDigits(text) != date || strings.IndexByte("T _-", text[date]) < 0 {
 		return text
 	}
 	clock := text[date+1:]
-	if n := digitsOf(clock); n == len("1504") || n == len("150405") {
+	if n := leadingDigits(clock); n == len("1504") || n == len("150405") {
 		clock = clock[:2] + ":" + strings.TrimSuffix(clock[2:4]+":"+clock[4:n], ":") + clock[n:]
 	}
 	return text[:4] + "-" + text[4:6] + "-" + text[6:date] + " " + clock
@@ -133,15 +134,15 @@ func spaced(text string) string {
 
 func isDigit(c byte) bool { return c-'0' <= 9 }
 
-// digitsOf returns how many digits a text begins with.
-func digitsOf(text string) (n int) {
+// leadingDigits returns the number of digits at the start of text.
+func leadingDigits(text string) (n int) {
 	for n < len(text) && isDigit(text[n]) {
 		n++
 	}
 	return n
 }
 
-// atoi returns the number that a few digits spell.
+// atoi returns the value of a short string of digits.
 func atoi(digits string) (n int) {
 	for i := range len(digits) {
 		n = 10*n + int(digits[i]-'0')
@@ -154,7 +155,7 @@ func (m *moment) readClock(text string) (rest string, ok bool) {
 	m.timed = true
 	rest = text
 	for unit := time.Hour; ; unit /= 60 {
-		n := digitsOf(rest)
+		n := leadingDigits(rest)
 		if n == 0 || n > 2 || unit < time.Hour && (n != 2 || atoi(rest[:n]) > 59) {
 			return rest, false
 		}
@@ -181,12 +182,12 @@ func (m *moment) readClock(text string) (rest string, ok bool) {
 // readOffset reads +hh, +hhmm and +hh:mm.
 func (m *moment) readOffset(text string) (rest string, ok bool) {
 	m.zoned, rest = true, text[1:]
-	n := digitsOf(rest)
+	n := leadingDigits(rest)
 	if n != 2 && n != 4 {
 		return rest, false
 	}
 	hours, minutes := atoi(rest[:2]), atoi(rest[2:n])
-	if rest = rest[n:]; n == 2 && len(rest) > 2 && rest[0] == ':' && digitsOf(rest[1:]) == 2 {
+	if rest = rest[n:]; n == 2 && len(rest) > 2 && rest[0] == ':' && leadingDigits(rest[1:]) == 2 {
 		minutes, rest = atoi(rest[1:3]), rest[3:]
 	}
 	m.offset = time.Duration(hours)*time.Hour + time.Duration(minutes)*time.Minute
@@ -197,7 +198,7 @@ func (m *moment) readOffset(text string) (rest string, ok bool) {
 	return rest, minutes < 60 && (hours < 24 || m.minus && m.offset == -24*time.Hour)
 }
 
-// readWord reads the name of a month, a day or a time zone, and the letters that times have.
+// readWord reads the name of a month, a weekday or a time zone, or a marker such as T or PM.
 func (m *moment) readWord(word string) bool {
 	switch lower := strings.ToLower(word); {
 	case lower == "t" && m.parts > 0 && !m.timed:
@@ -243,7 +244,7 @@ func monthOf(lower string) int {
 	return months[lower]
 }
 
-// order is which part of a date is the year, the month and the day.
+// order is the order of year, month and day in a date.
 type order uint8
 
 const (
@@ -253,7 +254,7 @@ const (
 	anyOrder = yearFirst | dayFirst | monthFirst
 )
 
-// day returns the date as seen in one order, and false if there is none such.
+// day interprets the date in one order. It returns false if there is no such date.
 func (m *moment) day(o order) (year, month, day int, ok bool) {
 	a, b, c := m.date[0], m.date[1], m.date[2]
 	digits := m.digits[2]
@@ -282,12 +283,13 @@ func (m *moment) day(o order) (year, month, day int, ok bool) {
 	return year, month, day, ok && year > 0
 }
 
-// orders returns the orders in which there is such a date. Dots stand only after a day or a year.
-func (m *moment) orders() (could order) {
+// orders returns the orders in which the date is valid. Dots are used only in dates that start with the day or a
+// four-digit year.
+func (m *moment) orders() (candidates order) {
 	for o := yearFirst; o <= monthFirst; o <<= 1 {
 		if _, _, _, ok := m.day(o); ok && (o != monthFirst || m.mark != '.') && (o != yearFirst || m.digits[0] == 4 || m.mark != '.') {
-			could |= o
+			candidates |= o
 		}
 	}
-	return could
+	return candidates
 }

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// gaps are the texts, in lower case, that stand where there is no value.
+// gaps are the lower-cased placeholders for a missing value.
 var gaps = map[string]bool{
 	"": true, ".": true, "..": true, "...": true, "…": true, "-": true, "--": true, "---": true, "–": true, "—": true, "?": true, "*": true,
 	"nan": true, "-nan": true, "na": true, "n/a": true, "#n/a": true, "n.a.": true, "<na>": true, "k.a.": true, "nd": true, "n/d": true, "null": true,
@@ -18,7 +18,7 @@ var gaps = map[string]bool{
 	"#div/0!": true, "#num!": true, "#ref!": true, "#name?": true, "nat": true,
 }
 
-// failures stand among numbers where there is no value, and are texts elsewhere.
+// failures mean a missing value in a numeric column, and are ordinary strings elsewhere.
 var failures = map[string]bool{"timeout": true, "timed out": true, "error": true}
 
 const gapBytesMax = len("unavailable")
@@ -31,19 +31,19 @@ func isGap(text string) bool {
 	return gaps[strings.ToLower(text)]
 }
 
-// hasNoValue reports whether a cell of a column with values has none.
+// hasNoValue reports whether a cell of a value column lacks a value.
 func hasNoValue(text string) bool { return isGap(text) || failures[strings.ToLower(text)] }
 
-// units are those by which a column is known as one of numbers. A column that --value names may have others.
+// units are the units by which a column is recognized as numeric. A column named by --value may have others.
 const units = " % ‰ ° °c °f k c f w kw mw gw wh kwh mwh gwh va kva v mv kv a ma ah hz khz mhz ghz b kb mb gb tb kib mib gib tib bytes bit bps kbps mbps gbps " +
 	"ns us µs μs ms s sec min h hours d days mm cm m km m² m³ m2 m3 l ml g kg t pa hpa kpa bar mbar ppm ppb db dbm lx lux rpm m/s km/h mph knots j kj mj " +
 	"req/s ops/s iops rps kb/s mb/s gb/s kib/s mib/s "
 
-// scales are units that could be factors as well: 1.2 K is 1200 or a temperature.
+// scales are units that could also be multipliers: 1.2 K is 1200 or a temperature.
 const scales = " k K M G T B Mil Bil Tri Mio Mrd "
 
-// split cuts a number and the unit after or the currency before it.
-func split(text string) (number, unit string) {
+// splitUnit separates a number from the unit after it or the currency before it.
+func splitUnit(text string) (number, unit string) {
 	begin := strings.IndexFunc(text, func(r rune) bool { return !unicode.Is(unicode.Sc, r) && r != ' ' })
 	if begin < 0 {
 		return text, ""
@@ -51,7 +51,7 @@ func split(text string) (number, unit string) {
 	unit = strings.TrimSpace(text[:begin])
 	number = text[begin:]
 	end := strings.LastIndexAny(number, "0123456789") + 1
-	if unit == "" && end > 0 { // the digit of m³ as m3 belongs to the unit
+	if unit == "" && end > 0 { // the digit in m3 belongs to the unit
 		if letter := strings.IndexFunc(number, func(r rune) bool {
 			return unicode.IsLetter(r) && r != 'e' && r != 'E' || r == '%' || r == '°' || unicode.Is(unicode.Sc, r)
 		}); letter > 0 {
@@ -71,8 +71,9 @@ func split(text string) (number, unit string) {
 	return strings.TrimSpace(number[:end]), unit
 }
 
-// readNumber reads a number with a decimal mark, and between thousands the other mark, a blank or an apostrophe.
-func readNumber(text string, mark byte) (value float64, ok bool) {
+// parseNumber parses a number with the given decimal mark. The thousands separator may be the other mark, a space or an
+// apostrophe.
+func parseNumber(text string, mark byte) (value float64, ok bool) {
 	if text == "" {
 		return 0, false
 	}
@@ -114,36 +115,36 @@ func readNumber(text string, mark byte) (value float64, ok bool) {
 	return value, err == nil && strings.Trim(fraction, "0123456789eE+-") == "" && !math.IsInf(value, 0)
 }
 
-// numbers reads a column with numbers, in one form. Its zero value knows nothing yet: learn looks at each of the column's cells.
-type numbers struct {
-	name       string // of the column
-	mark       byte   // the decimal mark, 0 while it is not known
-	markText   string // a cell that shows it
-	markLine   int
-	unsure     string // a cell that is one number with a point and another with a comma
-	unsureLine int
-	unit       string
-	unitText   string // the cell that shows it
-	unitLine   int
+// numberParser parses a numeric column in one consistent format. It must observe every cell of the column first.
+type numberParser struct {
+	name          string // of the column
+	mark          byte   // the decimal mark, or 0 while unknown
+	markText      string // a cell that shows it
+	markLine      int
+	ambiguous     string // a cell whose value depends on the decimal mark
+	ambiguousLine int
+	unit          string
+	unitText      string // the cell that shows it
+	unitLine      int
 }
 
-// learn looks at a cell that has a value. any is whether its unit may be any.
-func (n *numbers) learn(text string, line int) error {
+// observe inspects a cell that has a value, in the first pass.
+func (n *numberParser) observe(text string, line int) error {
 	if strings.Trim(text, "-0123456789") == "" {
 		if n.unitText == "" && strings.Trim(text, "-0") != "" {
 			n.unitText, n.unitLine = text, line
 		}
 		return nil
 	}
-	number, unit := split(text)
-	point, isPoint := readNumber(number, '.')
-	comma, isComma := readNumber(number, ',')
+	number, unit := splitUnit(text)
+	point, isPoint := parseNumber(number, '.')
+	comma, isComma := parseNumber(number, ',')
 	switch {
 	case !isPoint && !isComma:
 		return nil // read reports it
-	case isPoint && point == 0 || isComma && comma == 0: // in any unit
+	case isPoint && point == 0 || isComma && comma == 0: // zero is the same in any unit
 	case unit != "" && strings.Contains(scales, " "+unit+" "):
-		return n.reject(text, line, "a plain number, for "+quote(unit)+" may be a factor or a unit")
+		return n.reject(text, line, "a plain number, because "+quote(unit)+" may be a factor or a unit")
 	case n.unitText == "":
 		n.unit, n.unitText, n.unitLine = unit, text, line
 	case unit != n.unit:
@@ -151,8 +152,8 @@ func (n *numbers) learn(text string, line int) error {
 	}
 	switch {
 	case isPoint && isComma:
-		if n.unsure == "" && point != comma {
-			n.unsure, n.unsureLine = text, line
+		if n.ambiguous == "" && point != comma {
+			n.ambiguous, n.ambiguousLine = text, line
 		}
 	case isPoint || isComma:
 		mark := byte('.')
@@ -169,17 +170,17 @@ func (n *numbers) learn(text string, line int) error {
 	return nil
 }
 
-func (n *numbers) reject(text string, line int, expected string) error {
-	return rejection(n.name, text, line, expected)
+func (n *numberParser) reject(text string, line int, expected string) error {
+	return cellError(n.name, text, line, expected)
 }
 
 // read returns the number of a cell that has a value.
-func (n *numbers) read(text string, line int) (float64, error) {
-	if value, ok := readNumber(text, n.mark); ok && n.unit == "" {
+func (n *numberParser) read(text string, line int) (float64, error) {
+	if value, ok := parseNumber(text, n.mark); ok && n.unit == "" {
 		return value, nil
 	}
-	number, unit := split(text)
-	if value, ok := readNumber(number, n.mark); ok && (unit == n.unit || value == 0) {
+	number, unit := splitUnit(text)
+	if value, ok := parseNumber(number, n.mark); ok && (unit == n.unit || value == 0) {
 		return value, nil
 	}
 	if unit != n.unit && n.unit != "" {
@@ -188,25 +189,25 @@ func (n *numbers) read(text string, line int) (float64, error) {
 	return 0, n.reject(text, line, "a number with a decimal "+marks[n.mark]+", or --tag if it is none")
 }
 
-// checkUnits refuses several units within one metric.
+// checkUnits rejects different units within one metric.
 func checkUnits(columns []valueColumn) error {
-	firsts := map[string]*numbers{}
+	firsts := map[string]*numberParser{}
 	for _, v := range columns {
 		if v.unitText == "" {
 			continue
 		}
 		first, known := firsts[v.metric]
 		if !known {
-			firsts[v.metric] = v.numbers
+			firsts[v.metric] = v.numberParser
 		} else if first.unit != v.unit {
-			return v.reject(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+quote(first.name)+", for both are samples of one metric")
+			return v.reject(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+quote(first.name)+", because both are samples of one metric")
 		}
 	}
 	return nil
 }
 
-// decideNumbers chooses the decimal mark of each column. given is what the user said, or 0.
-func decideNumbers(columns []*numbers, separator, given byte) error {
+// decideNumbers chooses the decimal mark of each column. given is the mark that the user specified, or 0.
+func decideNumbers(columns []*numberParser, separator, given byte) error {
 	others := map[byte]bool{}
 	for _, n := range columns {
 		others[n.mark] = true
@@ -223,13 +224,13 @@ func decideNumbers(columns []*numbers, separator, given byte) error {
 			if others[','] {
 				n.mark = ','
 			}
-		case n.unsure == "" || strings.Contains(n.unsure, ".") && separator == ',':
+		case n.ambiguous == "" || strings.Contains(n.ambiguous, ".") && separator == ',':
 			n.mark = '.'
 		default:
-			number, _ := split(n.unsure)
-			point, _ := readNumber(number, '.')
-			comma, _ := readNumber(number, ',')
-			return n.reject(n.unsure, n.unsureLine, fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
+			number, _ := splitUnit(n.ambiguous)
+			point, _ := parseNumber(number, '.')
+			comma, _ := parseNumber(number, ',')
+			return n.reject(n.ambiguous, n.ambiguousLine, fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
 		}
 	}
 	return nil

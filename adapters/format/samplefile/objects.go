@@ -18,30 +18,30 @@ import (
 // objectBytesMax bounds an object. VictoriaMetrics writes all samples of a series as one.
 const objectBytesMax = 128 << 20
 
-// objectForm reads JSON: one sample after another, in an array or not, and what VictoriaMetrics exports.
-type objectForm struct {
+// objectFormat reads JSON: a sequence of samples, in an array or not, and VictoriaMetrics exports.
+type objectFormat struct {
 	decode  Decoder
-	metric  string // the name of series without one
-	times   *times // reads spellings that the server refuses
+	metric  string      // the name of series without one
+	times   *timeParser // parses time formats that the server rejects
 	in      *bufio.Reader
-	line    int // where the reader is
-	began   int // the line on which the latest object begins
+	line    int // the current line
+	began   int // the line on which the last object began
 	object  []byte
 	pending []metric.Observation
 	found   Notes
 }
 
-func (o *objectForm) restart(text io.Reader) {
+func (o *objectFormat) restart(text io.Reader) {
 	o.in, o.line, o.pending, o.found = bufio.NewReaderSize(text, 64<<10), 1, nil, Notes{}
 }
 
-func (o *objectForm) notes() Notes {
-	o.found.Zone = o.times.zoneTaken()
+func (o *objectFormat) notes() Notes {
+	o.found.Zone = o.times.assumedZone()
 	return o.found
 }
 
 // Next implements reader.
-func (o *objectForm) Next() (Sample, error) {
+func (o *objectFormat) Next() (Sample, error) {
 	for len(o.pending) == 0 {
 		err := o.next()
 		if err != nil {
@@ -54,10 +54,10 @@ func (o *objectForm) Next() (Sample, error) {
 		}
 		if samples, _, problem := o.decode(o.object); problem == nil {
 			o.pending = samples
-		} else if one, ok := o.respelt(); ok {
+		} else if one, ok := o.decodeLenient(); ok {
 			o.pending = []metric.Observation{one}
 		} else if json.Unmarshal(o.object, &exported) != nil || len(exported.Values) == 0 || len(exported.Values) != len(exported.Timestamps) {
-			if is, err := o.answered(); err != nil {
+			if is, err := o.addResponse(); err != nil {
 				return Sample{}, atLine(o.began, err)
 			} else if !is {
 				return Sample{}, atLine(o.began, problem)
@@ -71,8 +71,8 @@ func (o *objectForm) Next() (Sample, error) {
 	return Sample{Observation: one, Line: o.began}, nil
 }
 
-// respelt reads a sample whose only fault is how its time is spelt: without an offset or a T, or as an epoch.
-func (o *objectForm) respelt() (one metric.Observation, ok bool) {
+// decodeLenient decodes a sample whose only defect is its time format: no offset, no T, or a Unix timestamp.
+func (o *objectFormat) decodeLenient() (one metric.Observation, ok bool) {
 	var s struct {
 		Name      string            `json:"metric_name"`
 		Value     *float64          `json:"value"`
@@ -85,22 +85,22 @@ func (o *objectForm) respelt() (one metric.Observation, ok bool) {
 		return one, false
 	}
 	text := strings.Trim(string(s.Timestamp), `"`)
-	if digitsOf(text) < 4 || strings.Contains(text, "/") { // days and months come first
+	if leadingDigits(text) < 4 || strings.Contains(text, "/") { // the day or month comes first
 		return one, false
 	}
 	at, err := o.times.read(text, o.began)
 	if err != nil {
 		return one, false
 	}
-	series, err := seriesBy(s.Name, s.Tags)
+	series, err := newSeries(s.Name, s.Tags)
 	if err == nil {
 		one, err = metric.NewObservationAt(series, at, *s.Value)
 	}
 	return one, err == nil
 }
 
-// seriesBy returns a series by its name and tags.
-func seriesBy(text string, labels map[string]string) (metric.Series, error) {
+// newSeries returns the series with the given name and tags.
+func newSeries(text string, labels map[string]string) (metric.Series, error) {
 	name, err := metric.New(text)
 	if err != nil {
 		return metric.Series{}, err
@@ -119,14 +119,14 @@ func seriesBy(text string, labels map[string]string) (metric.Series, error) {
 }
 
 // next reads the next object into o.object.
-func (o *objectForm) next() error {
+func (o *objectFormat) next() error {
 	o.object = o.object[:0]
 	depth, quoted, escaped := 0, false, false
 	for {
 		c, err := o.in.ReadByte()
 		if err != nil {
 			if errors.Is(err, io.EOF) && depth > 0 {
-				return invalid("line %d: an object begins that does not end", o.began)
+				return invalid("line %d: unterminated object", o.began)
 			}
 			return err
 		}
@@ -140,7 +140,7 @@ func (o *objectForm) next() error {
 			case ' ', '\t', '\r', '\n', ',', '[', ']':
 				continue
 			default:
-				return invalid("line %d: %s is no object; expected a sample such as {\"metric_name\":\"cpu\",\"value\":1}", o.line, quote(string(c)))
+				return invalid("line %d: %s is not an object; expected a sample such as {\"metric_name\":\"cpu\",\"value\":1}", o.line, quote(string(c)))
 			}
 		}
 		if o.object = append(o.object, c); len(o.object) > objectBytesMax {
@@ -164,7 +164,7 @@ func (o *objectForm) next() error {
 	}
 }
 
-// exportedValue is a value as VictoriaMetrics exports it: a number, null for NaN, or a text such as Infinity.
+// exportedValue is a value as VictoriaMetrics exports it: a number, null for NaN, or a string such as Infinity.
 type exportedValue float64
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -178,8 +178,8 @@ func (v *exportedValue) UnmarshalJSON(text []byte) error {
 }
 
 // export adds the samples of a series to pending.
-func (o *objectForm) export(labels map[string]string, values []exportedValue, times []int64) error {
-	series, err := seriesBy(labels[model.MetricNameLabel], labels)
+func (o *objectFormat) export(labels map[string]string, values []exportedValue, times []int64) error {
+	series, err := newSeries(labels[model.MetricNameLabel], labels)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTimesRoundTrip writes a column of times in one of many forms. It is read back, or refused where its days could be months.
+// TestTimesRoundTrip writes a time column in one of many formats. It must be read back, or rejected if its days could
+// be months.
 func TestTimesRoundTrip(t *testing.T) {
 	o := options(t)
 	rapid.Check(t, func(r *rapid.T) {
@@ -30,7 +31,7 @@ func TestTimesRoundTrip(t *testing.T) {
 		for i, at := range rapid.SliceOfN(rapid.Int64Range(946684800, 2e9), 1, 9).Draw(r, "times") {
 			moment := time.Unix(at, 0).In(zone)
 			text := moment.Format(layout)
-			file += text + ";" + strconv.Itoa(i) + "\n" //nolint:perfsprint // short texts
+			file += text + ";" + strconv.Itoa(i) + "\n" //nolint:perfsprint // short strings
 			read, err := time.ParseInLocation(layout, text, zone)
 			if err != nil {
 				r.Fatal(err)
@@ -50,8 +51,8 @@ func TestTimesRoundTrip(t *testing.T) {
 	})
 }
 
-// TestNumbersRoundTrip writes a column of numbers as people in many countries do. It is read back, or refused where a mark could
-// be for decimals or for thousands.
+// TestNumbersRoundTrip writes a numeric column in the formats of many locales. It must be read back, or rejected if a
+// mark could separate either decimals or thousands.
 func TestNumbersRoundTrip(t *testing.T) {
 	o := options(t)
 	rapid.Check(t, func(r *rapid.T) {
@@ -69,9 +70,9 @@ func TestNumbersRoundTrip(t *testing.T) {
 			if digits > 0 {
 				text += marks[:1] + fraction
 			}
-			// Without such a cell the whole column has two readings.
+			// Without such a cell the whole column is ambiguous.
 			doubt = doubt && strings.Count(text, ".")+strings.Count(text, ",") <= 1
-			file += fmt.Sprintf("2025-11-27 10:%02d;%s%s\n", i, text, unit) //nolint:perfsprint // short texts
+			file += fmt.Sprintf("2025-11-27 10:%02d;%s%s\n", i, text, unit) //nolint:perfsprint // short strings
 			exact, err := strconv.ParseFloat(plain, 64)
 			if err != nil {
 				r.Fatal(err)
@@ -88,8 +89,8 @@ func TestNumbersRoundTrip(t *testing.T) {
 	})
 }
 
-// TestGrowingTables reads a part of a table, and then all of it with the tags that the part has stored. The part's samples are the
-// same, or the whole is refused.
+// TestGrowingTables reads part of a table, and then all of it with the tags that the part has stored. Either the part's
+// samples are unchanged, or the table is rejected.
 func TestGrowingTables(t *testing.T) {
 	plain := options(t)
 	rapid.Check(t, func(r *rapid.T) {
@@ -118,13 +119,13 @@ func TestGrowingTables(t *testing.T) {
 				case i > fractions:
 					cell += ".5"
 				}
-				line += "," + cell //nolint:perfsprint // short texts
+				line += "," + cell //nolint:perfsprint // short strings
 			}
 			lines = append(lines, line)
 		}
 		part, _ := read(strings.Join(lines[:rapid.IntRange(2, len(lines)).Draw(r, "part")], "\n"), o)
 		if !strings.HasPrefix(part, "2025") {
-			return // refused, or without samples
+			return // rejected, or without samples
 		}
 		tags := map[string][]string{}
 		for line := range strings.Lines(part) {
@@ -153,7 +154,7 @@ func TestGrowingTables(t *testing.T) {
 	})
 }
 
-// TestDamagedFilesAreRead cuts and doubles parts of files. Whatever comes of that is read or refused.
+// TestDamagedFilesAreRead removes and duplicates parts of files. Every result must be read or rejected.
 func TestDamagedFilesAreRead(t *testing.T) {
 	o := options(t)
 	files := []string{

@@ -11,20 +11,21 @@ import (
 )
 
 const (
-	recordNamesMax = 10_000 // members of all records of a file
+	recordNamesMax = 10_000 // distinct members across all records of a file
 	recordDepthMax = 100
 )
 
-// records reads JSON objects that are no samples as rows of a table, in which each member is a column. A member of an object in
-// another has the names of both.
+// records reads JSON objects that are not samples as rows of a table, with a column for each member. A nested member is
+// named by its dotted path.
 type records struct {
-	objects objectForm
+	objects objectFormat
 	names   []string
 	at      map[string]int // by name
 	isHead  func() bool    // see Options
 }
 
-// areRecords reports whether a text begins with an object that is neither a sample nor an export of VictoriaMetrics.
+// areRecords reports whether the input starts with an object that is not a sample, a query response or a
+// VictoriaMetrics export.
 func areRecords(head string) bool {
 	r := newRecords(strings.NewReader(head), nil)
 	members := map[string]json.RawMessage{}
@@ -32,10 +33,10 @@ func areRecords(head string) bool {
 		return false
 	}
 	has := func(name string) bool { return members[name] != nil }
-	return !has("metric_name") && !has("timestamps") && !isResult(members) && len(members) > 1
+	return !has("metric_name") && !has("timestamps") && !isResponse(members) && len(members) > 1
 }
 
-// recordsLayout looks through all records of a text for the names of their members.
+// recordsLayout scans all records for the names of their members.
 func recordsLayout(text func() (io.Reader, error), o Options) (l layout, err error) {
 	from, err := text()
 	if err != nil {
@@ -69,8 +70,8 @@ func newRecords(text io.Reader, names []string) *records {
 	return r
 }
 
-// next returns the members of the next record by their columns. Members without a column get one if the columns are not known yet.
-func (r *records) next(learn bool) ([]string, error) {
+// next returns the members of the next record by column. If addColumns is set, new members get a column.
+func (r *records) next(addColumns bool) ([]string, error) {
 	if err := r.objects.next(); err != nil {
 		if r.isHead != nil && r.isHead() {
 			err = io.EOF
@@ -83,7 +84,7 @@ func (r *records) next(learn bool) ([]string, error) {
 	unknown := ""
 	err := members(d, 0, "", func(name, text string) {
 		at, known := r.at[name]
-		if !known && !learn {
+		if !known && !addColumns {
 			unknown = name
 			return
 		}
@@ -97,19 +98,19 @@ func (r *records) next(learn bool) ([]string, error) {
 		return nil, atLine(r.objects.began, err)
 	}
 	if unknown != "" {
-		return nil, invalid("line %d: the member %s is not in the lines that were looked through first", r.objects.began, quote(unknown))
+		return nil, invalid("line %d: the member %s does not appear in the lines that were analyzed first", r.objects.began, quote(unknown))
 	}
 	return cells, nil
 }
 
-// members calls use with each text, number and truth of the next JSON value. Lists are left out.
+// members calls use with each string, number and boolean in the next JSON value. Arrays are skipped.
 func members(d *json.Decoder, depth int, name string, use func(name, text string)) error {
 	token, err := d.Token()
 	if err != nil {
 		return err
 	}
 	if depth > recordDepthMax {
-		return errors.New("it has more than " + strconv.Itoa(recordDepthMax) + " objects and lists in one another")
+		return errors.New("it has more than " + strconv.Itoa(recordDepthMax) + " levels of nested objects and arrays")
 	}
 	switch t := token.(type) {
 	case json.Delim:
@@ -127,7 +128,7 @@ func members(d *json.Decoder, depth int, name string, use func(name, text string
 				return err
 			}
 		}
-		_, err = d.Token() // the end
+		_, err = d.Token() // the closing delimiter
 		return err
 	case string:
 		use(name, t)

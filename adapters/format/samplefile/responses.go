@@ -11,33 +11,33 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// result is what Prometheus answers to a query, as curl saves it, or one series of it, as promtool query writes them.
-type result struct {
-	answeredSeries
+// response is a Prometheus query response as curl saves it, or one of its series as promtool query prints them.
+type response struct {
+	responseSeries
 	Data struct {
-		Result []answeredSeries `json:"result"`
+		Result []responseSeries `json:"result"`
 	} `json:"data"`
 }
 
-type answeredSeries struct {
+type responseSeries struct {
 	Metric map[string]string `json:"metric"`
-	Value  *answeredValue    `json:"value"`
-	Values []answeredValue   `json:"values"`
+	Value  *responseValue    `json:"value"`
+	Values []responseValue   `json:"values"`
 }
 
-// answeredValue is a pair of a time in seconds and a value.
-type answeredValue struct {
+// responseValue is a pair of a timestamp in seconds and a value.
+type responseValue struct {
 	at    int64 // in ms
 	value exportedValue
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (v *answeredValue) UnmarshalJSON(text []byte) error {
+func (v *responseValue) UnmarshalJSON(text []byte) error {
 	var pair []json.RawMessage
 	var seconds float64
 	var value string
 	if err := json.Unmarshal(text, &pair); err != nil || len(pair) != 2 {
-		return errors.New("a value is no pair")
+		return errors.New("a value is not a pair")
 	}
 	if err := errors.Join(json.Unmarshal(pair[0], &seconds), json.Unmarshal(pair[1], &value)); err != nil {
 		return err
@@ -46,15 +46,15 @@ func (v *answeredValue) UnmarshalJSON(text []byte) error {
 	return v.value.UnmarshalJSON([]byte(value))
 }
 
-// answered adds the samples of an answer to pending. It returns false if the object is none.
-func (o *objectForm) answered() (bool, error) {
-	var a result
+// addResponse adds the samples of a query response to pending. It returns false if the object is not a response.
+func (o *objectFormat) addResponse() (bool, error) {
+	var a response
 	if is := json.Unmarshal(o.object, &a) == nil; !is {
 		return false, nil
 	}
 	all := a.Data.Result
 	if a.Metric != nil {
-		all = []answeredSeries{a.answeredSeries}
+		all = []responseSeries{a.responseSeries}
 	}
 	is := false
 	var pending []metric.Observation
@@ -69,7 +69,7 @@ func (o *objectForm) answered() (bool, error) {
 		if s.Metric == nil {
 			s.Metric = map[string]string{}
 		}
-		if s.Metric[model.MetricNameLabel] == "" && o.metric != "" { // functions leave the name out
+		if s.Metric[model.MetricNameLabel] == "" && o.metric != "" { // functions drop the metric name
 			s.Metric[model.MetricNameLabel] = o.metric
 		}
 		if s.Metric[model.MetricNameLabel] == "" {
@@ -88,8 +88,8 @@ func (o *objectForm) answered() (bool, error) {
 	return is, nil
 }
 
-// isResult reports whether the members of an object are those of an answer, or of a series of one.
-func isResult(members map[string]json.RawMessage) bool {
+// isResponse reports whether the members of an object are those of a query response, or of one of its series.
+func isResponse(members map[string]json.RawMessage) bool {
 	_, err := strconv.Unquote(string(members["status"]))
 	return err == nil && members["data"] != nil || len(members["metric"]) > 0 && members["metric"][0] == '{' && (members["value"] != nil || members["values"] != nil)
 }

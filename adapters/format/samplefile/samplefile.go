@@ -1,10 +1,11 @@
-// Package samplefile reads samples out of files as programs and people save them: tables of any usual spelling, line protocol,
-// Prometheus' text format, and JSON.
+// Package samplefile reads samples from files as programs and people save them: tables in any common dialect, line
+// protocol, Prometheus' text format, and JSON.
 //
-// Open finds out which form a file has, by its content. A File can be read several times, from the beginning each time. What
-// text.go and lines.go read is the same for all forms. A table is read in three steps: layout.go finds separator and header,
-// columns.go what each column is for, and times.go and numbers.go look at whole columns before they read a cell, so that
-// 02/03/2023 and 1,234 mean the same in each row. walls.go finds out which hour is meant when clocks are changed.
+// Open detects the format of a file from its content. A File can be read several times, each time from the start.
+// encoding.go and lines.go are common to all formats. A table is read in three steps: layout.go detects the separator
+// and header, columns.go assigns a role to each column, and times.go and numbers.go inspect whole columns before
+// parsing a cell, so that 02/03/2023 and 1,234 mean the same in every row. dst.go resolves ambiguous local times at
+// daylight saving transitions.
 package samplefile
 
 import (
@@ -18,45 +19,45 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Options say what the user knows about a file. Zero fields stand for what the file itself shows.
+// Options hold what the user knows about a file. Zero fields are inferred from the file.
 type Options struct {
 	Name                string         // of the file
-	Form                string         // one of the forms
-	Metric              string         // its name
+	Form                string         // one of the format names
+	Metric              string         // the metric name
 	Times, Values, Tags []string       // names of columns
 	Decimal             byte           // the decimal mark
-	Zone                *time.Location // of times without an offset; nil: what the name of their column says, or UTC
-	TimeFormat          string         // see newTimes
+	Zone                *time.Location // of times without an offset; nil means the zone in the column name, or UTC
+	TimeFormat          string         // see newTimeParser
 	JSON, Influx        Decoder
-	// TagsOf returns the keys of the tags that a metric has already, and whether there is such a metric. It may be nil.
+	// TagsOf returns the existing tag keys of a metric, and whether the metric exists. It may be nil.
 	TagsOf func(metric string) (keys []string, stored bool)
-	// isHead reports whether only the beginning of a stream is there so far, whose last object may be cut.
+	// isHead reports whether only the head of a stream is available so far, whose last object may be truncated.
 	isHead func() bool
 }
 
-// isPlain reports whether the user has said nothing about columns.
-func (o Options) isPlain() bool { return len(o.Times)+len(o.Values)+len(o.Tags) == 0 }
+// infersColumns reports whether the user has named no columns.
+func (o Options) infersColumns() bool { return len(o.Times)+len(o.Values)+len(o.Tags) == 0 }
 
-// Sample is a sample of a file.
+// Sample is a sample read from a file.
 type Sample struct {
 	metric.Observation
-	Line int // where it stands
+	Line int // its line in the file
 }
 
-// Notes are what a user should know about how a file was read.
+// Notes tell the user how a file was interpreted.
 type Notes struct {
 	Gaps    int      // rows or cells without a value
-	Texts   int      // fields of line protocol that are texts
+	Texts   int      // skipped string values
 	Untimed int      // rows without a time, such as totals
-	Left    []string // columns that are in no sample
+	Left    []string // ignored columns
 	Zone    string   // of times without an offset, "" if there were none
-	Western bool     // whether the text was read as Windows-1252
+	Western bool     // whether the file was decoded as Windows-1252
 }
 
-// reader reads the samples of one form, each pass through all.
+// reader reads the samples of one format, in one or more passes.
 type reader interface {
 	restart(text io.Reader)
-	// Next returns the next sample, and io.EOF after the last one.
+	// Next returns the next sample, or io.EOF after the last one.
 	Next() (Sample, error)
 	notes() Notes
 }
@@ -64,20 +65,20 @@ type reader interface {
 // File is a file with samples.
 type File struct {
 	reader
-	Form     string // which it has
+	Form     string // the detected or given format
 	open     func() (io.ReadCloser, error)
 	opened   io.ReadCloser
-	spelling spelling
+	encoding textEncoding
 }
 
-// Open looks through a file. open is called for each pass through it.
+// Open analyzes a file. open is called once for each pass over it.
 func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	f := &File{open: open}
 	raw, err := f.raw()
 	if err != nil {
 		return nil, err
 	}
-	if f.spelling, err = spellingOf(raw); err != nil {
+	if f.encoding, err = detectEncoding(raw); err != nil {
 		return nil, err
 	}
 	text, err := f.text()
@@ -89,16 +90,16 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		return nil, err
 	}
 	if o.Form == "" {
-		o.Form = formOf(o.Name, head)
+		o.Form = detectFormat(o.Name, head)
 	}
 	switch f.Form = o.Form; o.Form {
 	case FormTable:
 		f.reader, err = newTable(head, f.text, o)
 	case FormJSON:
 		if !areRecords(head) {
-			var t *times
-			if t, err = newTimes("timestamp", "", o.Zone); err == nil {
-				f.reader = &objectForm{decode: o.JSON, metric: o.Metric, times: t}
+			var t *timeParser
+			if t, err = newTimeParser("timestamp", "", o.Zone); err == nil {
+				f.reader = &objectFormat{decode: o.JSON, metric: o.Metric, times: t}
 			}
 			break
 		}
@@ -107,18 +108,18 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 			f.reader, err = tableOf(l, f.text, o)
 		}
 	case FormInflux:
-		f.reader = influxForm(o.Influx)
+		f.reader = newInfluxReader(o.Influx)
 	case FormPrometheus:
-		f.reader = prometheusForm()
+		f.reader = newPrometheusReader()
 	default:
 		err = fault.Field("--format", "is "+quote(o.Form), "ndjson, csv, influx or prometheus")
 	}
 	return f, err
 }
 
-// Stream looks through the beginning of a text that can be read only once, and then reads it as if all of it were alike.
+// Stream analyzes the head of an input that can be read only once, and assumes that the rest has the same format.
 func Stream(in io.Reader, o Options) (*File, error) {
-	text, err := unpacked(in)
+	text, err := decompress(in)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +133,7 @@ func Stream(in io.Reader, o Options) (*File, error) {
 			err = nil
 		}
 	}
-	if bytes.HasPrefix(head, []byte{0xff, 0xfe}) && err == nil { // the other half of the line end
+	if bytes.HasPrefix(head, []byte{0xff, 0xfe}) && err == nil { // the second byte of a UTF-16 newline
 		var half byte
 		half, err = text.ReadByte()
 		head = append(head, half)
@@ -151,7 +152,7 @@ func Stream(in io.Reader, o Options) (*File, error) {
 	return f, nil
 }
 
-// raw opens the file again, and returns its text as it is spelt.
+// raw reopens the file and returns its decompressed content in the original encoding.
 func (f *File) raw() (*bufio.Reader, error) {
 	if err := f.Close(); err != nil {
 		return nil, err
@@ -160,27 +161,27 @@ func (f *File) raw() (*bufio.Reader, error) {
 	if f.opened, err = f.open(); err != nil {
 		return nil, err
 	}
-	return unpacked(f.opened)
+	return decompress(f.opened)
 }
 
-// text opens the file again, and returns its text in UTF-8.
+// text reopens the file and returns its content as UTF-8.
 func (f *File) text() (io.Reader, error) {
 	raw, err := f.raw()
 	if err != nil {
 		return nil, err
 	}
-	return f.spelling.reader(raw), nil
+	return f.encoding.reader(raw), nil
 }
 
-// rejection is the error for a cell.
-func rejection(column, text string, line int, expected string) error {
+// cellError returns the error for an invalid cell.
+func cellError(column, text string, line int, expected string) error {
 	if quoted := quote(column); quoted != `"`+column+`"` {
 		column = quoted
 	}
 	return invalid("line %d: %s: is %s; expected %s", line, column, quote(text), expected)
 }
 
-// Restart goes back to the first sample.
+// Restart rewinds to the first sample.
 func (f *File) Restart() error {
 	text, err := f.text()
 	if err == nil {
@@ -189,10 +190,10 @@ func (f *File) Restart() error {
 	return err
 }
 
-// Notes returns what the pass so far has found.
+// Notes returns what the current pass has found so far.
 func (f *File) Notes() Notes {
 	n := f.notes()
-	n.Western = f.spelling.western
+	n.Western = f.encoding.windows1252
 	return n
 }
 

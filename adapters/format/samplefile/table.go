@@ -9,30 +9,30 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// seriesHeldMax bounds the series that a table remembers by the cells of its rows.
-const seriesHeldMax = 100_000
+// seriesCachedMax bounds the series that a table caches by the cells of their rows.
+const seriesCachedMax = 100_000
 
-// table reads the samples of a table: a header, and a row for each time. How its columns are written is known before the first
-// row is read.
+// table reads the samples of a table: a header, and a row for each time. The format of each column is determined before
+// the first row is read.
 type table struct {
 	layout
 	columns
-	first   columns // those of the first header
-	times   *times
-	hours   dayHours
-	options Options
-	texts   map[string]bool // the keys of series that have texts instead of numbers
-	// What the latest pass has found.
-	rows    *rows
-	series  map[string][]metric.Series // by the cells of the tags and of the metric's name
+	first        columns // those of the first header
+	times        *timeParser
+	hours        hourParser
+	options      Options
+	stringSeries map[string]bool // keys of the series that have strings instead of numbers
+	// State of the current pass.
+	rows    *rowReader
+	series  map[string][]metric.Series // by the cells of the tags and the metric name
 	key     []byte
 	pending []Sample
-	untimed int // the line of a row without a time behind the others, 0 without
+	untimed int // line of a row without a time that follows data rows, or 0
 	begun   bool
 	found   Notes
 }
 
-// newTable looks through a table. head is its beginning, and text all that can be read twice.
+// newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
 func newTable(head string, text func() (io.Reader, error), o Options) (*table, error) {
 	l, err := layoutOf(head, slices.Concat(o.Times, o.Values, o.Tags))
 	if err != nil {
@@ -41,29 +41,29 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 	return tableOf(l, text, o)
 }
 
-// tableOf looks through a table of which it is known how it is written.
+// tableOf analyzes a table whose layout is known.
 func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err error) {
-	t := &table{layout: l, options: o, times: &times{}, texts: map[string]bool{}}
-	if t.columns, err = columnsOf(l, o, func(c *columns, kinds []kind) error { return t.findUses(c, kinds, text) }); err != nil {
+	t := &table{layout: l, options: o, times: &timeParser{}, stringSeries: map[string]bool{}}
+	if t.columns, err = columnsOf(l, o, func(c *columns, stats []columnStats) error { return t.findRoles(c, stats, text) }); err != nil {
 		return nil, err
 	}
 	t.first = t.columns
 	if t.hourly {
 		t.hours.name = t.names[t.columns.times[1]]
 	}
-	if t.times, err = newTimes(l.header[t.columns.times[0]], o.TimeFormat, o.Zone); err != nil {
+	if t.times, err = newTimeParser(l.header[t.columns.times[0]], o.TimeFormat, o.Zone); err != nil {
 		return nil, err
 	}
-	if err := t.learn(text); err != nil {
+	if err := t.observe(text); err != nil {
 		return nil, err
 	}
-	if t.times.change {
-		err = t.learnHours(text)
+	if t.times.hasTransitions {
+		err = t.observeLocalTimes(text)
 	}
 	return t, err
 }
 
-// eachRow reads the table from its first row on, and calls use with the cells of each. They are valid until it returns.
+// eachRow reads the table from its first row and calls use with the cells of each. They are valid until use returns.
 func (t *table) eachRow(text func() (io.Reader, error), use func(cells []string) error) error {
 	from, err := text()
 	if err != nil {
@@ -84,36 +84,36 @@ func (t *table) eachRow(text func() (io.Reader, error), use func(cells []string)
 	}
 }
 
-// learnHours reads all times once, so that whole series decide which time is meant where clocks show an hour twice.
-func (t *table) learnHours(text func() (io.Reader, error)) error {
+// observeLocalTimes reads all times once, so that the whole series determines how a repeated hour is resolved.
+func (t *table) observeLocalTimes(text func() (io.Reader, error)) error {
 	return t.eachRow(text, func(cells []string) error {
 		if at := t.timeOf(cells); strings.ContainsAny(at, "0123456789") {
 			t.findKey(cells)
-			t.times.follow(t.key)
-			_, _ = t.times.read(at, t.rows.first) // Next reports what is wrong
+			t.times.selectSeries(t.key)
+			_, _ = t.times.read(at, t.rows.first) // Next reports errors
 		}
 		return nil
 	})
 }
 
-// learn looks at all cells with times and numbers, so that whole columns decide how they are read.
-func (t *table) learn(text func() (io.Reader, error)) error {
+// observe inspects all time and number cells, so that whole columns determine how they are parsed.
+func (t *table) observe(text func() (io.Reader, error)) error {
 	err := t.eachRow(text, func(cells []string) error {
 		at := t.timeOf(cells)
 		if t.hourly {
 			at = strings.TrimSpace(cells[t.columns.times[0]])
 			if hour := t.hourOf(cells); hour != "" {
-				if err := t.hours.learn(hour, t.rows.first); err != nil {
+				if err := t.hours.observe(hour, t.rows.first); err != nil {
 					return err
 				}
 			}
 		}
-		if err := t.times.learn(at, t.rows.first); err != nil {
+		if err := t.times.observe(at, t.rows.first); err != nil {
 			return err
 		}
 		for _, v := range t.values {
-			if cell := strings.TrimSpace(cells[v.at]); !hasNoValue(cell) && !v.truth && !t.isText(cell, cells) {
-				if err := v.learn(cell, t.rows.first); err != nil {
+			if cell := strings.TrimSpace(cells[v.at]); !hasNoValue(cell) && !v.isBool && !t.isText(cell, cells) {
+				if err := v.observe(cell, t.rows.first); err != nil {
 					return err
 				}
 			}
@@ -129,56 +129,56 @@ func (t *table) learn(text func() (io.Reader, error)) error {
 	if err := t.hours.decide(t.options.TimeFormat); err != nil {
 		return err
 	}
-	if err := t.checkTexts(text); err != nil || t.annotated && t.options.isPlain() { // InfluxDB writes numbers in one way
+	if err := t.checkTexts(text); err != nil || t.annotated && t.options.infersColumns() { // InfluxDB has a single number format
 		return err
 	}
 	if err := checkUnits(t.values); err != nil {
 		return err
 	}
-	all := make([]*numbers, len(t.values))
+	all := make([]*numberParser, len(t.values))
 	for i, v := range t.values {
-		all[i] = v.numbers
+		all[i] = v.numberParser
 	}
 	return decideNumbers(all, t.separator, t.options.Decimal)
 }
 
-// isWord reports whether a cell has a text that is no number.
+// isWord reports whether a cell holds a string that is not a number.
 func isWord(cell string) bool {
-	number, unit := split(cell)
-	_, point := readNumber(number, '.')
-	_, comma := readNumber(number, ',')
+	number, unit := splitUnit(cell)
+	_, point := parseNumber(number, '.')
+	_, comma := parseNumber(number, ',')
 	return !point && !comma || strings.ContainsAny(unit, "0123456789") && !isNumber(cell)
 }
 
-// isText reports whether a cell is the text of a series that may have only such, and keeps its key.
+// isText reports whether a cell is a string in a series that may have only strings, and records the series' key.
 func (t *table) isText(cell string, cells []string) bool {
-	if len(t.tags) == 0 || len(t.texts) >= seriesHeldMax || !isWord(cell) {
+	if len(t.tags) == 0 || len(t.stringSeries) >= seriesCachedMax || !isWord(cell) {
 		return false
 	}
 	t.findKey(cells)
-	t.texts[string(t.key)] = true
+	t.stringSeries[string(t.key)] = true
 	return true
 }
 
-// checkTexts forgets the texts of series that have numbers as well, where they are mistakes.
+// checkTexts unmarks the series that have numbers as well as strings. In those, strings are errors.
 func (t *table) checkTexts(text func() (io.Reader, error)) error {
-	if len(t.texts) == 0 {
+	if len(t.stringSeries) == 0 {
 		return nil
 	}
 	return t.eachRow(text, func(cells []string) error {
-		if t.findKey(cells); t.texts[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
+		if t.findKey(cells); t.stringSeries[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
 			cell := strings.TrimSpace(cells[v.at])
 			return !hasNoValue(cell) && !isWord(cell)
 		}) {
-			delete(t.texts, string(t.key))
+			delete(t.stringSeries, string(t.key))
 		}
 		return nil
 	})
 }
 
-// restart begins with the first row again.
+// restart rewinds to the first row.
 func (t *table) restart(text io.Reader) {
-	t.rows = &rows{lines: newLines(text), separator: t.separator}
+	t.rows = &rowReader{lineReader: newLineReader(text), separator: t.separator}
 	if t.layout.records {
 		t.rows.records = newRecords(text, t.layout.header)
 		t.rows.records.isHead = t.options.isHead
@@ -188,14 +188,14 @@ func (t *table) restart(text io.Reader) {
 	t.times.restart()
 }
 
-// next returns the cells of the next row that is neither blank, nor a comment, nor a header.
+// next returns the cells of the next row that is not empty, a comment or a header.
 func (t *table) next() ([]string, error) {
 	for {
 		cells, err := t.rows.next()
 		if err != nil {
 			return nil, err
 		}
-		if t.rows.first <= t.line || len(cells) == 1 && strings.TrimSpace(cells[0]) == "" || isBlank(cells) {
+		if t.rows.first <= t.line || len(cells) == 1 && strings.TrimSpace(cells[0]) == "" || isEmptyRow(cells) {
 			continue
 		}
 		if cells[0] != "" && cells[0][0] == '#' && !t.rows.quoted[0] {
@@ -207,7 +207,7 @@ func (t *table) next() ([]string, error) {
 			continue
 		}
 		if len(cells) > len(t.names) {
-			if !isBlank(cells[len(t.names):]) {
+			if !isEmptyRow(cells[len(t.names):]) {
 				return nil, invalid("line %d has %d cells; expected %d, as the columns have names", t.rows.first, len(cells), len(t.names))
 			}
 			cells = cells[:len(t.names)]
@@ -215,35 +215,36 @@ func (t *table) next() ([]string, error) {
 		if t.isHeader(cells) {
 			continue
 		}
-		for len(cells) < len(t.names) { // programs leave out empty cells at the end
+		for len(cells) < len(t.names) { // programs omit trailing empty cells
 			cells = append(cells, "")
 		}
 		return cells, nil
 	}
 }
 
-// isHeader reports whether a row repeats the names of the columns, as files do that were put together.
+// isHeader reports whether a row repeats the header, as in concatenated files.
 func (t *table) isHeader(cells []string) bool {
 	at := t.columns.times[0]
 	return at < len(cells) && strings.TrimSpace(cells[at]) == t.names[at] && len(cells) == len(t.names) &&
 		slices.EqualFunc(cells, t.names, func(cell, name string) bool { return strings.TrimSpace(cell) == name })
 }
 
-// nextHeader reads the header of a further table of InfluxDB 2, whose columns may be others. It begins with a line about them.
+// nextHeader reads the header of a further InfluxDB 2 table, whose columns may differ. cells is its first annotation
+// line.
 func (t *table) nextHeader(cells []string) (err error) {
 	next := layout{annotated: true}
-	for isBlank(cells) || strings.HasPrefix(cells[0], "#") {
+	for isEmptyRow(cells) || strings.HasPrefix(cells[0], "#") {
 		next.annotate(cells)
 		if cells, err = t.rows.next(); err != nil {
 			return err
 		}
 	}
 	next.header = slices.Clone(cells)
-	columns, err := columnsOf(next, t.options, func(*columns, []kind) error { return nil })
+	columns, err := columnsOf(next, t.options, func(*columns, []columnStats) error { return nil })
 	if err == nil {
-		if !t.options.isPlain() {
+		if !t.options.infersColumns() {
 			for i := range min(len(columns.values), len(t.values)) {
-				columns.values[i].numbers = t.values[i].numbers
+				columns.values[i].numberParser = t.values[i].numberParser
 			}
 		}
 		t.columns, t.series = columns, map[string][]metric.Series{}
@@ -251,7 +252,7 @@ func (t *table) nextHeader(cells []string) (err error) {
 	return err
 }
 
-// timeOf returns the cell with the time, or those of the date and of the time of day.
+// timeOf returns the time cell, or the date and time-of-day cells joined.
 func (t *table) timeOf(cells []string) string {
 	at := strings.TrimSpace(cells[t.columns.times[0]])
 	if t.hourly {
@@ -292,13 +293,13 @@ func (t *table) read(cells []string) error {
 		return nil
 	}
 	t.findKey(cells)
-	t.times.follow(t.key)
+	t.times.selectSeries(t.key)
 	at, err := t.times.read(text, line)
 	if err == nil && t.hourly {
 		at, err = t.hours.add(at, t.hourOf(cells), line, t.times.zone)
 	}
 	if err != nil && !slices.ContainsFunc(t.values, func(v valueColumn) bool { return !hasNoValue(strings.TrimSpace(cells[v.at])) }) {
-		t.found.Gaps += len(t.values) // such as the hour that is left out in spring
+		t.found.Gaps += len(t.values) // such as the hour skipped at the start of DST
 		return nil
 	}
 	if err != nil {
@@ -313,7 +314,7 @@ func (t *table) read(cells []string) error {
 		return err
 	}
 	t.pending = t.pending[:0]
-	for _, at := range t.columns.texts {
+	for _, at := range t.columns.stringColumns {
 		if cells[at] != "" {
 			t.found.Texts++
 		}
@@ -324,11 +325,11 @@ func (t *table) read(cells []string) error {
 			t.found.Gaps++
 			continue
 		}
-		if t.texts[string(t.key)] && isWord(cell) {
+		if t.stringSeries[string(t.key)] && isWord(cell) {
 			t.found.Texts++
 			continue
 		}
-		if v.truth {
+		if v.isBool {
 			cell = map[string]string{"true": "1", "false": "0"}[cell]
 		}
 		value, err := v.read(cell, line)
@@ -378,7 +379,7 @@ func (t *table) seriesOf(cells []string) ([]metric.Series, error) {
 	for _, at := range t.tags {
 		value := cells[at]
 		if !t.export && !t.rows.quoted[min(at, len(t.rows.quoted)-1)] {
-			value = plainText(strings.TrimSpace(value))
+			value = stripFormula(strings.TrimSpace(value))
 		}
 		if value != "" {
 			tags = append(tags, metric.Tag{Key: t.names[at], Value: strings.Clone(value)})
@@ -409,15 +410,16 @@ func (t *table) seriesOf(cells []string) ([]metric.Series, error) {
 			return nil, invalid("line %d: %v", t.rows.first, err)
 		}
 	}
-	if len(t.series) >= seriesHeldMax {
+	if len(t.series) >= seriesCachedMax {
 		clear(t.series)
 	}
 	t.series[string(t.key)] = series
 	return series, nil
 }
 
-// plainText returns a cell without the formula ="…" by which programs keep spreadsheets from reading a text as a number.
-func plainText(cell string) string {
+// stripFormula returns a cell without the formula ="…", which programs use to stop spreadsheets from reading a string
+// as a number.
+func stripFormula(cell string) string {
 	if text, is := strings.CutPrefix(cell, `="`); is && strings.Count(text, `"`) == 1 && strings.HasSuffix(text, `"`) {
 		return text[:len(text)-1]
 	}
@@ -426,7 +428,7 @@ func plainText(cell string) string {
 
 // notes implements reader.
 func (t *table) notes() Notes {
-	t.found.Zone = t.times.zoneTaken()
-	t.found.Left = t.left
+	t.found.Zone = t.times.assumedZone()
+	t.found.Left = t.ignored
 	return t.found
 }

@@ -12,35 +12,35 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// times reads the column with the times, in one form. Its zero value knows nothing yet: learn looks at each of the column's
-// cells, and decide chooses the form.
-type times struct {
-	name  string         // of the column
-	zone  *time.Location // of times without an offset
-	form  string         // --time-format
-	order order          // those that are still possible; one after decide
+// timeParser parses the time column in one consistent format. It must observe every cell of the column first; decide
+// then chooses the format.
+type timeParser struct {
+	name   string         // of the column
+	zone   *time.Location // of times without an offset
+	format string         // --time-format
+	order  order          // the orders still possible; one after decide
 
-	compact bool // numbers are dates and times without separators, such as 202511271030
-	hours   bool // numbers of ten digits are dates and hours, such as 2025112710, and no epochs
-	hourly  int  // how many more of them could be dates and hours than could not
-	serial  bool // numbers are the days of a spreadsheet
-	spans   spans
-	unsure  string // a cell that has several readings
-	line    int    // its line
-	unzoned bool   // whether a time had no offset
-	walls
+	compact   bool // numbers are dates and times without separators, such as 202511271030
+	hours     bool // ten-digit numbers are dates and hours, such as 2025112710, not Unix timestamps
+	hourly    int  // how many more of them are valid dates and hours than are not
+	serial    bool // numbers are spreadsheet serial dates
+	spans     spans
+	ambiguous string // a cell that has several interpretations
+	line      int    // its line
+	unzoned   bool   // whether a time had no offset
+	dstResolver
 }
 
-// spans finds out whether 10:00-11:00 is a span of time in a column, or 10:00 with an offset: spans are equally long, and offsets
-// alike.
+// spans determines whether 10:00-11:00 in a column is a time span or 10:00 with an offset: spans have equal lengths,
+// whereas offsets are equal.
 type spans struct {
 	length       time.Duration
 	first        time.Duration // offset
 	seen, differ bool
-	others       bool // some cells are no such spans
+	others       bool // some cells are not such spans
 }
 
-func (s *spans) learn(m *moment) {
+func (s *spans) observe(m *moment) {
 	length := (-m.offset - m.clock + 48*time.Hour) % (24 * time.Hour)
 	switch {
 	case !m.minus:
@@ -53,35 +53,35 @@ func (s *spans) learn(m *moment) {
 	}
 }
 
-func (s *spans) are() bool { return s.differ && !s.others }
+func (s *spans) areSpans() bool { return s.differ && !s.others }
 
-// The days of spreadsheets, which count from 1899-12-30.
+// Spreadsheet serial dates count days from 1899-12-30.
 const (
-	serialForm  = "excel"
-	serialLeast = 20_000 // 1954
-	serialMost  = 80_000 // 2119
+	serialFormat = "excel"
+	serialMin    = 20_000 // 1954
+	serialMax    = 80_000 // 2119
 )
 
-// newTimes returns a reader for --time-format, which has the letters d, m and y in the order in which days, months and years
-// stand, or is serialForm.
-func newTimes(name, form string, zone *time.Location) (*times, error) {
+// newTimeParser returns a parser for --time-format, which either has the letters d, m and y in the order of day, month
+// and year, or is serialFormat.
+func newTimeParser(name, format string, zone *time.Location) (*timeParser, error) {
 	if zone == nil {
 		zone = zoneIn(name)
 	}
-	t := &times{name: name, zone: zone, form: form, order: anyOrder, serial: form == serialForm, walls: newWalls(zone)}
-	if form == "" || t.serial {
+	t := &timeParser{name: name, zone: zone, format: format, order: anyOrder, serial: format == serialFormat, dstResolver: newDSTResolver(zone)}
+	if format == "" || t.serial {
 		return t, nil
 	}
 	letters := ""
-	for _, c := range strings.ToLower(form) {
+	for _, c := range strings.ToLower(format) {
 		if strings.ContainsRune("dmy", c) && !strings.ContainsRune(letters, c) {
 			letters += string(c)
 		}
 	}
 	t.order = map[string]order{"dmy": dayFirst, "mdy": monthFirst, "ymd": yearFirst}[letters]
-	t.hours = slices.Contains([]string{"yyyymmddhh", "%y%m%d%h"}, strings.ToLower(form))
+	t.hours = slices.Contains([]string{"yyyymmddhh", "%y%m%d%h"}, strings.ToLower(format))
 	if t.order == 0 {
-		return nil, fmt.Errorf("--time-format: is %q; expected the order of day, month and year, such as dd/mm/yyyy, or excel", form)
+		return nil, fmt.Errorf("--time-format: is %q; expected the order of day, month and year, such as dd/mm/yyyy, or excel", format)
 	}
 	return t, nil
 }
@@ -89,11 +89,12 @@ func newTimes(name, form string, zone *time.Location) (*times, error) {
 var (
 	// offsetIn matches an offset from UTC in the name of a column, as in "Date Time, GMT+01:00".
 	offsetIn = regexp.MustCompile(`\b(?:GMT|UTC) ?([+-]\d\d):?(\d\d)\b`)
-	// biasIn matches what Windows' performance monitor calls the times: its zone, and the minutes from there to UTC.
+	// biasIn matches the name that Windows Performance Monitor gives the time column: its zone, and the bias to UTC in
+	// minutes.
 	biasIn = regexp.MustCompile(`^\(PDH-[CT]SV [\d.]+\).*\((-?\d+)\)$`)
 )
 
-// zoneIn returns the zone that the name of a column says, or UTC.
+// zoneIn returns the zone given in a column name, or UTC.
 func zoneIn(name string) *time.Location {
 	minutes := 0
 	if m := offsetIn.FindStringSubmatch(name); m != nil {
@@ -113,22 +114,22 @@ func zoneIn(name string) *time.Location {
 	return time.FixedZone(at.Format("-07:00"), 60*minutes)
 }
 
-// zoneTaken returns the zone of the times without an offset, "" if there were none.
-func (t *times) zoneTaken() string {
+// assumedZone returns the zone used for times without an offset, or "" if there were none.
+func (t *timeParser) assumedZone() string {
 	if !t.unzoned {
 		return ""
 	}
 	return t.zone.String()
 }
 
-// restart forgets the times that were read.
-func (t *times) restart() {
+// restart resets the state of the current pass.
+func (t *timeParser) restart() {
 	t.unzoned = false
-	t.walls.restart()
+	t.dstResolver.restart()
 }
 
-// learn looks at a cell before any is read.
-func (t *times) learn(text string, line int) error {
+// observe inspects a cell in the first pass.
+func (t *timeParser) observe(text string, line int) error {
 	if isISO(text) {
 		return nil
 	}
@@ -144,29 +145,29 @@ func (t *times) learn(text string, line int) error {
 		}
 		return nil
 	}
-	m, ok := readMoment(text)
-	could := m.orders()
+	m, ok := parseMoment(text)
+	candidates := m.orders()
 	if ok {
-		t.spans.learn(&m)
+		t.spans.observe(&m)
 	}
-	if !ok || m.parts+min(m.month, 1) < 3 || m.digits[0] == 4 || could == 0 {
-		return nil // read reports what is wrong
+	if !ok || m.parts+min(m.month, 1) < 3 || m.digits[0] == 4 || candidates == 0 {
+		return nil // read reports the error
 	}
-	if could&t.order == 0 {
+	if candidates&t.order == 0 {
 		expected := "the order of day, month and year that the lines before have"
-		if t.form != "" {
-			expected = t.form
+		if t.format != "" {
+			expected = t.format
 		}
 		return t.reject(text, line, expected)
 	}
-	if t.order &= could; could&(could-1) != 0 && t.unsure == "" && m.ambiguous() {
-		t.unsure, t.line = text, line
+	if t.order &= candidates; candidates&(candidates-1) != 0 && t.ambiguous == "" && m.isAmbiguous() {
+		t.ambiguous, t.line = text, line
 	}
 	return nil
 }
 
-// ambiguous reports whether orders make a difference.
-func (m *moment) ambiguous() bool {
+// isAmbiguous reports whether different orders give different dates.
+func (m *moment) isAmbiguous() bool {
 	seen := map[[3]int]bool{}
 	for o := yearFirst; o <= monthFirst; o <<= 1 {
 		if m.orders()&o != 0 {
@@ -177,28 +178,28 @@ func (m *moment) ambiguous() bool {
 	return len(seen) > 1
 }
 
-// decide fails if the column's cells have several readings.
-func (t *times) decide() error {
-	t.hours = t.hours || t.hourly >= 0 // few epochs look like dates
-	if t.order&(t.order-1) == 0 || t.unsure == "" {
+// decide chooses the format. It fails if the column's cells have several interpretations.
+func (t *timeParser) decide() error {
+	t.hours = t.hours || t.hourly >= 0 // few Unix timestamps look like dates
+	if t.order&(t.order-1) == 0 || t.ambiguous == "" {
 		return nil
 	}
-	m, _ := readMoment(t.unsure)
-	var could []string
-	for o, form := range map[order]string{yearFirst: "yy-mm-dd", dayFirst: "dd/mm/yyyy", monthFirst: "mm/dd/yyyy"} {
+	m, _ := parseMoment(t.ambiguous)
+	var candidates []string
+	for o, format := range map[order]string{yearFirst: "yy-mm-dd", dayFirst: "dd/mm/yyyy", monthFirst: "mm/dd/yyyy"} {
 		if year, month, day, ok := m.day(o); ok && t.order&o != 0 {
-			could = append(could, fmt.Sprintf("%04d-%02d-%02d (--time-format %s)", year, month, day, form))
+			candidates = append(candidates, fmt.Sprintf("%04d-%02d-%02d (--time-format %s)", year, month, day, format))
 		}
 	}
-	slices.Sort(could)
-	return t.reject(t.unsure, t.line, strings.Join(could, " or ")+", whichever is meant")
+	slices.Sort(candidates)
+	return t.reject(t.ambiguous, t.line, strings.Join(candidates, " or ")+", whichever is meant")
 }
 
-func (t *times) reject(text string, line int, expected string) error {
-	return rejection(t.name, text, line, expected)
+func (t *timeParser) reject(text string, line int, expected string) error {
+	return cellError(t.name, text, line, expected)
 }
 
-// isISO reports whether a text is a date and a time of day with seconds as metric.ParseTimestamp reads them, but for the T
+// isISO reports whether text is a date and a time with seconds as metric.ParseTimestamp accepts them, apart from the T
 // and the offset.
 func isISO(text string) bool {
 	return len(text) >= len("2006-01-02 15:04:05") && text[4] == '-' && text[7] == '-' && (text[10] == ' ' || text[10] == 'T') && text[13] == ':' && text[16] == ':'
@@ -226,7 +227,7 @@ func compactMoment(text string) (at time.Time, err error) {
 }
 
 // read returns the time of a cell.
-func (t *times) read(text string, line int) (metric.Timestamp, error) {
+func (t *timeParser) read(text string, line int) (metric.Timestamp, error) {
 	if isISO(text) {
 		zoned := text[len(text)-1] == 'Z'
 		if zoned || t.zone == time.UTC && strings.Trim(text[19:], "0123456789.") == "" {
@@ -239,20 +240,20 @@ func (t *times) read(text string, line int) (metric.Timestamp, error) {
 	if at, ok := t.readNumber(text); ok {
 		return at, nil
 	}
-	if t.hours && len(text) == len(hourLayout) && digitsOf(text) == len(text) {
+	if t.hours && len(text) == len(hourLayout) && leadingDigits(text) == len(text) {
 		return 0, t.reject(text, line, "a date and an hour as yyyymmddhh")
 	}
-	m, ok := readMoment(text)
-	could := m.orders()
+	m, ok := parseMoment(text)
+	candidates := m.orders()
 	if m.digits[0] != 4 {
-		could &= t.order
+		candidates &= t.order
 	}
-	if !ok || m.parts+min(m.month, 1) < 3 || could == 0 {
+	if !ok || m.parts+min(m.month, 1) < 3 || candidates == 0 {
 		return t.readLoose(text, line)
 	}
-	year, month, day, _ := m.day(could & -could) // the first of them
+	year, month, day, _ := m.day(candidates & -candidates) // the first of them
 	clock := time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC).Add(m.clock)
-	if m.zoned && !t.spans.are() {
+	if m.zoned && !t.spans.areSpans() {
 		return metric.TimestampOf(clock.Add(-m.offset))
 	}
 	at, err := t.local(clock, m.zone)
@@ -262,11 +263,12 @@ func (t *times) read(text string, line int) (metric.Timestamp, error) {
 	return metric.TimestampOf(at)
 }
 
-// readNumber reads what only a column can mean: spreadsheets' days, and dates with times that could be epochs of the far future.
-func (t *times) readNumber(text string) (metric.Timestamp, bool) {
+// readNumber parses numbers whose meaning depends on the column: spreadsheet serial dates, and compact dates that could
+// be Unix timestamps in the far future.
+func (t *timeParser) readNumber(text string) (metric.Timestamp, bool) {
 	if t.serial {
 		days, err := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64)
-		if err != nil || days < serialLeast || days > serialMost {
+		if err != nil || days < serialMin || days > serialMax {
 			return 0, false
 		}
 		clock := time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC).Add(time.Duration(days * float64(24*time.Hour))).Round(time.Millisecond)
@@ -284,11 +286,11 @@ func (t *times) readNumber(text string) (metric.Timestamp, bool) {
 	return 0, false
 }
 
-// readLoose reads numbers, days, months and years.
-func (t *times) readLoose(text string, line int) (metric.Timestamp, error) {
+// readLoose parses Unix timestamps, days, months and years.
+func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) {
 	at, err := aggregate.ParseMoment(t.name, text, beforeAll, false)
 	if err == nil {
-		if len(text) <= len("20060102") && t.zone != time.UTC { // no epoch is so short
+		if len(text) <= len("20060102") && t.zone != time.UTC { // no Unix timestamp is this short
 			local, err := t.local(at.Time(), "")
 			if err != nil {
 				return 0, t.reject(text, line, err.Error())
@@ -298,7 +300,7 @@ func (t *times) readLoose(text string, line int) (metric.Timestamp, error) {
 		t.unzoned = t.unzoned || len(text) <= len("20060102") && text != "0"
 		return at, nil
 	}
-	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialLeast && days < serialMost {
+	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialMin && days < serialMax {
 		return 0, t.reject(text, line, "a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
 	}
 	_, expected, _ := strings.Cut(err.Error(), "; expected ")
@@ -308,5 +310,6 @@ func (t *times) readLoose(text string, line int) (metric.Timestamp, error) {
 	return 0, t.reject(text, line, expected)
 }
 
-// beforeAll has times before now refused in files: they would change with each import.
+// beforeAll is passed as the current time so that relative times are rejected in files: they would change with each
+// import.
 var beforeAll = metric.TimestampMin.Time().AddDate(-1, 0, 0)

@@ -1,8 +1,8 @@
-// Package samplejson reads samples from JSON: one object, an array of objects, or one object per line (NDJSON). It is
+// Package samplejson decodes samples from JSON: one object, an array of objects, or one object per line (NDJSON). It is
 // several times faster than encoding/json, and stricter; DESIGN.md lists the differences.
 //
-// A Decoder returns the samples of a request's body as observations: call Decode for JSON or DecodeLines for NDJSON,
-// use the observations, then Reset. Scanning is in scanner.go, the members of a sample in sample.go.
+// A Decoder returns the samples of a request body as observations: call Decode for JSON or DecodeLines for NDJSON, use
+// the observations, then Reset. scanner.go does the scanning, and sample.go decodes the members of a sample.
 package samplejson
 
 import (
@@ -23,23 +23,23 @@ const (
 	observationsKeptMax = 20_000
 	// chunkBytes is how much of a stream of lines is read at once.
 	chunkBytes = 64 << 10
-	// spellingKeptBytesMax bounds the scratch memory that Reset keeps.
-	spellingKeptBytesMax = 64 << 10
+	// scratchKeptBytesMax bounds the scratch memory that Reset keeps.
+	scratchKeptBytesMax = 64 << 10
 )
 
-// SampleFault says what is wrong with one sample of a batch.
+// SampleFault describes what is wrong with one sample of a batch.
 type SampleFault struct {
 	Index  int    `json:"index"` // position in the batch, from 0
 	Field  string `json:"field,omitempty"`
 	Reason string `json:"reason"`
 }
 
-// Decoder turns JSON into observations. It can be used again after Reset. It is not safe for concurrent use.
+// Decoder turns JSON into observations. It can be reused after Reset. It is not safe for concurrent use.
 type Decoder struct {
 	cache        *seriescache.Cache
 	scan         scanner
 	observations []metric.Observation
-	spelling     []byte // scratch: the cache key of the current sample
+	cacheKey     []byte // scratch: the cache key of the current sample
 	unescaped    []byte // scratch: a string with its escapes replaced
 	chunk        []byte // scratch: the part of a stream of lines that is being read
 	badCount     int
@@ -56,10 +56,10 @@ func (d *Decoder) Reset() {
 	if cap(d.observations) > observationsKeptMax {
 		d.observations = nil
 	}
-	if cap(d.spelling) > spellingKeptBytesMax {
-		d.spelling = nil
+	if cap(d.cacheKey) > scratchKeptBytesMax {
+		d.cacheKey = nil
 	}
-	if cap(d.unescaped) > spellingKeptBytesMax {
+	if cap(d.unescaped) > scratchKeptBytesMax {
 		d.unescaped = nil
 	}
 	if cap(d.chunk) > chunkBytes {
@@ -79,7 +79,7 @@ func (d *Decoder) Decode(body []byte) (observations []metric.Observation, many b
 	d.scan.skipSpace()
 	switch d.scan.peek() {
 	case '{':
-		err = d.lone()
+		err = d.single()
 	case '[':
 		many, err = true, d.array()
 	default:
@@ -122,7 +122,7 @@ func (d *Decoder) DecodeLines(r io.Reader) ([]metric.Observation, error) {
 		if ended {
 			whole = len(text)
 		}
-		if line, err = d.lines(text[:whole], line); err != nil {
+		if line, err = d.decodeLines(text[:whole], line); err != nil {
 			return nil, err
 		}
 		if ended {
@@ -132,8 +132,8 @@ func (d *Decoder) DecodeLines(r io.Reader) ([]metric.Observation, error) {
 	}
 }
 
-// lines reads the samples of whole lines, which come after the first `line` lines of the body.
-func (d *Decoder) lines(text []byte, line int) (int, error) {
+// decodeLines decodes the samples of complete lines, which follow the first `line` lines of the body.
+func (d *Decoder) decodeLines(text []byte, line int) (int, error) {
 	for ; len(text) > 0; line++ {
 		var one []byte
 		if end := bytes.IndexByte(text, '\n'); end >= 0 {
@@ -142,13 +142,13 @@ func (d *Decoder) lines(text []byte, line int) (int, error) {
 			one, text = text, nil
 		}
 		if line == 0 {
-			one = bytes.TrimPrefix(one, []byte("\ufeff")) // as some editors begin a file
+			one = bytes.TrimPrefix(one, []byte("\ufeff")) // byte order mark
 		}
 		d.scan = scanner{data: one, line: line}
 		if d.scan.atEnd() {
 			continue
 		}
-		if err := d.room(); err != nil {
+		if err := d.checkCapacity(); err != nil {
 			return line, err
 		}
 		var problem, err error
@@ -170,8 +170,8 @@ func (d *Decoder) lines(text []byte, line int) (int, error) {
 	return line, nil
 }
 
-// lone reads a single sample that is not in an array.
-func (d *Decoder) lone() error {
+// single decodes a sample that is not in an array.
+func (d *Decoder) single() error {
 	problem, err := d.sample()
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (d *Decoder) array() error {
 }
 
 func (d *Decoder) element() error {
-	if err := d.room(); err != nil {
+	if err := d.checkCapacity(); err != nil {
 		return err
 	}
 	if d.scan.peek() != '{' {
@@ -226,8 +226,8 @@ func (d *Decoder) element() error {
 	return nil
 }
 
-// room returns an error if the batch is full.
-func (d *Decoder) room() error {
+// checkCapacity returns an error if the batch is full.
+func (d *Decoder) checkCapacity() error {
 	if len(d.observations)+d.badCount < metric.BatchSamplesMax {
 		return nil
 	}

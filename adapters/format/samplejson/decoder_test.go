@@ -48,7 +48,7 @@ func TestDecodeAccepts(t *testing.T) {
 		}
 	}
 	const at = " 2024-08-01T12:00:00Z "
-	// The text of the documentation, with its comma behind the last member.
+	// The example from the documentation, with its trailing comma.
 	f("{\n  \"metric_name\": \"cpu_usage\",\n  \"value\": 75.5,\n  \"timestamp\": \"2024-08-01T12:00:00Z\",\n}\n", false, "cpu_usage"+at+"75.5")
 	f(`{"metric_name":"a","value":1}`, false, "a"+at+"1")
 	f("\ufeff"+`{"metric_name":"a","value":1}`, false, "a"+at+"1")

@@ -23,7 +23,7 @@ type plainSample struct {
 	Tags       map[string]string `json:"tags"`
 }
 
-// observation builds the observation that a plain sample stands for.
+// observation converts a plain sample to an observation.
 func (p plainSample) observation() (metric.Observation, bool) {
 	if p.MetricName == nil || p.Value == nil {
 		return metric.Observation{}, false
@@ -54,7 +54,7 @@ func (p plainSample) observation() (metric.Observation, bool) {
 	return o, err == nil
 }
 
-// reference decodes body with encoding/json: ok reports whether it takes it as one sample.
+// reference decodes body with encoding/json, and reports whether that accepts it as one sample.
 func reference(body []byte) (metric.Observation, bool) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
@@ -68,9 +68,9 @@ func reference(body []byte) (metric.Observation, bool) {
 	return p.observation()
 }
 
-// isLenient reports whether body holds one of the things that encoding/json takes and this package
-// refuses by design: members given twice or in other case, null in tags, text that is not UTF-8, halves
-// of surrogates (both of which encoding/json turns into U+FFFD).
+// isLenient reports whether body contains something that encoding/json accepts and this package rejects by design:
+// duplicate members, member names in another case, null in tags, invalid UTF-8 or unpaired surrogates (encoding/json
+// turns the last two into U+FFFD).
 func isLenient(body []byte) bool {
 	var loose map[string]json.RawMessage
 	if json.Unmarshal(body, &loose) != nil {
@@ -144,14 +144,14 @@ func FuzzDecodeAgainstEncodingJSON(f *testing.F) {
 				t.Fatalf("Decode(%q) = %s, encoding/json says %s", body, text(got[0]), text(want))
 			}
 		case err == nil:
-			// Only the comma behind the last member may make encoding/json refuse it.
+			// Only a trailing comma may make encoding/json reject it.
 			i := bytes.LastIndexByte(body, ',')
 			if i < 0 {
-				t.Fatalf("Decode(%q) accepts what encoding/json refuses", body)
+				t.Fatalf("Decode(%q) accepts what encoding/json rejects", body)
 			}
 			plain := append(bytes.Clone(body[:i]), body[i+1:]...)
 			if want, accepted = reference(plain); !accepted || text(got[0]) != text(want) {
-				t.Fatalf("Decode(%q) accepts what encoding/json refuses", body)
+				t.Fatalf("Decode(%q) accepts what encoding/json rejects", body)
 			}
 		case accepted && !isLenient(body):
 			t.Fatalf("Decode(%q): %v; encoding/json accepts it", body, err)

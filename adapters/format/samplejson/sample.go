@@ -37,8 +37,8 @@ func (f *fields) bad(field, problem, expected string) {
 	}
 }
 
-// sample reads the sample that starts at the scanner's position and appends its observation. problem is an error of
-// this sample alone; the scanner is then after the sample. After err the text cannot be read further.
+// sample decodes the sample at the scanner's position and appends its observation. problem is an error in this sample
+// alone, and the scanner is then past the sample. After err, the input cannot be read any further.
 func (d *Decoder) sample() (problem, err error) {
 	s := &d.scan
 	var f fields
@@ -103,7 +103,7 @@ func (d *Decoder) readMember(f *fields) error {
 
 // memberName reads a member's name. For an unknown one it returns 0 and the name, for messages.
 func (d *Decoder) memberName() (member, string, error) {
-	raw, escaped, err := d.scan.text()
+	raw, escaped, err := d.scan.scanString()
 	if err != nil {
 		return 0, "", err
 	}
@@ -133,7 +133,7 @@ func (s *scanner) readName(f *fields) error {
 		return s.skipValue(0)
 	}
 	var err error
-	f.name, f.escaped, err = s.text()
+	f.name, f.escaped, err = s.scanString()
 	return err
 }
 
@@ -159,7 +159,7 @@ func (d *Decoder) readTimestamp(f *fields) error {
 		f.bad("timestamp", "is "+s.kind(), "a string such as \"2024-08-01T12:00:00Z\"")
 		return s.skipValue(0)
 	}
-	raw, escaped, err := s.text()
+	raw, escaped, err := s.scanString()
 	if err != nil {
 		return err
 	}
@@ -208,14 +208,14 @@ func (d *Decoder) finish(f *fields) (problem, err error) {
 	case f.seen&memberValue == 0:
 		return fault.Field("value", "is missing", "a finite number"), nil
 	}
-	// The name holds no unescaped quote, so no other name and tags give the same spelling.
-	d.spelling = append(append(append(d.spelling[:0], f.name...), '"'), f.tags...)
-	series, ok := d.cache.Get(d.spelling)
+	// The name contains no unescaped quote, so no other name and tags produce the same key.
+	d.cacheKey = append(append(append(d.cacheKey[:0], f.name...), '"'), f.tags...)
+	series, ok := d.cache.Get(d.cacheKey)
 	if !ok {
 		if series, problem, err = d.series(f); problem != nil || err != nil {
 			return problem, err
 		}
-		d.cache.Put(d.spelling, series)
+		d.cache.Put(d.cacheKey, series)
 	}
 	var o metric.Observation
 	if f.timed {
@@ -269,14 +269,14 @@ func (d *Decoder) tags(f *fields) (list []metric.Tag, problem, err error) {
 		return nil, nil, nil
 	}
 	for {
-		key, problem, err := d.tagText(&s, "tags key")
+		key, problem, err := d.tagString(&s, "tags key")
 		if problem != nil || err != nil {
 			return nil, problem, err
 		}
 		if err := s.colon(); err != nil {
 			return nil, nil, err
 		}
-		value, problem, err := d.tagText(&s, "tags."+fault.Excerpt([]byte(key)))
+		value, problem, err := d.tagString(&s, "tags."+fault.Excerpt([]byte(key)))
 		if problem != nil || err != nil {
 			return nil, problem, err
 		}
@@ -293,8 +293,8 @@ func (d *Decoder) tags(f *fields) (list []metric.Tag, problem, err error) {
 	}
 }
 
-// tagText reads a tag's key or value. Errors name it as field.
-func (d *Decoder) tagText(s *scanner, field string) (text string, problem, err error) {
+// tagString reads a tag's key or value. Errors refer to it as field.
+func (d *Decoder) tagString(s *scanner, field string) (text string, problem, err error) {
 	s.skipSpace()
 	if s.peek() != '"' {
 		if field == "tags key" {
@@ -302,7 +302,7 @@ func (d *Decoder) tagText(s *scanner, field string) (text string, problem, err e
 		}
 		return "", fault.Field(field, "is "+s.kind(), "a string"), nil
 	}
-	raw, escaped, err := s.text()
+	raw, escaped, err := s.scanString()
 	if err != nil || !escaped {
 		return string(raw), nil, err
 	}

@@ -9,7 +9,7 @@ import (
 // nestingMax bounds how deeply a skipped value may nest.
 const nestingMax = 32
 
-// scanner reads JSON text. Values that it only skips may hold errors that it does not notice.
+// scanner reads JSON. It does not fully validate the values that it skips.
 type scanner struct {
 	data []byte
 	pos  int
@@ -41,9 +41,9 @@ func (s *scanner) atEnd() bool {
 	return s.pos == len(s.data)
 }
 
-// text reads the string that starts at the scanner's position. It returns the text between the quotes as written, and
-// whether it has escapes. unescape checks those.
-func (s *scanner) text() (raw []byte, escaped bool, err error) {
+// scanString reads the string at the scanner's position. It returns the raw content between the quotes, and whether it
+// has escapes. unescape validates those.
+func (s *scanner) scanString() (raw []byte, escaped bool, err error) {
 	start := s.pos + 1
 	for i := start; i < len(s.data); i++ {
 		c := s.data[i]
@@ -70,7 +70,7 @@ func (s *scanner) flatObject() (raw []byte, flat bool, err error) {
 	for s.pos++; s.pos < len(s.data); {
 		switch s.data[s.pos] {
 		case '"':
-			if _, _, err := s.text(); err != nil {
+			if _, _, err := s.scanString(); err != nil {
 				return nil, false, err
 			}
 			continue
@@ -91,7 +91,7 @@ func (s *scanner) skipValue(depth int) error {
 	s.skipSpace()
 	switch c := s.peek(); {
 	case c == '"':
-		_, _, err := s.text()
+		_, _, err := s.scanString()
 		return err
 	case c == '{':
 		return s.skipMembers(depth, '}')
@@ -148,7 +148,7 @@ func (s *scanner) skipKey() error {
 	if s.peek() != '"' {
 		return s.syntax("expected a member's name in quotes")
 	}
-	if _, _, err := s.text(); err != nil {
+	if _, _, err := s.scanString(); err != nil {
 		return err
 	}
 	return s.colon()
@@ -174,7 +174,7 @@ func (s *scanner) takeNull() bool {
 	return false
 }
 
-// syntax returns the error for text that is not JSON at the scanner's position.
+// syntax returns a JSON syntax error at the scanner's position.
 func (s *scanner) syntax(problem string) error {
 	read := s.data[:min(s.pos, len(s.data))]
 	line := s.line + bytes.Count(read, []byte{'\n'}) + 1

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 )
 
-// TestBoundsGrowWithMemory sets the limit of Go's memory, which no test of this package comes near.
+// TestBoundsGrowWithMemory sets Go's memory limit, to values that no test of this package comes near.
 func TestBoundsGrowWithMemory(t *testing.T) {
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)

@@ -1,5 +1,5 @@
-// Package seriescache remembers the series for each spelling of a name and tags that clients send. A decoder asks Get
-// first; only if it finds nothing does it parse the text, build the series and Put it.
+// Package seriescache caches series by their name and tags as clients encode them. A decoder calls Get first; only on a
+// miss does it parse the key, build the series and Put it.
 package seriescache
 
 import (
@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// shardCount is how many parts have a lock of their own; a power of two.
+	// shardCount is the number of separately locked shards, a power of two.
 	shardCount = 64
-	// entryOverheadBytes is roughly what one entry costs in addition to its texts: the slot in the map, the
-	// series and its slice of tags.
+	// entryOverheadBytes is the approximate memory of one entry, excluding its strings: the map slot, the series and
+	// its slice of tags.
 	entryOverheadBytes = 256
 	// EntriesMaxDefault is the default of Config.EntriesMax.
 	EntriesMaxDefault = 200_000
@@ -26,36 +26,36 @@ const (
 
 // Config bounds a Cache. Zero fields take the defaults.
 type Config struct {
-	EntriesMax int   // entries held at most
-	BytesMax   int64 // estimated bytes held at most
+	EntriesMax int   // maximum number of entries
+	BytesMax   int64 // maximum estimated size
 }
 
 const (
-	// memoryShare is the part of Go's memory that a cache for all series may have.
-	memoryShare = 16
-	// entryBytesLeast is about what an entry takes at least.
-	entryBytesLeast = 400
+	// memoryDivisor limits a cache for all series to this fraction of Go's memory limit.
+	memoryDivisor = 16
+	// entryBytesMin is the approximate minimum size of an entry.
+	entryBytesMin = 400
 )
 
-// ForAllSeries returns bounds that grow with the memory that Go may use. They are for spellings that clients send again and
-// again, all in turn: if there are more than the cache holds it finds hardly any.
+// ForAllSeries returns bounds that scale with Go's memory limit. They are meant for keys that clients send cyclically:
+// if there are more of those than the cache holds, almost every lookup misses.
 func ForAllSeries() Config {
 	memory := debug.SetMemoryLimit(-1)
 	if memory == math.MaxInt64 { // no limit is known
 		return Config{}
 	}
-	bytes := max(BytesMaxDefault, memory/memoryShare)
-	return Config{BytesMax: bytes, EntriesMax: int(bytes / entryBytesLeast)}
+	bytes := max(BytesMaxDefault, memory/memoryDivisor)
+	return Config{BytesMax: bytes, EntriesMax: int(bytes / entryBytesMin)}
 }
 
-// Cache maps spellings to series.
+// Cache maps encoded labels to series.
 type Cache = Of[metric.Series]
 
-// Of maps spellings to values of type V. It is safe for concurrent use.
+// Of maps keys to values of type V. It is safe for concurrent use.
 //
-// Each of its shards has a young and an old generation. New entries go to the young one. When that holds half of the
-// shard's bound, it replaces the old one, whose entries are evicted. An entry found in the old generation moves to
-// the young one. So entries in use stay, and a hit costs only a read lock.
+// Each of its shards has a young and an old generation. New entries go to the young one. When that reaches half of the
+// shard's bound, it replaces the old one, whose entries are evicted. An entry found in the old generation is promoted
+// to the young one. Entries in use therefore stay, and a hit costs only a read lock.
 type Of[V any] struct {
 	seed            maphash.Seed
 	entriesYoungMax int
@@ -73,12 +73,12 @@ type cacheShard[V any] struct {
 	}
 }
 
-// New returns an empty cache of series. It returns an error if the bounds leave no room for an entry in each shard.
+// New returns an empty cache of series. It returns an error if the bounds are too small for an entry in each shard.
 func New(config Config) (*Cache, error) {
 	return NewOf(config, func(series metric.Series) int { return 2 * len(series.Key()) })
 }
 
-// NewOf returns an empty cache. bytesOf returns the size of a value, without its spelling and the overhead of an entry.
+// NewOf returns an empty cache. bytesOf returns the size of a value, excluding its key and the entry overhead.
 func NewOf[V any](config Config, bytesOf func(V) int) (*Of[V], error) {
 	if config.EntriesMax == 0 {
 		config.EntriesMax = EntriesMaxDefault
@@ -87,7 +87,7 @@ func NewOf[V any](config Config, bytesOf func(V) int) (*Of[V], error) {
 		config.BytesMax = BytesMaxDefault
 	}
 	if config.EntriesMax < 2*shardCount || config.BytesMax < 2*shardCount*entryOverheadBytes {
-		return nil, errors.New("series cache: bounds leave no room for an entry in each shard")
+		return nil, errors.New("series cache: bounds are too small for an entry in each shard")
 	}
 	return &Of[V]{
 		bytesOf:         bytesOf,
@@ -97,61 +97,61 @@ func NewOf[V any](config Config, bytesOf func(V) int) (*Of[V], error) {
 	}, nil
 }
 
-// OnEvicted has evicted called for values that leave the cache, and perhaps for some that stay. Call it before anything is Put.
-// It must return soon, and must not use the cache.
+// OnEvicted registers a callback for values that leave the cache; it may also be called for some that stay. Call
+// OnEvicted before the first Put. The callback must return quickly and must not use the cache.
 func (c *Of[V]) OnEvicted(evicted func(V)) { c.evicted = evicted }
 
-// Hash returns a hash of spelling. It differs from cache to cache.
-func (c *Of[V]) Hash(spelling []byte) uint64 { return maphash.Bytes(c.seed, spelling) }
+// Hash returns a hash of key. It differs from cache to cache.
+func (c *Of[V]) Hash(key []byte) uint64 { return maphash.Bytes(c.seed, key) }
 
-// Get returns the value that was Put for spelling. It does not keep spelling.
-func (c *Of[V]) Get(spelling []byte) (V, bool) { return c.GetHashed(c.Hash(spelling), spelling) }
+// Get returns the value stored for key. It does not retain key.
+func (c *Of[V]) Get(key []byte) (V, bool) { return c.GetHashed(c.Hash(key), key) }
 
-// GetHashed is Get for callers that know the Hash of spelling.
-func (c *Of[V]) GetHashed(hash uint64, spelling []byte) (V, bool) {
+// GetHashed is like Get, for callers that already have the Hash of key.
+func (c *Of[V]) GetHashed(hash uint64, key []byte) (V, bool) {
 	s := &c.shards[hash%shardCount]
 	s.mu.RLock()
-	value, ok := s.mu.young[string(spelling)]
+	value, ok := s.mu.young[string(key)]
 	var promote bool
 	if !ok {
-		value, promote = s.mu.old[string(spelling)]
+		value, promote = s.mu.old[string(key)]
 	}
 	s.mu.RUnlock()
 	if promote {
-		c.put(s, string(spelling), value, false)
+		c.put(s, string(key), value, false)
 	}
 	return value, ok || promote
 }
 
-// Put stores value for spelling, unless there is a value already. It copies spelling. A value too large for a shard is
-// not stored.
-func (c *Of[V]) Put(spelling []byte, value V) {
-	c.put(c.shard(spelling), string(spelling), value, false)
+// Put stores value for key, unless there is a value already. It copies key. A value too large for a shard is not
+// stored.
+func (c *Of[V]) Put(key []byte, value V) {
+	c.put(c.shard(key), string(key), value, false)
 }
 
-// PutText is Put that keeps spelling itself, for values that have it, too.
-func (c *Of[V]) PutText(spelling string, value V) {
-	c.put(&c.shards[maphash.String(c.seed, spelling)%shardCount], spelling, value, false)
+// PutString is like Put but retains key without copying it, for values that share its memory.
+func (c *Of[V]) PutString(key string, value V) {
+	c.put(&c.shards[maphash.String(c.seed, key)%shardCount], key, value, false)
 }
 
-// Replace is Put that overwrites an existing value.
-func (c *Of[V]) Replace(spelling []byte, value V) {
-	c.put(c.shard(spelling), string(spelling), value, true)
+// Replace is like Put but overwrites an existing value.
+func (c *Of[V]) Replace(key []byte, value V) {
+	c.put(c.shard(key), string(key), value, true)
 }
 
-func (c *Of[V]) put(s *cacheShard[V], spelling string, value V, replace bool) {
-	cost := c.cost(spelling, value)
+func (c *Of[V]) put(s *cacheShard[V], key string, value V, replace bool) {
+	cost := c.cost(key, value)
 	if cost > c.bytesYoungMax {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if present, ok := s.mu.young[spelling]; ok {
+	if present, ok := s.mu.young[key]; ok {
 		if !replace {
 			return
 		}
-		delete(s.mu.young, spelling)
-		s.mu.youngBytes -= c.cost(spelling, present)
+		delete(s.mu.young, key)
+		s.mu.youngBytes -= c.cost(key, present)
 	}
 	if s.mu.young == nil || len(s.mu.young) >= c.entriesYoungMax || s.mu.youngBytes+cost > c.bytesYoungMax {
 		if c.evicted != nil {
@@ -161,12 +161,12 @@ func (c *Of[V]) put(s *cacheShard[V], spelling string, value V, replace bool) {
 		}
 		s.mu.old, s.mu.young, s.mu.youngBytes = s.mu.young, make(map[string]V), 0
 	}
-	s.mu.young[spelling] = value
+	s.mu.young[key] = value
 	s.mu.youngBytes += cost
 }
 
-func (c *Of[V]) cost(spelling string, value V) int64 {
-	return int64(len(spelling) + c.bytesOf(value) + entryOverheadBytes)
+func (c *Of[V]) cost(key string, value V) int64 {
+	return int64(len(key) + c.bytesOf(value) + entryOverheadBytes)
 }
 
 // Len returns the number of entries held; one in both generations of a shard counts twice.
@@ -181,6 +181,6 @@ func (c *Of[V]) Len() int {
 	return n
 }
 
-func (c *Of[V]) shard(spelling []byte) *cacheShard[V] {
-	return &c.shards[c.Hash(spelling)%shardCount]
+func (c *Of[V]) shard(key []byte) *cacheShard[V] {
+	return &c.shards[c.Hash(key)%shardCount]
 }

@@ -39,7 +39,7 @@ func TestCacheStaysWithinItsBounds(t *testing.T) {
 		}
 	}
 	if c.Len() < entriesMax/4 {
-		t.Fatalf("Len = %d: the cache throws away too much", c.Len())
+		t.Fatalf("Len = %d: the cache evicts too much", c.Len())
 	}
 }
 
@@ -58,11 +58,11 @@ func TestCacheStaysWithinItsBytes(t *testing.T) {
 	long := make([]byte, bytesMax)
 	c.Put(long, series(t, "m"))
 	if _, ok := c.Get(long); ok {
-		t.Fatal("a spelling longer than the cache was kept")
+		t.Fatal("a key longer than the cache was kept")
 	}
 }
 
-func TestNewRejectsBoundsWithoutRoom(t *testing.T) {
+func TestNewRejectsTooSmallBounds(t *testing.T) {
 	for _, config := range []Config{{EntriesMax: 1}, {BytesMax: 1}} {
 		if _, err := New(config); err == nil {
 			t.Fatalf("New(%+v) succeeded", config)
@@ -83,10 +83,10 @@ func TestCacheIsSafeForConcurrentUse(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for i, s := range all {
-				spelling := fmt.Appendf(nil, "m%d", i)
-				c.Put(spelling, s)
-				if got, ok := c.Get(spelling); ok && got != s {
-					t.Errorf("Get(%s) = %s", spelling, got.Key())
+				key := fmt.Appendf(nil, "m%d", i)
+				c.Put(key, s)
+				if got, ok := c.Get(key); ok && got != s {
+					t.Errorf("Get(%s) = %s", key, got.Key())
 				}
 			}
 		})
@@ -99,35 +99,35 @@ func BenchmarkGet(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	spelling := []byte(`cpu_usage"{"host":"host-17","region":"eu-west-1"}`)
-	c.Put(spelling, series(b, "m"))
+	key := []byte(`cpu_usage"{"host":"host-17","region":"eu-west-1"}`)
+	c.Put(key, series(b, "m"))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, ok := c.Get(spelling); !ok {
+		if _, ok := c.Get(key); !ok {
 			b.Fatal("gone")
 		}
 	}
 }
 
-func TestReplacePutsOneInThePlaceOfAnother(t *testing.T) {
+func TestReplaceOverwrites(t *testing.T) {
 	c, err := NewOf(Config{BytesMax: 4 * shardCount * entryOverheadBytes}, func(bytes int) int { return bytes })
 	if err != nil {
 		t.Fatal(err)
 	}
-	spelling := []byte("a")
-	c.Put(spelling, 1)
-	c.Put(spelling, 2)
-	if got, ok := c.Get(spelling); got != 1 || !ok {
+	key := []byte("a")
+	c.Put(key, 1)
+	c.Put(key, 2)
+	if got, ok := c.Get(key); got != 1 || !ok {
 		t.Errorf("after another Put: %d, %v", got, ok)
 	}
-	for i := range 10_000 { // as often as fills every bound, were the bytes of what is replaced counted on
-		c.Replace(spelling, i%100)
+	for i := range 10_000 { // enough to exceed every bound if replaced values were still counted
+		c.Replace(key, i%100)
 	}
-	if got, ok := c.GetHashed(c.Hash(spelling), spelling); got != 9_999%100 || !ok || c.Len() != 1 {
+	if got, ok := c.GetHashed(c.Hash(key), key); got != 9_999%100 || !ok || c.Len() != 1 {
 		t.Errorf("after Replace: %d, %v of %d", got, ok, c.Len())
 	}
-	c.Replace(spelling, 1<<30)
-	if got, _ := c.Get(spelling); got != 9_999%100 {
-		t.Errorf("what is too large was recorded: %d", got)
+	c.Replace(key, 1<<30)
+	if got, _ := c.Get(key); got != 9_999%100 {
+		t.Errorf("oversized items were recorded: %d", got)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Names of forms.
+// The names of the file formats.
 const (
 	FormTable      = "csv"
 	FormJSON       = "ndjson"
@@ -20,8 +20,9 @@ const (
 	FormPrometheus = "prometheus"
 )
 
-// Decoder reads the samples of a line, or of an object, as the server does. left is how many texts it left out.
-type Decoder func(text []byte) (samples []metric.Observation, left int, err error)
+// Decoder decodes the samples of a line or an object, as the server does. skipped is the number of string fields that
+// it skipped.
+type Decoder func(text []byte) (samples []metric.Observation, skipped int, err error)
 
 var (
 	// influxLine matches the beginning of line protocol: a measurement with tags, and a field.
@@ -30,8 +31,8 @@ var (
 	prometheusLine = regexp.MustCompile(`^([a-zA-Z_:][\w:]*)?({.*})? +([-+]?[0-9.]\S*|[-+]?Inf|NaN)( +-?[0-9.]+)?( +#.*)?$`)
 )
 
-// formOf returns the form of a file by its name and its beginning.
-func formOf(name, head string) string {
+// detectFormat returns the format of a file, based on its name and its first lines.
+func detectFormat(name, head string) string {
 	switch strings.ToLower(filepath.Ext(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst"))) {
 	case ".csv", ".tsv", ".tab":
 		return FormTable
@@ -56,23 +57,25 @@ func formOf(name, head string) string {
 			return FormTable
 		}
 	}
-	return FormJSON // it is empty
+	return FormJSON // empty file
 }
 
-// lineForm reads forms in which each line has samples of its own.
-type lineForm struct {
+// lineFormat reads formats in which each line is self-contained.
+type lineFormat struct {
 	decode  func(line string) ([]metric.Observation, error)
-	in      *lines
+	in      *lineReader
 	line    int
 	pending []metric.Observation
 	found   Notes
 }
 
-func (l *lineForm) restart(text io.Reader) { l.in, l.pending, l.found = newLines(text), nil, Notes{} }
-func (l *lineForm) notes() Notes           { return l.found }
+func (l *lineFormat) restart(text io.Reader) {
+	l.in, l.pending, l.found = newLineReader(text), nil, Notes{}
+}
+func (l *lineFormat) notes() Notes { return l.found }
 
 // Next implements reader.
-func (l *lineForm) Next() (Sample, error) {
+func (l *lineFormat) Next() (Sample, error) {
 	for len(l.pending) == 0 {
 		line, err := l.in.next()
 		if err != nil {
@@ -91,10 +94,10 @@ func (l *lineForm) Next() (Sample, error) {
 	return Sample{Observation: o, Line: l.line}, nil
 }
 
-// wrongLine matches how decoders say that the only line of a text is wrong.
+// wrongLine matches a decoder's error for a single-line input.
 var wrongLine = regexp.MustCompile(`^line 1: (.*?)(; nothing was stored)? \(1 of 1 lines are bad\)$`)
 
-// atLine adds to an error the line of the file on which it is.
+// atLine adds the file's line number to an error.
 func atLine(line int, err error) error {
 	text := err.Error()
 	if fault.KindOf(err) == fault.Invalid {
@@ -103,45 +106,45 @@ func atLine(line int, err error) error {
 	return invalid("line %d: %s", line, text)
 }
 
-// influxForm reads line protocol, also with the statements before it that influx_inspect writes.
-func influxForm(decode Decoder) *lineForm {
-	l := &lineForm{}
+// newInfluxReader reads line protocol, including the leading statements that influx_inspect writes.
+func newInfluxReader(decode Decoder) *lineFormat {
+	l := &lineFormat{}
 	l.decode = func(line string) ([]metric.Observation, error) {
 		if strings.HasPrefix(line, "CREATE ") && !influxLine.MatchString(line) {
 			return nil, nil
 		}
-		for strings.Count(line, `"`)%2 > strings.Count(line, `\"`)%2 { // a text with a line end
+		for strings.Count(line, `"`)%2 > strings.Count(line, `\"`)%2 { // a string that contains a newline
 			more, err := l.in.next()
 			if err != nil || len(line) > lineBytesMax {
 				break
 			}
 			line += "\n" + more
 		}
-		samples, left, err := decode([]byte(line))
-		l.found.Texts += left
+		samples, skipped, err := decode([]byte(line))
+		l.found.Texts += skipped
 		return samples, err
 	}
 	return l
 }
 
-// prometheusForm reads Prometheus' text format and OpenMetrics. Their times are in milliseconds and in seconds, which differ in
-// size.
-func prometheusForm() *lineForm {
-	l, held := &lineForm{}, map[string]metric.Series{}
+// newPrometheusReader reads Prometheus' text format and OpenMetrics. Their timestamps, in milliseconds and seconds
+// respectively, are told apart by magnitude.
+func newPrometheusReader() *lineFormat {
+	l, held := &lineFormat{}, map[string]metric.Series{}
 	l.decode = func(line string) (_ []metric.Observation, err error) {
 		end := strings.IndexByte(line, ' ')
 		if brace := strings.IndexByte(line, '{'); brace >= 0 && (end < 0 || brace < end) {
-			end = closing(line, brace) + 1
+			end = closingBrace(line, brace) + 1
 		}
 		if end <= 0 {
-			return nil, errors.New("it is no sample; expected a series, a value and a time")
+			return nil, errors.New("not a sample; expected a series, a value and a time")
 		}
 		series, known := held[line[:end]]
 		if !known {
 			if series, err = parseSeries(line[:end]); err != nil {
 				return nil, err
 			}
-			if len(held) >= seriesHeldMax {
+			if len(held) >= seriesCachedMax {
 				clear(held)
 			}
 			held[strings.Clone(line[:end])] = series
@@ -149,13 +152,13 @@ func prometheusForm() *lineForm {
 		rest, _, _ := strings.Cut(line[end:], "#") // an exemplar
 		fields := strings.Fields(rest)
 		if len(fields) == 0 || len(fields) > 2 {
-			return nil, errors.New("it is no sample; expected a series, a value and a time")
+			return nil, errors.New("not a sample; expected a series, a value and a time")
 		}
 		if isGap(fields[0]) {
 			l.found.Gaps++
 			return nil, nil
 		}
-		value, ok := readNumber(fields[0], '.')
+		value, ok := parseNumber(fields[0], '.')
 		if !ok {
 			return nil, errors.New("the value is " + quote(fields[0]) + "; expected a number")
 		}
@@ -171,8 +174,8 @@ func prometheusForm() *lineForm {
 	return l
 }
 
-// closing returns where the brace at an index is closed, -2 if nowhere.
-func closing(line string, at int) int {
+// closingBrace returns the index of the brace that closes the one at index at, or -2 if there is none.
+func closingBrace(line string, at int) int {
 	quoted := false
 	for i := at; i < len(line); i++ {
 		switch c := line[i]; {

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// peekBytes is how much of a file shows what it is.
+	// peekBytes is how much of a file is inspected to detect its type.
 	peekBytes = 4 << 10
-	// zstdWindowMax bounds the memory that a compressed file can ask for.
+	// zstdWindowMax bounds the memory that a compressed file can demand.
 	zstdWindowMax = 128 << 20
 )
 
@@ -29,17 +29,17 @@ func invalid(format string, args ...any) error {
 	return fault.Newf(fault.Invalid, "invalid_file", format, args...)
 }
 
-// binaries are the beginnings of files that have no text, and what to do instead.
+// binaries holds the magic numbers of binary files, with advice for the user.
 var binaries = []struct{ magic, advice string }{
 	{"PK\x03\x04", "is a spreadsheet or an archive; save the sheet as CSV, or unpack it"},
-	{"\xd0\xcf\x11\xe0", "is a spreadsheet of an old form; save the sheet as CSV"},
+	{"\xd0\xcf\x11\xe0", "is a spreadsheet in an old format; save the sheet as CSV"},
 	{"PAR1", "is Parquet; write it as CSV first, as DuckDB does: COPY 'FILE' TO 'FILE.csv'"},
 	{"%PDF", "is a PDF; expected text"},
 	{"SQLite format 3", "is a database; expected text"},
 }
 
-// unpacked returns what a reader has without its compression.
-func unpacked(from io.Reader) (*bufio.Reader, error) {
+// decompress returns the content of a reader, decompressed if necessary.
+func decompress(from io.Reader) (*bufio.Reader, error) {
 	in := bufio.NewReaderSize(from, 64<<10)
 	head, err := in.Peek(peekBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -65,21 +65,21 @@ func unpacked(from io.Reader) (*bufio.Reader, error) {
 		return in, nil
 	}
 	if err != nil {
-		return nil, invalid("the file begins as a compressed one, but: %v", err)
+		return nil, invalid("the file looks compressed but cannot be decompressed: %v", err)
 	}
 	return bufio.NewReaderSize(plain, 64<<10), nil
 }
 
-// spelling is how a file writes characters and line ends.
-type spelling struct {
-	utf16   unicode.Endianness
-	isUTF16 bool
-	western bool // Windows-1252
-	cr      bool // lines end with CR alone
+// textEncoding is a file's character encoding and line ending.
+type textEncoding struct {
+	utf16       unicode.Endianness
+	isUTF16     bool
+	windows1252 bool // Windows-1252
+	cr          bool // lines end with CR alone
 }
 
-// spellingOf looks through a text. Its bytes are read as Windows-1252 if they are not UTF-8, and never as both.
-func spellingOf(in *bufio.Reader) (s spelling, err error) {
+// detectEncoding scans the input. It is decoded as Windows-1252 if it is not UTF-8; a mixture of both is an error.
+func detectEncoding(in *bufio.Reader) (s textEncoding, err error) {
 	head, err := in.Peek(peekBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return s, err
@@ -95,7 +95,7 @@ func spellingOf(in *bufio.Reader) (s spelling, err error) {
 	case nul >= 0 && !endsInQuotes(head[:nul]): // Some exporters pad label values with NUL.
 		return s, invalid("the file is not text: it has a byte 0 at position %d", nul)
 	}
-	var wrong, wide int // the lines of the first character that is not UTF-8, and of the first that is and takes several bytes
+	var wrong, wide int // lines of the first invalid and the first valid multi-byte UTF-8 character
 	line, held, chunk := 1, 0, make([]byte, 64<<10)
 	for err = nil; err == nil; {
 		var n int
@@ -124,7 +124,7 @@ func spellingOf(in *bufio.Reader) (s spelling, err error) {
 	if wrong > 0 && wide > 0 {
 		return s, invalid("line %d is not UTF-8, but line %d is; expected one encoding", wrong, wide)
 	}
-	s.western = wrong > 0
+	s.windows1252 = wrong > 0
 	return s, nil
 }
 
@@ -134,12 +134,12 @@ func endsInQuotes(text []byte) bool {
 	return (bytes.Count(line, []byte(`"`))-bytes.Count(line, []byte(`\"`)))%2 == 1
 }
 
-// reader returns a text as UTF-8 without a byte order mark, with lines that end with LF.
-func (s spelling) reader(in io.Reader) io.Reader {
+// reader converts the input to UTF-8 without a byte order mark, with LF line endings.
+func (s textEncoding) reader(in io.Reader) io.Reader {
 	switch {
 	case s.isUTF16:
 		in = transform.NewReader(in, unicode.UTF16(s.utf16, unicode.UseBOM).NewDecoder())
-	case s.western:
+	case s.windows1252:
 		in = charmap.Windows1252.NewDecoder().Reader(in)
 	default:
 		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))

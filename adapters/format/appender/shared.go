@@ -10,11 +10,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// sharedSamplesMax bounds a write that appenders share. Larger ones save nothing more.
+// sharedSamplesMax bounds a write that appenders share. Larger writes bring no further savings.
 const sharedSamplesMax = 20_000
 
-// CommitAll commits appenders that Appender has returned for one context, and returns the error of each. Those with the same slot
-// share their writes. What one of them has costs the others nothing.
+// CommitAll commits appenders that Appender returned for the same context, and returns the error of each. Appenders
+// with the same slot share their writes. Bad data in one does not affect the others.
 func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 	type group struct {
 		members []*appender
@@ -32,11 +32,11 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 		}
 		g.members, g.errs, g.samples = append(g.members, p), append(g.errs, &errs[i]), g.samples+p.samples()
 	}
-	atOnce(len(groups), func(n int) {
+	parallel(len(groups), func(n int) {
 		g := groups[n]
 		if len(g.members) > 1 {
-			results, err := a.share(g.members)
-			if err == nil || isPassing(err) { // any other reason may be in one of them
+			results, err := a.commitShared(g.members)
+			if err == nil || isTransient(err) { // any other error may be caused by one member
 				for k, p := range g.members {
 					*g.errs[k] = cmp.Or(err, results[k])
 					_ = p.Rollback() // never fails
@@ -44,13 +44,13 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 				return
 			}
 		}
-		atOnce(len(g.members), func(k int) { *g.errs[k] = g.members[k].Commit() })
+		parallel(len(g.members), func(k int) { *g.errs[k] = g.members[k].Commit() })
 	})
 	return errs
 }
 
-// atOnce calls do for the numbers below count, and returns when all calls have.
-func atOnce(count int, do func(int)) {
+// parallel calls do concurrently for each index below count, and waits for all calls.
+func parallel(count int, do func(int)) {
 	var others sync.WaitGroup
 	for n := 1; n < count; n++ {
 		others.Go(func() { do(n) })
@@ -61,9 +61,9 @@ func atOnce(count int, do func(int)) {
 	others.Wait()
 }
 
-// share stores the readings of several appenders with one write, and leaves them as they are. rejected has, for each,
-// a *target.RejectedError or nil.
-func (a *Appendable) share(members []*appender) (rejected []error, err error) {
+// commitShared stores the items of several appenders in one write, without modifying the appenders. rejected holds a
+// *target.RejectedError or nil for each.
+func (a *Appendable) commitShared(members []*appender) (rejected []error, err error) {
 	all := a.appender(members[0].record)
 	defer all.Rollback() //nolint:errcheck // never fails
 	for k, p := range members {
@@ -71,13 +71,13 @@ func (a *Appendable) share(members []*appender) (rejected []error, err error) {
 	}
 	err = all.batch.Flush()
 	rejected = make([]error, len(members))
-	for unit, samples := range all.batch.lost {
+	for unit, samples := range all.batch.rejectedByUnit {
 		rejected[unit-1] = &target.RejectedError{Samples: samples, Reason: all.batch.rejection}
 	}
 	return rejected, err
 }
 
-// addAll adds the readings of another batch, for which there must be room, as one unit.
+// addAll adds the items of another batch as one unit. They must fit.
 func (b *Batch) addAll(other *Batch, unit int32) {
 	for _, owner := range other.owners {
 		b.owners = append(b.owners, int32(len(b.kinds))+owner)
@@ -87,8 +87,8 @@ func (b *Batch) addAll(other *Batch, unit int32) {
 		b.units = append(b.units, unit)
 	}
 	b.special = b.special || other.special
-	if b.announced == nil && other.announced != nil {
-		b.announced = map[string]struct{}{}
+	if b.pendingMetadata == nil && other.pendingMetadata != nil {
+		b.pendingMetadata = map[string]struct{}{}
 	}
-	maps.Copy(b.announced, other.announced)
+	maps.Copy(b.pendingMetadata, other.pendingMetadata)
 }

@@ -18,36 +18,37 @@ import (
 )
 
 const (
-	logFolder = "wal"
-	// lateFolder is the log of samples that came out of order.
-	lateFolder       = "wbl"
+	walDir = "wal"
+	// wblDir holds the log of out-of-order samples.
+	wblDir           = "wbl"
 	checkpointPrefix = "checkpoint."
 )
 
-// recent is the log of a server: what is in no block yet, and some of what is. Its memory grows with the series in it.
-type recent struct {
+// writeAheadLog is a log of the server: the samples that are in no block yet, and some that are. Its memory use grows
+// with the number of series.
+type writeAheadLog struct {
 	name  string
-	files []logFile
-	in    *records
-	from  int64 // blocks have what came in order before it
+	files []segment
+	in    *recordReader
+	from  int64 // in-order samples before this are in blocks
 }
 
-type logFile struct {
+type segment struct {
 	*os.File
-	grows  bool // the server writes to it
-	listed bool // only its series count
+	active     bool // the server is writing to it
+	seriesOnly bool // only its series records are used
 }
 
-// openRecent opens the log with this name. It returns nil if there is none.
-func openRecent(path, name string) (_ *recent, err error) {
-	r := &recent{name: name, from: math.MinInt64}
+// openWAL opens the log with the given name. It returns nil if there is none.
+func openWAL(path, name string) (_ *writeAheadLog, err error) {
+	r := &writeAheadLog{name: name, from: math.MinInt64}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, r.Close())
 		}
 	}()
-	entries, err := os.ReadDir(filepath.Join(path, logFolder))
-	if err == nil && name == lateFolder {
+	entries, err := os.ReadDir(filepath.Join(path, walDir))
+	if err == nil && name == wblDir {
 		_, err = os.Stat(filepath.Join(path, name))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,7 +57,7 @@ func openRecent(path, name string) (_ *recent, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	// The newest checkpoint has what is still needed of the files before it.
+	// The newest checkpoint holds what is still needed from the segments before it.
 	first, checkpoint := 0, ""
 	for _, e := range entries {
 		if text, ok := strings.CutPrefix(e.Name(), checkpointPrefix); ok {
@@ -66,28 +67,28 @@ func openRecent(path, name string) (_ *recent, err error) {
 		}
 	}
 	if checkpoint != "" {
-		if err := r.add(filepath.Join(path, logFolder, checkpoint), 0); err != nil {
+		if err := r.add(filepath.Join(path, walDir, checkpoint), 0); err != nil {
 			return nil, err
 		}
 		first++
 	}
-	if err := r.add(filepath.Join(path, logFolder), first); err != nil {
+	if err := r.add(filepath.Join(path, walDir), first); err != nil {
 		return nil, err
 	}
-	if name == lateFolder { // its series are in the other one
+	if name == wblDir { // its series records are in the WAL
 		for i := range r.files {
-			r.files[i].listed = true
+			r.files[i].seriesOnly = true
 		}
 		if err := r.add(filepath.Join(path, name), 0); err != nil {
 			return nil, err
 		}
 	}
-	r.in, err = newRecords()
+	r.in, err = newRecordReader()
 	return r, err
 }
 
-// add opens the files of a folder, from a number on.
-func (r *recent) add(folder string, first int) error {
+// add opens the segments in a directory, starting at number first.
+func (r *writeAheadLog) add(folder string, first int) error {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
 		return err
@@ -103,28 +104,28 @@ func (r *recent) add(folder string, first int) error {
 		if err != nil {
 			return err
 		}
-		r.files = append(r.files, logFile{File: f})
+		r.files = append(r.files, segment{File: f})
 	}
 	if len(numbers) > 0 {
-		r.files[len(r.files)-1].grows = true
+		r.files[len(r.files)-1].active = true
 	}
 	return nil
 }
 
 // Name implements Part.
-func (r *recent) Name() string { return r.name }
+func (r *writeAheadLog) Name() string { return r.name }
 
 // Begin implements Part.
-func (r *recent) Begin() int64 { return r.from }
+func (r *writeAheadLog) Begin() int64 { return r.from }
 
 // End implements Part.
-func (r *recent) End() int64 { return math.MaxInt64 }
+func (r *writeAheadLog) End() int64 { return math.MaxInt64 }
 
 // Size implements Part.
-func (r *recent) Size() int64 {
+func (r *writeAheadLog) Size() int64 {
 	size := int64(0)
 	for _, f := range r.files {
-		if info, err := f.Stat(); err == nil { // it is only for the progress
+		if info, err := f.Stat(); err == nil { // only used to report progress
 			size += info.Size()
 		}
 	}
@@ -132,7 +133,7 @@ func (r *recent) Size() int64 {
 }
 
 // Close implements Part.
-func (r *recent) Close() error {
+func (r *writeAheadLog) Close() error {
 	errs := make([]error, len(r.files))
 	for i, f := range r.files {
 		errs[i] = f.Close()
@@ -140,15 +141,15 @@ func (r *recent) Close() error {
 	return errors.Join(errs...)
 }
 
-// Each implements Part. It reads the log twice: a deletion also holds for samples before it.
-func (r *recent) Each(ctx context.Context, use func(Series) error, read func(int64)) error {
+// Each implements Part. It reads the log twice, because a tombstone also applies to the samples before it.
+func (r *writeAheadLog) Each(ctx context.Context, use func(Series) error, read func(int64)) error {
 	g := newGatherer(use)
-	listed := r.pass(ctx, r.files, g.learn, read)
+	listed := r.eachRecord(ctx, r.files, g.readSeries, read)
 	if listed != nil && fault.From(listed).Code() != Damaged {
 		return listed
 	}
-	own := slices.DeleteFunc(slices.Clone(r.files), func(f logFile) bool { return f.listed })
-	err := r.pass(ctx, own, func(text []byte) error { return g.gather(text, r.from) }, read)
+	own := slices.DeleteFunc(slices.Clone(r.files), func(f segment) bool { return f.seriesOnly })
+	err := r.eachRecord(ctx, own, func(text []byte) error { return g.gather(text, r.from) }, read)
 	if err != nil && fault.From(err).Code() != Damaged {
 		return err
 	}
@@ -158,22 +159,22 @@ func (r *recent) Each(ctx context.Context, use func(Series) error, read func(int
 	return cmp.Or(listed, err)
 }
 
-// pass passes the records of files on.
-func (r *recent) pass(ctx context.Context, files []logFile, use func(text []byte) error, read func(int64)) error {
+// eachRecord calls use for each record in files.
+func (r *writeAheadLog) eachRecord(ctx context.Context, files []segment, use func(text []byte) error, read func(int64)) error {
 	for _, f := range files {
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		r.in.restart(f)
+		r.in.reset(f)
 		for {
 			text, err := r.in.next()
-			if errors.Is(err, io.EOF) || errors.Is(err, errTorn) && f.grows {
+			if errors.Is(err, io.EOF) || errors.Is(err, errTorn) && f.active {
 				break
 			}
 			if err == nil {
 				err = use(text)
 			}
-			if used, ok := errors.AsType[usedError](err); ok {
+			if used, ok := errors.AsType[callbackError](err); ok {
 				return used.error
 			}
 			if err != nil {

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// unescape appends the text of a JSON string to b. raw is the string as written, without its quotes. It returns false for
-// an escape that JSON does not have, and for half of a surrogate pair.
+// unescape appends the content of a JSON string to b. raw is the string as written, without its quotes. It returns
+// false for an invalid escape or an unpaired surrogate.
 func unescape(b, raw []byte) ([]byte, bool) {
 	for i := 0; i < len(raw); i++ {
 		if raw[i] != '\\' {

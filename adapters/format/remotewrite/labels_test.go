@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
 )
 
-// TestLabelsStandAnywhere sends the fields of a series in each order, twice, so that the second time finds the series by its
-// spelling.
-func TestLabelsStandAnywhere(t *testing.T) {
-	rg := newRig(t)
+// TestLabelsInAnyPosition sends the fields of a series in every order, twice, so that the second request finds the
+// series by its encoded labels.
+func TestLabelsInAnyPosition(t *testing.T) {
+	fx := newFixture(t)
 	field := func(number protowire.Number, m interface{ Marshal() ([]byte, error) }) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), marshaled(t, m))
 	}
@@ -27,7 +27,7 @@ func TestLabelsStandAnywhere(t *testing.T) {
 		want   string
 		fields [][]byte
 	}{
-		{"up", [][]byte{name, value}}, // what others begin with
+		{"up", [][]byte{name, value}}, // a prefix of the other cases
 		{`up{job="api"}`, [][]byte{name, job, value}},
 		{`up{job="api"}`, [][]byte{job, name, value}},
 		{`up{job="api"}`, [][]byte{name, value, job}},
@@ -38,7 +38,7 @@ func TestLabelsStandAnywhere(t *testing.T) {
 		series := slices.Concat(c.fields...)
 		body := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), series)
 		for range 2 {
-			found, err := rg.decode(remotewrite.Version1, body)
+			found, err := fx.decode(remotewrite.Version1, body)
 			if err != nil || len(found) != 1 || !slices.Equal(found[c.want], []float64{3000, 7}) {
 				t.Errorf("%q: found %v, %v, want 7 of %s", series, found, err, c.want)
 			}
