@@ -19,19 +19,19 @@ import (
 // metadataAgeMax is how long metadata is shown after a client sent it.
 const metadataAgeMax = 24 * time.Hour
 
-// isAnnotation reports whether a metric, or a series given by its key, has exemplars or metadata.
+// isAnnotation reports whether a metric, or a series given by its key, stores exemplars or metadata.
 func isAnnotation(key string) bool {
 	name, _, _ := strings.Cut(key, "{")
 	return name == payload.ExemplarsMetric || name == payload.MetadataMetric
 }
 
-// Annotations are the exemplars, or the metadata, that were asked for. The caller must call Close.
+// Annotations holds the requested exemplars or metadata. The caller must call Close.
 type Annotations struct {
-	Series  []rawdata.Series // ascending by their keys
+	Series  []rawdata.Series // sorted by key
 	release func()
 }
 
-// Close releases the memory for other questions.
+// Close releases the memory for other queries.
 func (a *Annotations) Close() {
 	if a.release != nil {
 		a.release()
@@ -39,12 +39,12 @@ func (a *Annotations) Close() {
 }
 
 // annotations reads the selected series.
-func (e *Engine) annotations(ctx context.Context, need consistency.Requirement, selectors []rawdata.Selector) (*Annotations, error) {
+func (e *Engine) annotations(ctx context.Context, requirement consistency.Requirement, selectors []rawdata.Selector) (*Annotations, error) {
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return nil, err
 	}
-	result, release, err := e.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: need})
+	result, release, err := e.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: requirement})
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (e *Engine) annotations(ctx context.Context, need consistency.Requirement, 
 }
 
 // Exemplars returns the exemplars of the series that a query selects, with times between from and to.
-func (e *Engine) Exemplars(ctx context.Context, text string, from, to time.Time, need consistency.Requirement) (*Annotations, error) {
+func (e *Engine) Exemplars(ctx context.Context, text string, from, to time.Time, requirement consistency.Requirement) (*Annotations, error) {
 	selected, err := e.selectorsOf(text)
 	if err != nil || len(selected) == 0 {
 		return &Annotations{}, err
@@ -84,11 +84,11 @@ func (e *Engine) Exemplars(ctx context.Context, text string, from, to time.Time,
 			return nil, err
 		}
 	}
-	return e.annotations(ctx, need, selectors)
+	return e.annotations(ctx, requirement, selectors)
 }
 
-// Metadata returns the metadata of a metric, or of all if name is empty, that clients have sent within a day before now.
-func (e *Engine) Metadata(ctx context.Context, name string, now time.Time, need consistency.Requirement) (*Annotations, error) {
+// Metadata returns the metadata that clients sent in the day before now, for one metric or, if name is empty, for all.
+func (e *Engine) Metadata(ctx context.Context, name string, now time.Time, requirement consistency.Requirement) (*Annotations, error) {
 	of, err := metric.New(payload.MetadataMetric)
 	if err != nil {
 		return nil, err
@@ -103,5 +103,5 @@ func (e *Engine) Metadata(ctx context.Context, name string, now time.Time, need 
 			return nil, err
 		}
 	}
-	return e.annotations(ctx, need, []rawdata.Selector{selector})
+	return e.annotations(ctx, requirement, []rawdata.Selector{selector})
 }

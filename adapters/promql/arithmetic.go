@@ -12,20 +12,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// operators are those that keep all steps and remove the names of metrics.
+// operators are the binary operators that keep all steps and drop the metric name.
 var operators = map[parser.ItemType]func(a, b float64) float64{
 	parser.ADD: func(a, b float64) float64 { return a + b }, parser.SUB: func(a, b float64) float64 { return a - b },
 	parser.MUL: func(a, b float64) float64 { return a * b }, parser.DIV: func(a, b float64) float64 { return a / b },
 	parser.POW: math.Pow, parser.MOD: math.Mod, parser.ATAN2: math.Atan2,
 }
 
-// isArithmetic reports whether combine knows an operator.
+// isArithmetic reports whether combine supports a binary expression.
 func isArithmetic(n *parser.BinaryExpr) bool {
 	m := n.VectorMatching
 	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, schema.IsMetadataLabel))
 }
 
-// arithmetic returns the result of an operator if its sides have one or are numbers, and otherwise nil.
+// arithmetic evaluates a binary expression whose operands are pushed-down results or numbers. Otherwise it returns nil.
 func (q *queryable) arithmetic(n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet) (set *seriesSet, err error) {
 	side := func(e parser.Expr) (operand, bool) {
 		if number, ok := unwrap(e).(*parser.NumberLiteral); ok {
@@ -47,20 +47,21 @@ func (q *queryable) arithmetic(n *parser.BinaryExpr, steps int, results map[pars
 	return set, err
 }
 
-// operand is a side of an operator: series from Pushdown, or else a number.
+// operand is one side of a binary expression: series from Pushdown, or else a number.
 type operand struct {
 	set    *seriesSet
 	number float64
 }
 
-// pair is what a series of the result is computed from. A side that is a number has no series.
+// pair holds the inputs of one result series. A side that is a number has no series.
 type pair struct {
 	labels      labels.Labels
 	left, right *series
 }
 
-// pairs returns the series of an operator's result, for sides of which at least one has series. It returns false if some have equal
-// labels, or several partners: whether that is an error depends on their steps, and is left to the engine.
+// pairs matches the operands of a binary expression, at least one of which has series. It returns false if result
+// series have equal labels or a series has several matches. Whether that is an error depends on their steps, so it is
+// left to the engine.
 func pairs(n *parser.BinaryExpr, left, right operand) (all []pair, ok bool) {
 	if left.set != nil && right.set != nil {
 		if all, ok = match(n.VectorMatching, left.set.series, right.set.series); !ok {
@@ -94,19 +95,19 @@ func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) 
 		many, one = one, many
 	}
 	by := signatureOf(m.On, m.MatchingLabels, reserved...)
-	var text []byte
+	var buf []byte
 	partners := make(map[string]*series, len(one))
 	for _, s := range one {
-		text = by(s.labels, text)
-		partners[string(text)] = s
+		buf = by(s.labels, buf)
+		partners[string(buf)] = s
 	}
 	if len(partners) < len(one) {
 		return nil, false
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
 	for _, s := range many {
-		text = by(s.labels, text)
-		partner := partners[string(text)]
+		buf = by(s.labels, buf)
+		partner := partners[string(buf)]
 		if partner == nil {
 			continue
 		}
@@ -114,7 +115,7 @@ func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) 
 		switch b.Del(reserved...); {
 		case m.Card != parser.CardOneToOne:
 			for _, name := range m.Include {
-				b.Set(name, partner.labels.Get(name)) // without a value it is removed
+				b.Set(name, partner.labels.Get(name)) // an empty value removes the label
 			}
 		case m.On:
 			b.Keep(m.MatchingLabels...)

@@ -16,32 +16,33 @@ import (
 )
 
 const (
-	// StatesMax bounds the states of all patterns in a query together. The parser compiles them.
+	// StatesMax bounds the total states of all regular expressions in a query, which the parser compiles.
 	StatesMax = 100_000
 	// stateBytes is the memory of a compiled state.
 	stateBytes = 200
-	// stepBytes is the memory of a step that needs no samples, with what the engine notes about it.
+	// stepBytes is the memory of a step without samples, including the engine's statistics for it.
 	stepBytes = 64
-	// pointBytes is the memory of a point of a computed series, and histogramBytes about that of its histogram.
+	// pointBytes is the memory of a point of a computed series, and histogramBytes approximately that of its histogram.
 	pointBytes, histogramBytes = 16, 1024
-	// pointsMade is how many points the engine makes room for in a series that begins, at most.
-	pointsMade = 5000
+	// pointsPreallocMax is the most points that the engine preallocates for a new series.
+	pointsPreallocMax = 5000
 )
 
-// ErrTooManyStates is the error of a query beyond StatesMax.
+// ErrTooManyStates is returned for a query that exceeds StatesMax.
 var ErrTooManyStates = fault.Newf(fault.Invalid, "query_patterns",
 	"the patterns of the query have more than %d states; repeat less in them, or split the query", StatesMax).WithDetail("limit", StatesMax)
 
-// cost is the memory that an evaluation takes beyond the samples that it reads.
-// Prometheus' engine asks nobody for it, so it is estimated from the query's text. Numbers are floats, which do not overflow.
+// cost is the memory that an evaluation needs in addition to the samples that it reads. Prometheus' engine has no hook
+// for memory accounting, so the cost is estimated from the expression. The numbers are floats so that they cannot
+// overflow.
 type cost struct {
-	fixed float64 // bytes, whatever the selectors select
-	// perPoint is the bytes of each point of a selected series. An operator holds its input and its output, so a range
-	// query, which can be split if that is too much, counts both.
+	fixed float64 // bytes, independent of the selected series
+	// perPoint is the bytes per point of a selected series. An operator holds both its input and its output, so both
+	// are counted for a range query, which can be split if that is too much.
 	perPoint float64
-	// For each selected series functions make labels as long as its key, keys times, and labelBytes more.
+	// For each selected series, functions create labels of keys times the length of its key, plus labelBytes.
 	keys, labelBytes float64
-	// valueSeries is set if count_values makes a series of each value, storedValues if these are the stored ones.
+	// valueSeries is set if count_values creates a series per value, and storedValues if those are the stored values.
 	valueSeries, storedValues bool
 }
 
@@ -55,13 +56,16 @@ func (g grid) steps() float64 {
 	return math.Floor(g.seconds/g.step) + 1
 }
 
-// made returns the bytes of a series for each step.
-func (g grid) made() float64 { return g.steps() * min(g.steps(), pointsMade) * pointBytes }
+// seriesPerStepBytes returns the memory needed if every step creates a new series.
+func (g grid) seriesPerStepBytes() float64 {
+	return g.steps() * min(g.steps(), pointsPreallocMax) * pointBytes
+}
 
-// size is the longest labels of an expression's series: keys times the key of a selected one, and bytes more.
+// size is the maximum label size of an expression's series: keys times the key of a selected series, plus bytes.
 type size struct{ keys, bytes float64 }
 
-// costOf returns the cost of a parsed query, or an error if a pattern in it costs too much for each series.
+// costOf returns the cost of a parsed query, or an error if one of its patterns is too expensive to run for each
+// series.
 func costOf(s *parser.EvalStmt) (c cost, err error) {
 	c.perPoint = pointBytes
 	if s.End.After(s.Start) {
@@ -100,16 +104,16 @@ func (c *cost) add(n parser.Node, g grid) (longest size, constant float64, err e
 		if n.Op == parser.COUNT_VALUES {
 			_, stored := unwrap(n.Expr).(*parser.VectorSelector)
 			c.storedValues, c.valueSeries = stored && (c.storedValues || !c.valueSeries), true
-			c.fixed += constant * g.made()
+			c.fixed += constant * g.seriesPerStepBytes()
 		}
 	case *parser.Call:
 		constant++
-		if made, ok := madeLabel(n, longest); ok {
-			longest.keys, longest.bytes = longest.keys+made.keys, longest.bytes+made.bytes
+		if created, ok := createdLabel(n, longest); ok {
+			longest.keys, longest.bytes = longest.keys+created.keys, longest.bytes+created.bytes
 			c.keys, c.labelBytes, c.fixed = c.keys+longest.keys, c.labelBytes+longest.bytes, c.fixed+longest.bytes*constant
 		}
 		if n.Func.Name == "label_replace" {
-			err = checkReplacing(n)
+			err = checkLabelReplace(n)
 		}
 	}
 	return longest, constant, err
@@ -128,36 +132,37 @@ func unwrap(e parser.Expr) parser.Expr {
 	}
 }
 
-// madeLabel returns the size of the label that a call makes, if it makes one, for series with labels as long as from.
-func madeLabel(call *parser.Call, from size) (made size, ok bool) {
-	var parts float64 // of which each may be the longest label
+// createdLabel returns the size of the label that a call creates, if any, for series whose labels have the size from.
+func createdLabel(call *parser.Call, from size) (created size, ok bool) {
+	var parts float64 // each may be as long as the longest label
 	switch call.Func.Name {
 	case "label_join": // (series, name, separator, label…)
 		parts = float64(len(call.Args) - 3)
-		made.bytes = parts * float64(len(textOf(call.Args[2])))
+		created.bytes = parts * float64(len(stringLiteralOf(call.Args[2])))
 	case "label_replace": // (series, name, replacement, label, pattern)
-		replacement := textOf(call.Args[2])
-		parts, made.bytes = float64(strings.Count(replacement, "$")), float64(len(replacement))
+		replacement := stringLiteralOf(call.Args[2])
+		parts, created.bytes = float64(strings.Count(replacement, "$")), float64(len(replacement))
 	default:
-		return made, false
+		return created, false
 	}
-	return size{keys: from.keys * parts, bytes: made.bytes + from.bytes*parts}, true
+	return size{keys: from.keys * parts, bytes: created.bytes + from.bytes*parts}, true
 }
 
-func textOf(e parser.Expr) string {
+func stringLiteralOf(e parser.Expr) string {
 	if text, ok := unwrap(e).(*parser.StringLiteral); ok {
 		return text.Val
 	}
 	return ""
 }
 
-// checkReplacing refuses a label_replace whose pattern takes long for each series, for it ends at no deadline.
-func checkReplacing(call *parser.Call) error {
-	return metric.CheckPattern("the pattern of label_replace", textOf(call.Args[4]))
+// checkLabelReplace rejects a label_replace whose pattern is expensive per series, because the function ignores
+// deadlines.
+func checkLabelReplace(call *parser.Call) error {
+	return metric.CheckPattern("the pattern of label_replace", stringLiteralOf(call.Args[4]))
 }
 
-// ofSeries returns the bytes that the engine takes for a selected series of which it makes so many points. columns may
-// be nil if the samples are not known yet.
+// ofSeries returns the engine's memory for a selected series that yields the given number of points. columns may be nil
+// if the samples are not known yet.
 func (c *cost) ofSeries(ls labels.Labels, points int64, columns []rawdata.Column) float64 {
 	bytes := float64(points)*c.perPoint + c.keys*float64(ls.ByteSize()) + c.labelBytes
 	if !c.valueSeries {
@@ -167,19 +172,19 @@ func (c *cost) ofSeries(ls labels.Labels, points int64, columns []rawdata.Column
 	if c.storedValues && columns != nil {
 		values = min(points, int64(distinctValues(columns)))
 	}
-	return bytes + float64(values)*float64(min(points, pointsMade))*pointBytes
+	return bytes + float64(values)*float64(min(points, pointsPreallocMax))*pointBytes
 }
 
-// reads says how the engine reads the series of a selector.
-type reads struct {
+// readPattern describes how the engine reads the series of a selector.
+type readPattern struct {
 	steps       int64
 	step, width millis // of the windows
 	holdsWindow bool   // a function gets all samples of a window
 	raw         bool   // the samples are the result
 }
 
-func readsOf(hints *storage.SelectHints, lookback millis) reads {
-	r := reads{steps: 1, step: hints.Step, width: cmp.Or(hints.Range, lookback), holdsWindow: hints.Range > 0}
+func readPatternOf(hints *storage.SelectHints, lookback millis) readPattern {
+	r := readPattern{steps: 1, step: hints.Step, width: cmp.Or(hints.Range, lookback), holdsWindow: hints.Range > 0}
 	r.raw = r.holdsWindow && hints.Func == ""
 	if r.step > 0 {
 		r.steps = max(0, hints.End-hints.Start-r.width+1)/r.step + 1 // a range does not include its start
@@ -187,28 +192,28 @@ func readsOf(hints *storage.SelectHints, lookback millis) reads {
 	return r
 }
 
-// points returns how many points the engine makes room for: one for each step in which the series lives, but no
-// fewer than it allocates for a new series.
-func (r reads) points(s rawdata.Summary) int64 {
+// points returns how many points the engine allocates: one for each step in which the series exists, but no fewer than
+// it preallocates for a new series.
+func (r readPattern) points(s rawdata.Summary) int64 {
 	switch {
 	case r.raw:
 		return int64(s.Samples)
-	case r.steps <= pointsMade:
+	case r.steps <= pointsPreallocMax:
 		return r.steps
 	}
 	lives := ((s.Last-s.First)/microsPerMilli+r.width)/r.step + 1
-	return min(r.steps, max(lives, pointsMade))
+	return min(r.steps, max(lives, pointsPreallocMax))
 }
 
-// window returns about how many samples of a series the engine holds for a function.
-func (r reads) window(s rawdata.Summary) float64 {
+// window returns approximately how many samples of a series the engine buffers for a function.
+func (r readPattern) window(s rawdata.Summary) float64 {
 	if !r.holdsWindow || r.raw {
 		return 0
 	}
 	return float64(s.Samples) * min(1, float64(r.width)*microsPerMilli/float64(s.Last-s.First+1))
 }
 
-// distinctValues returns how many values a series has.
+// distinctValues returns the number of distinct values in a series.
 func distinctValues(columns []rawdata.Column) int {
 	seen := map[uint64]struct{}{}
 	for _, column := range columns {
@@ -219,10 +224,11 @@ func distinctValues(columns []rawdata.Column) int {
 	return len(seen)
 }
 
-// patternStates returns the states of all patterns that text compares labels with, or ErrTooManyStates. It reads only words.
+// patternStates returns the total states of the regex matchers in text, or ErrTooManyStates. It only tokenizes the
+// query.
 func patternStates(text string) (states int, err error) {
 	lexer := parser.Lex(text)
-	pattern := false // the next text is one
+	pattern := false // the next string is a pattern
 	for item := (parser.Item{}); ; {
 		lexer.NextItem(&item)
 		if states > StatesMax {

@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// The engine pairs and groups series anew at each step, which costs more than reading them. Results of Pushdown have a value or a stale
-// marker at every step, so what dashboards mostly derive from them is computed here, with series that are paired or grouped once:
-// arithmetic.go, top.go and quantile.go.
+// The engine matches and groups series again at each step, which costs more than reading them. Results of Pushdown have
+// a value or a stale marker at every step, so the expressions that dashboards commonly derive from them are computed
+// here, with series matched or grouped only once: see arithmetic.go, top.go and quantile.go.
 
 // operandsOf returns what an expression is derived from, or nil if it is left to the engine.
 func operandsOf(e parser.Expr) []*parser.Expr {
@@ -32,7 +32,7 @@ func operandsOf(e parser.Expr) []*parser.Expr {
 	return nil
 }
 
-// derive puts the result of an expression in the place of those of its operands, if it can be computed from them.
+// derive replaces the results of an expression's operands with its own result, if it can be computed from them.
 func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*seriesSet) (err error) {
 	operands := operandsOf(e)
 	var set *seriesSet
@@ -46,7 +46,7 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 		}
 	case *parser.Call:
 		if first != nil {
-			set = quantiles(n, first) // It takes less than the buckets, which it replaces.
+			set = quantiles(n, first) // It is smaller than the buckets that it replaces.
 		}
 	}
 	if set == nil {
@@ -65,28 +65,29 @@ func (s *series) with(ls labels.Labels, values []float64) *series {
 	return &series{labels: ls, columns: []rawdata.Column{rawdata.NewRegularColumn(s.columns[0].At(0), step, values)}}
 }
 
-// signature writes a text into the memory of text that is equal for the series of a group.
-type signature func(of labels.Labels, text []byte) []byte
+// signature returns the grouping key of a series, reusing the memory of buf.
+type signature func(of labels.Labels, buf []byte) []byte
 
-// signatureOf returns the signature of some labels, or of all but these and ignored ones.
+// signatureOf returns the signature over the named labels if on is set, and otherwise over all labels except the named
+// and the ignored ones.
 func signatureOf(on bool, names []string, ignored ...string) signature {
 	if on {
 		names = slices.Sorted(slices.Values(names))
-		return func(of labels.Labels, text []byte) []byte { return of.BytesWithLabels(text, names...) }
+		return func(of labels.Labels, buf []byte) []byte { return of.BytesWithLabels(buf, names...) }
 	}
 	names = slices.Sorted(slices.Values(slices.Concat(names, ignored)))
-	return func(of labels.Labels, text []byte) []byte { return of.BytesWithoutLabels(text, names...) }
+	return func(of labels.Labels, buf []byte) []byte { return of.BytesWithoutLabels(buf, names...) }
 }
 
-// groupsOf returns the series of each signature, in their order.
+// groupsOf groups series by signature, preserving their order.
 func groupsOf(all []*series, by signature) (groups [][]*series) {
 	places := map[string]int{}
-	var text []byte
+	var buf []byte
 	for _, s := range all {
-		text = by(s.labels, text)
-		i, known := places[string(text)]
+		buf = by(s.labels, buf)
+		i, known := places[string(buf)]
 		if !known {
-			i, places[string(text)] = len(groups), len(groups)
+			i, places[string(buf)] = len(groups), len(groups)
 			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], s)

@@ -1,5 +1,5 @@
-// Package promql evaluates PromQL with the engine of Prometheus over this system's samples. What Prometheus calls labels
-// are tags here, and __name__ is the metric. DESIGN.md describes pushdown, streaming and the memory limit.
+// Package promql evaluates PromQL over this system's samples with Prometheus' engine. Prometheus' labels are tags here,
+// and __name__ is the metric. DESIGN.md describes pushdown, streaming and the memory limit.
 package promql
 
 import (
@@ -22,18 +22,18 @@ import (
 )
 
 const (
-	// StepsMax bounds the steps of a range question, as in Prometheus.
+	// StepsMax bounds the steps of a range query, as in Prometheus.
 	StepsMax = 11_000
-	// timeoutDefault and memoryBytesDefault stand in for Options that are not set.
+	// timeoutDefault and memoryBytesDefault are the defaults for unset Options.
 	timeoutDefault, memoryBytesDefault = 30 * time.Second, 512 << 20
-	// remarksMax bounds the warnings, and the infos, of a result.
-	remarksMax      = 10
+	// warningsMax bounds the warnings, and separately the infos, of a result.
+	warningsMax     = 10
 	lookbackDefault = 5 * time.Minute
-	// subqueryStep is the resolution of subqueries without one.
+	// subqueryStep is the default resolution of subqueries.
 	subqueryStep = time.Minute
 )
 
-// Engine evaluates questions. It is safe for concurrent use.
+// Engine evaluates queries. It is safe for concurrent use.
 type Engine struct {
 	queries inbound.Queries
 	options Options
@@ -49,11 +49,11 @@ type Options struct {
 	DisablePushdown bool
 	// Timeout bounds a query whatever its context allows.
 	Timeout time.Duration
-	// MemoryBytesMax is the memory for queries on this node, from which the size of a batch of samples follows.
+	// MemoryBytesMax is the query memory budget of this node, which determines the size of a batch of samples.
 	MemoryBytesMax int64
 }
 
-// New returns an engine that reads through questions.
+// New returns an engine that reads samples through queries.
 func New(queries inbound.Queries, o Options) *Engine {
 	if o.Parser == nil {
 		o.Parser = parser.NewParser(parser.Options{})
@@ -61,19 +61,19 @@ func New(queries inbound.Queries, o Options) *Engine {
 	o.Timeout, o.MemoryBytesMax = cmp.Or(o.Timeout, timeoutDefault), cmp.Or(o.MemoryBytesMax, memoryBytesDefault)
 	p := boundedParser{o.Parser}
 	return &Engine{queries: queries, options: o, parser: p, engine: promql.NewEngine(promql.EngineOpts{
-		// The engine's own count of points backs up the estimate of cost.go.
+		// The engine's own sample limit backs up the estimate in cost.go.
 		MaxSamples: int(max(rawdata.SamplesMax, o.MemoryBytesMax/pointBytes)),
 		Timeout:    o.Timeout, EnableAtModifier: true, EnableNegativeOffset: true, Parser: p,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return subqueryStep.Milliseconds() },
 	})}
 }
 
-// Query is what to evaluate, and when: at one time if Step is 0, else at each step from Start to End.
+// Query is an instant query if Step is 0, and otherwise a range query from Start to End.
 type Query struct {
 	Text        string
 	Start, End  time.Time
 	Step        time.Duration
-	Lookback    time.Duration // how old a value may be; 0: lookbackDefault
+	Lookback    time.Duration // the lookback delta; 0 means lookbackDefault
 	Requirement consistency.Requirement
 }
 
@@ -106,15 +106,15 @@ func (e *Engine) Exec(ctx context.Context, q Query) (*Result, error) {
 		return nil, err
 	}
 	r := &Result{Value: o.value, SamplesRead: x.samplesRead, close: func() { o.close(); release() }}
-	r.Warnings, r.Infos = o.warnings.AsStrings(q.Text, remarksMax, remarksMax)
+	r.Warnings, r.Infos = o.warnings.AsStrings(q.Text, warningsMax, warningsMax)
 	return r, nil
 }
 
-// Result is the value of a question. Its points are valid until Close.
+// Result is the result of a query. Its points are valid until Close.
 type Result struct {
 	Value       parser.Value
 	Warnings    []string // what may make the value wrong
-	Infos       []string // what may be a mistake in the question
+	Infos       []string // what may be a mistake in the query
 	SamplesRead int64
 	close       func()
 }
@@ -122,7 +122,7 @@ type Result struct {
 // Close releases the result's memory for other queries.
 func (r *Result) Close() { r.close() }
 
-// classify returns the error of an evaluation as a fault.
+// classify converts an evaluation error to a fault.
 func classify(err error) error {
 	var known *fault.Error
 	var stored promql.ErrStorage
@@ -145,7 +145,7 @@ func classify(err error) error {
 	return fault.Wrap(err, fault.Unprocessable, "execution", err.Error())
 }
 
-// Format returns text as Prometheus writes it: over several lines unless it is very complex.
+// Format pretty-prints an expression as Prometheus does: over several lines, unless it is very complex.
 func (e *Engine) Format(text string) (string, error) {
 	expression, err := e.parser.ParseExpr(text)
 	if err != nil {
@@ -157,7 +157,7 @@ func (e *Engine) Format(text string) (string, error) {
 	return expression.Pretty(0), nil
 }
 
-// Plain returns an expression in one line, as Prometheus writes it, or as it is if it is none.
+// Plain formats an expression on one line, as Prometheus does. It returns text unchanged if it does not parse.
 func (e *Engine) Plain(text string) string {
 	expression, err := e.parser.ParseExpr(text)
 	if err != nil {
@@ -166,7 +166,7 @@ func (e *Engine) Plain(text string) string {
 	return expression.String()
 }
 
-// Selector reads a selector of series, such as cpu_usage{host=~"web-.*"}.
+// Selector parses a series selector, such as cpu_usage{host=~"web-.*"}.
 func (e *Engine) Selector(text string) ([]*labels.Matcher, error) {
 	if _, err := patternStates(text); err != nil {
 		return nil, err
@@ -178,8 +178,8 @@ func (e *Engine) Selector(text string) ([]*labels.Matcher, error) {
 	return matchers, nil
 }
 
-// millis is milliseconds since 1970, as Prometheus counts time. (It has a name because go vet takes a method Seek of an
-// int64 for that of io.Seeker.)
+// millis is a Unix timestamp in milliseconds, as Prometheus uses. The alias exists because go vet mistakes a Seek
+// method with an int64 parameter for that of io.Seeker.
 type millis = int64
 
 const microsPerMilli = 1000

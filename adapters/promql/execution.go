@@ -24,7 +24,7 @@ type execution struct {
 
 // target is what an evaluation computes: an expression of the query at each step from start to end.
 type target struct {
-	path       []int // to the expression: on each level, which of the subqueries (subqueriesOf) it is in
+	path       []int // to the expression: its subquery's index in subqueriesOf, per level
 	start, end time.Time
 	step       time.Duration // 0 for an instant query
 }
@@ -36,7 +36,7 @@ func (t target) steps() int64 {
 	return (t.end.UnixMilli()-t.start.UnixMilli())/t.step.Milliseconds() + 1
 }
 
-// slice returns at most count steps of t, from step first on.
+// slice returns at most count steps of t, starting at step first.
 func (t target) slice(first, count int64) target {
 	start, step := t.start.UnixMilli(), t.step.Milliseconds()
 	if first+count < t.steps() {
@@ -53,7 +53,7 @@ type outcome struct {
 	close    func()
 }
 
-// run evaluates the whole query: at once if that fits into memory, and else in slices of time.
+// run evaluates the whole query: at once if it fits into memory, and otherwise in time slices.
 func (x *execution) run(ctx context.Context, memory aggregate.Allowance) (outcome, error) {
 	all := target{start: x.query.Start, end: x.query.End, step: x.query.Step}
 	if all.steps() == 1 {
@@ -70,8 +70,8 @@ func (x *execution) run(ctx context.Context, memory aggregate.Allowance) (outcom
 	return outcome{value: matrix, warnings: warnings, close: func() {}}, err
 }
 
-// evaluateSlices evaluates a range target in slices of time. Steps do not depend on each other, so the result is the
-// same. Only the result stays in memory, and a series costs something only in the slices in which it has samples.
+// evaluateSlices evaluates a range target in time slices. Steps are independent, so the result is the same. Only the
+// result stays in memory, and a series has a cost only in the slices in which it has samples.
 func (x *execution) evaluateSlices(ctx context.Context, t target, s *slicer) (promql.Matrix, annotations.Annotations, error) {
 	var warnings annotations.Annotations
 	result := joinedMatrix{memory: s.query, index: map[string]int{}}
@@ -111,7 +111,7 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.All
 	}
 	x.samplesRead += from.samplesRead
 	if from.failure != nil {
-		err = from.failure // also where the engine takes a failed iterator for an empty one
+		err = from.failure // even if the engine mistook a failed iterator for an empty one
 	}
 	if err != nil {
 		o.close()
@@ -120,8 +120,9 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.All
 	return o, nil
 }
 
-// parse returns a query of Prometheus' engine for a target. An evaluation changes the syntax tree, so each parses the
-// text again. It parses it as the whole query, which gives start(), end() and positions in warnings their meaning.
+// parse returns a query of Prometheus' engine for a target. Evaluation modifies the syntax tree, so each evaluation
+// parses the text again. It is parsed as the whole query, so that start(), end() and the positions in warnings keep
+// their meaning.
 func (x *execution) parse(ctx context.Context, t target, from *queryable) (query promql.Query, s *parser.EvalStmt, err error) {
 	q, options := x.query, promql.NewPrometheusQueryOpts(false, x.query.Lookback, nil)
 	if q.Step == 0 {
@@ -143,8 +144,8 @@ func (x *execution) parse(ctx context.Context, t target, from *queryable) (query
 	return query, s, nil
 }
 
-// prepare computes the parts of a statement that are not left to the engine, and takes the memory that the rest needs
-// whatever it selects.
+// prepare computes the parts of a statement that are not left to the engine, and reserves the memory that the rest
+// needs regardless of what it selects.
 func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *parser.EvalStmt) (err error) {
 	pushdown := !x.engine.options.DisablePushdown
 	var subqueries promql.Matrix

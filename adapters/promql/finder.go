@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// What package sweep can compute, by the names that PromQL has for it.
+// The functions and aggregations that package rangefunc can compute, by their PromQL names.
 var (
 	pushdownFunctions = map[string]rangefunc.Function{
 		"rate": rangefunc.Rate, "increase": rangefunc.Increase, "delta": rangefunc.Delta, "sum_over_time": rangefunc.SumOverTime,
@@ -34,24 +34,25 @@ var (
 // reserved are the labels that functions and "without" remove.
 var reserved = []string{model.MetricNameLabel, model.MetricTypeLabel, model.MetricUnitLabel}
 
-// pushed is an aggregation in a statement, or a function without one.
-type pushed struct {
-	at    *parser.Expr // where it is
-	part  rangefunc.Part
-	alone bool // without an aggregation: each group is a series
-	// matchers are those of a selector that names no single metric. part then stands for one part of each metric.
+// pushdownExpr is an aggregation, or a function or selector without one, that can be pushed down.
+type pushdownExpr struct {
+	at           *parser.Expr // its place in the syntax tree
+	part         rangefunc.Part
+	unaggregated bool // without an aggregation: each group is a series
+	// matchers are those of a selector that does not name a single metric. part is then the template for one part per
+	// metric.
 	matchers []*labels.Matcher
-	byName   bool                     // the metric is one of the labels to group by
-	warn     *annotations.Annotations // what the engine says if there are results
+	byName   bool                     // the metric name is one of the grouping labels
+	warn     *annotations.Annotations // the engine's annotations if there are results
 }
 
-// pushdownFinder finds what can be computed elsewhere.
+// pushdownFinder finds the expressions that can be pushed down.
 type pushdownFinder struct {
 	statement *parser.EvalStmt
-	found     []pushed
-	// derived are the expressions that may be computed from what was found, each after those in its operands.
+	found     []pushdownExpr
+	// derived are the expressions that may be computed from the pushed-down ones, in post-order.
 	derived []*parser.Expr
-	names   int // how many of the expressions around the present one may ask for names of metrics
+	names   int // how many enclosing expressions may need metric names
 }
 
 // steps returns the number of times at which the statement is evaluated.
@@ -62,11 +63,11 @@ func (f *pushdownFinder) steps() int {
 	return int((f.statement.End.UnixMilli()-f.statement.Start.UnixMilli())/f.statement.Interval.Milliseconds()) + 1
 }
 
-// visit looks at an expression that is evaluated at each step.
+// visit examines an expression that is evaluated at each step.
 func (f *pushdownFinder) visit(at *parser.Expr) {
 	if operands := operandsOf(*at); operands != nil && f.statement.Interval != 0 && f.names == 0 {
 		for _, one := range operands {
-			f.operand(one)
+			f.visitOperand(one)
 		}
 		f.derived = append(f.derived, at)
 		return
@@ -77,19 +78,19 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 	case *parser.UnaryExpr:
 		f.visit(&n.Expr)
 	case *parser.VectorSelector:
-		if found, ok := f.plain(n); ok && f.statement.Interval >= shortestStepAlone {
-			f.keep(found, at)
+		if found, ok := f.bareSelector(n); ok && f.statement.Interval >= unaggregatedStepMin {
+			f.record(found, at)
 		}
 	case *parser.BinaryExpr:
 		f.visit(&n.LHS)
 		f.visit(&n.RHS)
 	case *parser.Call:
 		switch n.Func.Name {
-		case "absent", "info", "timestamp", "start_timestamp": // they treat selectors in another way
+		case "absent", "info", "timestamp", "start_timestamp": // these treat selectors specially
 			return
 		}
-		if found, ok := f.alone(n); ok && (f.statement.Interval == 0 || f.statement.Interval >= shortestStepAlone) {
-			f.keep(found, at)
+		if found, ok := f.bareCall(n); ok && (f.statement.Interval == 0 || f.statement.Interval >= unaggregatedStepMin) {
+			f.record(found, at)
 			return
 		}
 		if n.Func.Name == "label_replace" || n.Func.Name == "label_join" {
@@ -101,7 +102,7 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 		}
 	case *parser.AggregateExpr:
 		if found, ok := f.aggregation(n); ok {
-			f.keep(found, at)
+			f.record(found, at)
 			return
 		}
 		if groupsByName(n) {
@@ -112,29 +113,31 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 	}
 }
 
-// operand looks at an operand of what is derived, or at all of a range query. Its series are computed next to the samples at any step, also those of a selector.
-func (f *pushdownFinder) operand(at *parser.Expr) {
-	var found pushed
+// visitOperand examines an operand of a derived expression, or the root of a range query. It is pushed down at any step
+// size, even if it is a bare selector.
+func (f *pushdownFinder) visitOperand(at *parser.Expr) {
+	var found pushdownExpr
 	ok := false
 	switch n := (*at).(type) {
 	case *parser.ParenExpr:
-		f.operand(&n.Expr)
+		f.visitOperand(&n.Expr)
 		return
 	case *parser.Call:
-		found, ok = f.alone(n)
+		found, ok = f.bareCall(n)
 	case *parser.VectorSelector:
-		found, ok = f.plain(n)
+		found, ok = f.bareSelector(n)
 	}
 	if ok {
-		f.keep(found, at)
+		f.record(found, at)
 	} else {
 		f.visit(at)
 	}
 }
 
-// plain returns what a selector without function and aggregation asks for, and whether package rangefunc can compute it.
-func (f *pushdownFinder) plain(n *parser.VectorSelector) (found pushed, ok bool) {
-	found = pushed{alone: true, part: rangefunc.Part{
+// bareSelector returns the pushdown for a selector without function or aggregation, and whether package rangefunc can
+// compute it.
+func (f *pushdownFinder) bareSelector(n *parser.VectorSelector) (found pushdownExpr, ok bool) {
+	found = pushdownExpr{unaggregated: true, part: rangefunc.Part{
 		Function: rangefunc.Newest, Range: f.statement.LookbackDelta, Aggregation: rangefunc.Max, Without: true,
 	}}
 	ok = f.selector(&found, n)
@@ -145,22 +148,22 @@ func groupsByName(n *parser.AggregateExpr) bool {
 	return !n.Without && slices.ContainsFunc(n.Grouping, schema.IsMetadataLabel)
 }
 
-// keep notes what was found.
-func (f *pushdownFinder) keep(found pushed, at *parser.Expr) {
+// record adds a pushdown to those found.
+func (f *pushdownFinder) record(found pushdownExpr, at *parser.Expr) {
 	found.at = at
 	f.found = append(f.found, found)
 }
 
-// shortestStepAlone is the shortest step at which functions without an aggregation are computed next to the samples. With a
-// shorter one the results may take more room than the samples.
-const shortestStepAlone = time.Minute
+// unaggregatedStepMin is the shortest step at which functions without an aggregation are pushed down. With a shorter
+// step, the results may be larger than the samples.
+const unaggregatedStepMin = time.Minute
 
-// alone returns what a function without an aggregation asks for, and whether package sweep can compute it.
-func (f *pushdownFinder) alone(n *parser.Call) (found pushed, ok bool) {
-	if f.names > 0 { // the engine may remove names only at the end
+// bareCall returns the pushdown for a function without an aggregation, and whether package rangefunc can compute it.
+func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) {
+	if f.names > 0 { // the engine may drop names only at the end
 		return found, false
 	}
-	found.alone = true
+	found.unaggregated = true
 	found.part.Aggregation, found.part.Without = rangefunc.Max, true
 	ok = f.call(&found, n)
 	if !found.part.Function.KeepsName() {
@@ -169,8 +172,8 @@ func (f *pushdownFinder) alone(n *parser.Call) (found pushed, ok bool) {
 	return found, ok
 }
 
-// aggregation returns what n asks for, and whether package sweep can compute it.
-func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushed, ok bool) {
+// aggregation returns the pushdown for n, and whether package rangefunc can compute it.
+func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExpr, ok bool) {
 	p := &found.part
 	if p.Aggregation, ok = pushdownAggregations[n.Op]; !ok {
 		return found, false
@@ -192,8 +195,8 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushed, ok 
 	return found, ok && (p.Function.KeepsName() || !groupsByName(n))
 }
 
-// call sets the function that to asks for, and returns whether package sweep can compute it.
-func (f *pushdownFinder) call(to *pushed, of *parser.Call) (ok bool) {
+// call sets the function of a pushdown, and reports whether package rangefunc can compute it.
+func (f *pushdownFinder) call(to *pushdownExpr, of *parser.Call) (ok bool) {
 	p := &to.part
 	if p.Function, ok = pushdownFunctions[of.Func.Name]; !ok {
 		return false
@@ -215,10 +218,10 @@ func (f *pushdownFinder) call(to *pushed, of *parser.Call) (ok bool) {
 		return false
 	case p.Function == rangefunc.QuantileOverTime && !(p.Parameter >= 0 && p.Parameter <= 1): // the engine warns
 		return false
-	case p.Function == rangefunc.PredictLinear && selector.OriginalOffset != 0: // it counts from the step
+	case p.Function == rangefunc.PredictLinear && selector.OriginalOffset != 0: // it predicts from the evaluation time
 		return false
 	}
-	to.warn = remarks(p, of)
+	to.warn = annotationsOf(p, of)
 	return true
 }
 
@@ -232,9 +235,10 @@ func unwrapParentheses(e parser.Expr) parser.Expr {
 	}
 }
 
-// selector makes to read what a selector selects, unless that depends on other things than the step. Several metrics
-// are possible only for an aggregation of series that keep their names: others may become equal, which is an error.
-func (f *pushdownFinder) selector(to *pushed, s *parser.VectorSelector) bool {
+// selector sets the series that a pushdown reads, unless the selection depends on anything but the step. Several
+// metrics are allowed only in an aggregation of series that keep their names: other series may end up with equal
+// labels, which is an error.
+func (f *pushdownFinder) selector(to *pushdownExpr, s *parser.VectorSelector) bool {
 	if s.Timestamp != nil || s.StartOrEnd != 0 || s.Anchored || s.Smoothed || len(s.LabelMatchers) == 0 {
 		return false
 	}
@@ -258,11 +262,11 @@ func (f *pushdownFinder) selector(to *pushed, s *parser.VectorSelector) bool {
 		return err == nil
 	}
 	to.matchers = s.LabelMatchers
-	return !to.alone && p.Function.KeepsName()
+	return !to.unaggregated && p.Function.KeepsName()
 }
 
-// remarks returns what the engine says about a call that has results.
-func remarks(p *rangefunc.Part, call *parser.Call) *annotations.Annotations {
+// annotationsOf returns the annotations that the engine adds for a call that has results.
+func annotationsOf(p *rangefunc.Part, call *parser.Call) *annotations.Annotations {
 	if p.Function != rangefunc.Rate && p.Function != rangefunc.Increase {
 		return nil
 	}

@@ -17,14 +17,14 @@ type series struct {
 	labels  labels.Labels
 	columns []rawdata.Column
 
-	// The rest is of stored series, not of computed ones.
+	// The remaining fields are set only for stored series, not for computed ones.
 	source        *source
 	deferred      *deferral // nil if the series came with its columns
-	points        int64     // that the engine makes of it
+	points        int64     // that the engine creates from it
 	hasHistograms bool
 }
 
-// samples returns about how many samples a deferred series has, and else 0.
+// samples returns the approximate number of samples of a deferred series, and otherwise 0.
 func (s *series) samples() int {
 	if s.deferred == nil {
 		return 0
@@ -35,7 +35,8 @@ func (s *series) samples() int {
 // Labels implements storage.Series.
 func (s *series) Labels() labels.Labels { return s.labels }
 
-// Iterator implements storage.Series. It ends the iterators of the deferred series before it, unless the set reads at once.
+// Iterator implements storage.Series. It invalidates the iterators of earlier deferred series, unless the set has
+// readsAtOnce.
 func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	it, ok := reuse.(*iterator)
 	if !ok {
@@ -46,9 +47,9 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 		return it
 	}
 	if s.deferred != nil {
-		it.turnTo(s.open())
+		it.continueWith(s.open())
 	}
-	// Samples before the range only serve to see resets of histograms.
+	// Samples before the range are only read to detect histogram resets.
 	for at, _, ok := it.peek(); ok && metric.Timestamp(at).UnixMilli() < s.source.set.from; at, _, ok = it.peek() {
 		it.Next()
 	}
@@ -56,8 +57,8 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	return it
 }
 
-// iterator implements chunkenc.Iterator over the columns of a series. Times are exact to microseconds here and to
-// milliseconds in Prometheus: the last sample of a millisecond counts.
+// iterator implements chunkenc.Iterator over the columns of a series. Timestamps have microsecond precision here and
+// millisecond precision in Prometheus: the last sample of a millisecond wins.
 type iterator struct {
 	payload.Position
 	series *series
@@ -67,30 +68,30 @@ type iterator struct {
 	at      millis
 	value   float64
 	kind    chunkenc.ValueType
-	start   millis // when the counter began, 0 if unknown
+	start   millis // the counter's start timestamp, or 0 if unknown
 	payload []byte
 
-	histogram *histogram.FloatHistogram // of the sample, if it is one
-	exact     *histogram.Histogram      // the same with whole numbers, nil if it has others
-	before    *histogram.FloatHistogram
-	beforeAt  millis
-	hint      histogram.CounterResetHint
+	histogram    *histogram.FloatHistogram // of the sample, if it is one
+	intHistogram *histogram.Histogram      // its integer form, or nil for a float histogram
+	previous     *histogram.FloatHistogram
+	previousAt   millis
+	hint         histogram.CounterResetHint
 }
 
-// peek is Peek, which reads the next page when the columns have ended.
+// peek is like Peek, but reads the next page when the columns are exhausted.
 func (it *iterator) peek() (at int64, value float64, ok bool) {
 	at, value, ok = it.Peek()
 	for !ok && len(it.pages) > 0 {
 		page := it.pages[0]
 		it.pages = it.pages[1:]
-		it.turnTo(it.series.readPage(page))
+		it.continueWith(it.series.readPage(page))
 		at, value, ok = it.Peek()
 	}
 	return at, value, ok
 }
 
-// turnTo continues with columns, then with pages, and then with the pages that were left. An error ends the iterator.
-func (it *iterator) turnTo(columns []rawdata.Column, pages []span, err error) {
+// continueWith continues with columns, then with pages, and then with the remaining pages. An error ends the iterator.
+func (it *iterator) continueWith(columns []rawdata.Column, pages []span, err error) {
 	it.Position, it.pages = payload.Position{Columns: columns}, append(pages, it.pages...)
 	if err != nil {
 		it.Position, it.pages, it.err = payload.Position{}, nil, err
@@ -102,7 +103,7 @@ func (it *iterator) turnTo(columns []rawdata.Column, pages []span, err error) {
 // Next implements chunkenc.Iterator.
 func (it *iterator) Next() chunkenc.ValueType {
 	it.kind = chunkenc.ValNone
-	for it.kind == chunkenc.ValNone { // again after the rest of a payload that was replaced
+	for it.kind == chunkenc.ValNone { // repeats after the remains of a replaced payload
 		at, value, ok := it.peek()
 		if !ok {
 			break
@@ -113,7 +114,7 @@ func (it *iterator) Next() chunkenc.ValueType {
 			if value == value { // not a NaN
 				it.value, it.kind = value, chunkenc.ValFloat
 			} else {
-				it.special(value)
+				it.readNaN(value)
 			}
 			at, value, ok = it.Peek()
 		}
@@ -121,8 +122,8 @@ func (it *iterator) Next() chunkenc.ValueType {
 	return it.kind
 }
 
-// special reads a NaN: a value, or the beginning of a payload, which is read whole.
-func (it *iterator) special(value float64) {
+// readNaN reads a NaN, which is either a value or the start of a payload. A payload is read in full.
+func (it *iterator) readNaN(value float64) {
 	part, first := metric.IsPayload(value)
 	switch {
 	case !part:
@@ -142,7 +143,7 @@ func (it *iterator) Seek(at millis) chunkenc.ValueType {
 	if it.at != noTime && it.at >= at {
 		return it.kind
 	}
-	if it.before == nil { // else every histogram must be read, to see resets
+	if it.previous == nil { // otherwise every histogram must be read to detect resets
 		it.SkipTo(at * microsPerMilli)
 	}
 	for it.Next() != chunkenc.ValNone && it.at < at {

@@ -13,19 +13,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// selection is what matchers select: metrics, and series of them by their tags.
+// selection is what matchers select: metrics, and their series by tags.
 type selection struct {
 	metrics []metric.Metric
 	tags    metric.Matchers
-	// truncated is set if there are more metrics than one listing may have, so that some were not compared.
+	// truncated is set if there are more metrics than one listing may return, so that some were not matched.
 	truncated bool
 }
 
-// ErrTooManyMetrics is the error of a selector that matches more metrics than a listing has.
+// ErrTooManyMetrics is returned for a selector that matches more metrics than one listing may return.
 var ErrTooManyMetrics = fault.Newf(fault.Unprocessable, "too_many_selectors",
 	"a selector matches more than %d metrics; name fewer", metric.ListingMax).WithDetail("limit", metric.ListingMax)
 
-// selectAll is selectSeries for a query, which needs all metrics.
+// selectAll is like selectSeries, but fails if the selection is truncated, since a query needs all metrics.
 func (q *querier) selectAll(ctx context.Context, matchers []*labels.Matcher) (selection, error) {
 	s, err := q.selectSeries(ctx, matchers)
 	if err == nil && s.truncated {
@@ -58,7 +58,7 @@ func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) 
 		if name, err := metric.New(m.Value); err == nil && fits(m.Value) {
 			s.metrics = []metric.Metric{name}
 		}
-		return s, nil // nothing has another name
+		return s, nil // no other name can match
 	}
 	for _, m := range names {
 		if (m.Type == labels.MatchRegexp || m.Type == labels.MatchNotRegexp) && len(m.SetMatches()) == 0 {
@@ -72,7 +72,7 @@ func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) 
 	for i, m := range names {
 		ofNames[i] = tagMatcher(m)
 	}
-	if which, err := metric.NewSelection(ofNames); err == nil { // else they are compared below, as far as one listing goes
+	if which, err := metric.NewSelection(ofNames); err == nil { // otherwise they are matched below, within one listing
 		spec.Names = which
 	}
 	all, err := q.list(ctx, spec)
@@ -96,8 +96,8 @@ func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) 
 	return s, nil
 }
 
-// tagMatcher returns a matcher with the same meaning. For Prometheus a label without value and no label are the same,
-// which here only patterns see so.
+// tagMatcher converts a Prometheus matcher. Prometheus treats an empty label and a missing label alike; here only
+// patterns do.
 func tagMatcher(m *labels.Matcher) metric.Matcher {
 	t := metric.Matcher{Key: m.Name, Values: []string{m.Value}, Field: "label " + m.Name}
 	set := m.SetMatches()
@@ -107,7 +107,7 @@ func tagMatcher(m *labels.Matcher) metric.Matcher {
 	case m.Type == labels.MatchNotEqual && m.Value != "":
 		t.Op = metric.MatchNoneOf
 	case m.Type == labels.MatchRegexp && len(set) > 0 && !slices.Contains(set, ""):
-		t.Op, t.Values = metric.MatchAnyOf, set // Grafana writes variables with many values as a|b|c
+		t.Op, t.Values = metric.MatchAnyOf, set // Grafana writes multi-value variables as a|b|c
 	case m.Type == labels.MatchEqual, m.Type == labels.MatchRegexp:
 		t.Op = metric.MatchPattern
 	default:
@@ -116,7 +116,7 @@ func tagMatcher(m *labels.Matcher) metric.Matcher {
 	return withoutUnstorable(t, m)
 }
 
-// list returns the listed items: at most limit, or all that one listing may have if that is 0.
+// list returns the listed items: at most spec.Limit, or the maximum of a listing if that is 0.
 func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inbound.Listed, err error) {
 	if spec.Limit <= 0 || spec.Limit > metric.ListingMax {
 		spec.Limit = metric.ListingMax
@@ -126,14 +126,14 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inb
 	if err != nil {
 		return listed, err
 	}
-	request := inbound.ListRequest{Listing: listing, Requirement: q.need}
+	request := inbound.ListRequest{Listing: listing, Requirement: q.requirement}
 	if q.memory != nil {
 		request.Memory = q.memory
 	}
 	return q.queries.ListSeries(ctx, request)
 }
 
-// PartOf reads which series a selector such as {team="a",__name__=~"app_.*"} selects.
+// PartOf parses a selector such as {team="a",__name__=~"app_.*"} into the set of series that it selects.
 func PartOf(text string) (metric.Part, error) {
 	if _, err := patternStates(text); err != nil {
 		return metric.Part{}, err

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 )
 
-// Matrix evaluates an expression at each step between two times, as rules need it. use gets the result, which is valid until it returns.
+// Matrix evaluates a range query for rules. use receives the result, which is valid until it returns.
 func (e *Engine) Matrix(ctx context.Context, text string, from, to time.Time, step time.Duration, use func(promql.Matrix) error) error {
 	result, err := e.Exec(ctx, Query{Text: text, Start: from, End: to, Step: step})
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Names lists names and values of labels, and series. Each selector is one of Selector; without any, all series count.
-// Series in which queries from Start on find nothing do not, nor do those that began after End; the zero time is no
-// bound. At most limit items are returned, or metric.ListingMax if that is 0.
+// Names is a request for label names, label values or series. Each selector is a result of Selector; with none, all
+// series are selected. Series in which queries at or after Start would find nothing are omitted, as are series that
+// began after End; the zero time means no bound. At most Limit items are returned, or metric.ListingMax if Limit is 0.
 type Names struct {
 	Selectors   [][]*labels.Matcher
 	Start, End  time.Time
@@ -27,9 +27,9 @@ type Names struct {
 	Requirement consistency.Requirement
 }
 
-// LabelNames returns the names of the labels of the selected series, ascending.
+// LabelNames returns the sorted label names of the selected series.
 func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error) {
-	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys, Limit: n.Limit})
 		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool { return key == payload.MetricTag })
 		selected := listed
@@ -43,9 +43,9 @@ func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error
 	})
 }
 
-// LabelValues returns the values of a label of the selected series, ascending.
+// LabelValues returns the sorted values of a label of the selected series.
 func (e *Engine) LabelValues(ctx context.Context, name string, n Names) (inbound.Listed, error) {
-	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		if name == model.MetricNameLabel {
 			return q.metricNames(ctx, matchers)
 		}
@@ -53,18 +53,18 @@ func (e *Engine) LabelValues(ctx context.Context, name string, n Names) (inbound
 	})
 }
 
-// Series returns the canonical keys of the selected series, ascending.
+// Series returns the sorted canonical keys of the selected series.
 func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
-	return e.each(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
+	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListSeries, Limit: n.Limit})
 		listed.Items = slices.DeleteFunc(listed.Items, isAnnotation)
 		return listed, err
 	})
 }
 
-// each unites what list returns for each selector.
-func (e *Engine) each(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
-	q := &querier{queryable: &queryable{queries: e.queries, need: n.Requirement}}
+// union returns the union of what list returns for each selector.
+func (e *Engine) union(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
+	q := &querier{queryable: &queryable{queries: e.queries, requirement: n.Requirement}}
 	if !n.Start.IsZero() {
 		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
 	}
@@ -88,7 +88,7 @@ func (e *Engine) each(n Names, list func(*querier, []*labels.Matcher) (inbound.L
 	return all, nil
 }
 
-// add adds what was listed to all, of which it keeps about as much as one listing may have.
+// add adds listed to all, which it keeps at about the maximum size of a listing.
 func add(all *inbound.Listed, listed inbound.Listed) {
 	all.Items, all.Truncated = append(all.Items, listed.Items...), all.Truncated || listed.Truncated
 	if len(all.Items) < 2*metric.ListingMax {
@@ -99,7 +99,7 @@ func add(all *inbound.Listed, listed inbound.Listed) {
 	}
 }
 
-// distinct sorts what was listed, and removes what is there twice.
+// distinct sorts the items and removes duplicates.
 func distinct(all *inbound.Listed) {
 	slices.Sort(all.Items)
 	all.Items = slices.Compact(all.Items)
@@ -118,7 +118,8 @@ func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (
 	return listed, err
 }
 
-// listEach lists items of the series that matchers select. If they do not choose metrics, one listing has all.
+// listEach lists items of the series that matchers select. If they do not restrict the metric name, a single listing
+// suffices.
 func (q *querier) listEach(ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec) (all inbound.Listed, err error) {
 	ofMetric := func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel }
 	if !slices.ContainsFunc(matchers, ofMetric) {

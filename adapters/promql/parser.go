@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// OperatorsMax bounds the operators, functions, brackets and parentheses of a query. The parser's time grows with the
-	// square of their number, and it does not look at deadlines.
+	// OperatorsMax bounds the operators, functions, brackets and parentheses of a query. Parsing takes time quadratic
+	// in their number, and ignores deadlines.
 	OperatorsMax = 1000
-	// prettyMax bounds them in a query that is formatted over several lines, which takes time by their third power.
+	// prettyMax bounds them in a query that is pretty-printed, which takes cubic time.
 	prettyMax = 100
 )
 
-// ErrTooManyOperators is the error of a query beyond OperatorsMax.
+// ErrTooManyOperators is returned for a query that exceeds OperatorsMax.
 var ErrTooManyOperators = fault.Newf(fault.Invalid, "query_too_complex",
 	"the query has more than %d operators, functions, brackets and parentheses; split it", OperatorsMax).WithDetail("limit", OperatorsMax)
 
-// boundedParser refuses queries that would take it long.
+// boundedParser rejects queries that would take long to parse.
 type boundedParser struct{ parser.Parser }
 
 // ParseExpr implements parser.Parser.
@@ -35,7 +35,7 @@ func (p boundedParser) ParseExpr(text string) (parser.Expr, error) {
 	return p.Parser.ParseExpr(text) //nolint:wrapcheck // a decorator
 }
 
-// invalidQuery returns the error of a query that the parser refused.
+// invalidQuery returns the error for a query that the parser rejected.
 func invalidQuery(err error) error {
 	if known, ok := errors.AsType[*fault.Error](err); ok {
 		return known
@@ -43,7 +43,7 @@ func invalidQuery(err error) error {
 	return fault.Wrap(err, fault.Invalid, "invalid_query", "invalid parameter \"query\": "+err.Error())
 }
 
-// countOperators returns how many parts of a query contain or connect others. What is between braces does not count.
+// countOperators returns how many tokens of a query nest or connect expressions. Tokens between braces do not count.
 func countOperators(text string) (count int) {
 	lexer := parser.Lex(text)
 	inBraces := false

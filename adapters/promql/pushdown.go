@@ -15,10 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Pushdown has those parts of a statement computed on the nodes with the samples that can be: aggregations, and functions
-// without one. It derives from the results of a range of steps, too (derived.go). It makes from, which comes from
-// Engine.Queryable, answer with the results where the statement had them. Call it once, before the statement is
-// evaluated. The engine evaluates the rest.
+// Pushdown evaluates the eligible parts of a statement on the nodes that have the samples: aggregations, and functions
+// without one. For a range query it also computes expressions derived from their results (derived.go). It replaces
+// these parts by selectors for which from, a result of Engine.Queryable, returns the results. Call it once, before the
+// statement is evaluated. The engine evaluates the rest.
 func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) error {
 	q, ok := from.(*queryable)
 	if !ok || s.Interval != 0 && s.Interval < time.Millisecond {
@@ -28,7 +28,7 @@ func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) e
 	if s.Interval == 0 {
 		f.visit(&s.Expr)
 	} else {
-		f.operand(&s.Expr)
+		f.visitOperand(&s.Expr)
 	}
 	results, err := q.pushdownAll(ctx, &f)
 	if f.steps() == 1 && isTooLarge(err) {
@@ -61,7 +61,8 @@ func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) e
 	return nil
 }
 
-// pushdownAll returns the results of what was found, as far as the nodes can compute them. The caller accounts for them.
+// pushdownAll returns the results of the found expressions, as far as the nodes can compute them. The caller accounts
+// for their memory.
 func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[parser.Expr]*seriesSet, error) {
 	parts, of, err := q.partsOf(ctx, f.found)
 	if err != nil {
@@ -74,9 +75,9 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 	for some := range slices.Chunk(parts, rangefunc.PartsMax) {
 		query, err := rangefunc.NewQuery(step, f.steps(), some...)
 		if err != nil {
-			return nil, nil //nolint:nilnil // the engine has the words for what is wrong
+			return nil, nil //nolint:nilnil // the engine reports the error
 		}
-		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.Within(memory), Requirement: q.need})
+		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.Within(memory), Requirement: q.requirement})
 		if err != nil {
 			return nil, err
 		}
@@ -107,8 +108,8 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 	return results, nil
 }
 
-// partsOf returns a part for each metric of all that was found, and which of these each part belongs to.
-func (q *queryable) partsOf(ctx context.Context, all []pushed) (parts []rangefunc.Part, of []int, err error) {
+// partsOf returns a part for each metric of each expression, and the index of the expression that each part belongs to.
+func (q *queryable) partsOf(ctx context.Context, all []pushdownExpr) (parts []rangefunc.Part, of []int, err error) {
 	for i, found := range all {
 		selected := selection{metrics: []metric.Metric{found.part.Metric}}
 		if found.matchers != nil {

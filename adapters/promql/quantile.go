@@ -12,7 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// quantileOf returns what a histogram_quantile asks for, if that is a plain number of which the engine does not warn.
+// quantileOf returns the quantile of a histogram_quantile call, if it is a number literal that the engine does not warn
+// about.
 func quantileOf(n *parser.Call) (quantile float64, ok bool) {
 	if n.Func.Name != "histogram_quantile" {
 		return 0, false
@@ -24,7 +25,8 @@ func quantileOf(n *parser.Call) (quantile float64, ok bool) {
 	return number.Val, number.Val >= 0 && number.Val <= 1
 }
 
-// quantiles computes a histogram_quantile from series of buckets. It returns nil where the engine has something to say about them.
+// quantiles computes histogram_quantile from bucket series. It returns nil if the engine would report a warning or an
+// error for them.
 func quantiles(n *parser.Call, buckets *seriesSet) *seriesSet {
 	quantile, _ := quantileOf(n)
 	set := &seriesSet{fetched: true, next: -1, warnings: buckets.warnings}
@@ -41,7 +43,8 @@ func quantiles(n *parser.Call, buckets *seriesSet) *seriesSet {
 	return set
 }
 
-// quantileRow returns the quantile of one histogram at each step, or nil if a bound is no number, or counts fall from one bucket to the next.
+// quantileRow returns the quantile of one histogram at each step, or nil if a bound is not a number or the bucket
+// counts are not monotonic.
 func quantileRow(quantile float64, group []*series) []float64 {
 	bounds := make([]float64, len(group))
 	for i, s := range group {
@@ -61,8 +64,8 @@ func quantileRow(quantile float64, group []*series) []float64 {
 		if values[step] = metric.StaleMarker; len(buckets) == 0 {
 			continue
 		}
-		value, falls, _, _, _, _ := promql.BucketQuantile(quantile, buckets)
-		if falls {
+		value, nonMonotonic, _, _, _, _ := promql.BucketQuantile(quantile, buckets)
+		if nonMonotonic {
 			return nil
 		}
 		values[step] = metric.Canonical(value)

@@ -18,10 +18,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// queryable lets Prometheus' engine read samples for one evaluation, as up to date as needed. It is for one goroutine.
+// queryable lets Prometheus' engine read samples for one evaluation, at the required consistency. It is not safe for
+// concurrent use.
 type queryable struct {
 	queries      inbound.Queries
-	need         consistency.Requirement
+	requirement  consistency.Requirement
 	lookback     millis
 	batchSamples int // see stream.go
 	steps        int64
@@ -30,30 +31,31 @@ type queryable struct {
 	closers      []func()
 	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
 	onGrid map[*labels.Matcher]bool
-	// pushed has the results of what Pushdown replaced in the statement, by the only matcher of the selector that is there now.
+	// pushed holds the results of the expressions that Pushdown replaced, keyed by the only matcher of the replacing
+	// selector.
 	pushed map[*labels.Matcher]*seriesSet
 
 	warnings    annotations.Annotations // of subqueries
 	failure     error                   // of the first iterator that could not read its samples
-	samplesRead int64                   // here and for Pushdown
+	samplesRead int64                   // locally and by Pushdown
 }
 
 func (e *Engine) newQueryable(q Query, memory aggregate.Allowance) *queryable {
 	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
-	const batchShare, batchSamplesMax = 16, 1 << 21
+	const batchDivisor, batchSamplesMax = 16, 1 << 21
 	return &queryable{
-		queries: e.queries, need: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
-		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchShare/rawdata.SampleBytes, batchSamplesMax))),
+		queries: e.queries, requirement: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
+		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchDivisor/rawdata.SampleBytes, batchSamplesMax))),
 	}
 }
 
-// Queryable returns what another instance of Prometheus' engine reads samples through, such as that of its tests. It has
-// the default lookback, and no memory limit.
+// Queryable returns a storage.Queryable for another instance of Prometheus' engine, such as the one in its test suite.
+// It has the default lookback and no memory limit.
 func (e *Engine) Queryable() storage.Queryable {
 	return e.newQueryable(Query{Lookback: lookbackDefault}, nil)
 }
 
-// take holds memory until the evaluation is closed.
+// take reserves memory until the evaluation is closed.
 func (q *queryable) take(bytes float64) error {
 	return q.memory.Take(int64(min(bytes, math.MaxInt64/4)))
 }
@@ -72,14 +74,14 @@ func (q *queryable) Querier(from, to millis) (storage.Querier, error) {
 	return &querier{queryable: q, from: from, to: to, batchMemory: outbound.NewMemoryScope(q.memory)}, nil
 }
 
-// querier reads for one evaluation. The engine calls Select for every selector before it reads the first series. So
-// Select only notes what is wanted, and the first read fetches all of it together.
+// querier reads for one evaluation. The engine calls Select for every selector before it reads the first series, so
+// Select only records the request, and the first read fetches all of them together.
 type querier struct {
 	*queryable
 	from, to millis
-	since    metric.Timestamp // of listings: series without newer samples are left out
-	before   metric.Timestamp // of listings: series without older samples are left out
-	wanted   []*seriesSet
+	since    metric.Timestamp // listings omit series without newer samples
+	before   metric.Timestamp // listings omit series without older samples
+	pending  []*seriesSet
 
 	batch       []*series // the deferred series whose samples are in memory
 	batchMemory *outbound.MemoryScope
@@ -95,11 +97,11 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	}
 	s := &seriesSet{
 		querier: q, ctx: ctx, matchers: matchers, sorted: sorted, from: q.from, to: q.to, next: -1,
-		reads: reads{steps: 1}, readsAtOnce: true,
+		reads: readPattern{steps: 1}, readsAtOnce: true,
 	}
 	if hints != nil && (hints.Start != 0 || hints.End != 0) {
 		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
-		s.reads = readsOf(hints, q.lookback)
+		s.reads = readPatternOf(hints, q.lookback)
 		s.reads.steps = max(s.reads.steps, q.steps) // with @ the engine reads one window, and copies its point
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
 		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
@@ -107,7 +109,7 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 			s.windows = rawdata.Windows{Start: int64(start), Step: hints.Step * microsPerMilli, Width: s.reads.width * microsPerMilli}
 		}
 	}
-	q.wanted = append(q.wanted, s)
+	q.pending = append(q.pending, s)
 	return s
 }
 
@@ -117,10 +119,10 @@ func (q *querier) Close() error {
 	return nil
 }
 
-// fetch reads the series of all sets that are wanted and not fetched yet.
+// fetch reads the series of all sets that were selected but not fetched yet.
 func (q *querier) fetch(ctx context.Context) {
-	sets := q.wanted
-	q.wanted = nil
+	sets := q.pending
+	q.pending = nil
 	err := q.fill(ctx, sets)
 	for _, s := range sets {
 		s.fetched, s.err = true, err
@@ -135,7 +137,7 @@ func (q *querier) fetch(ctx context.Context) {
 	}
 }
 
-// fill reads the series of sets, and takes the memory that the engine needs for them.
+// fill reads the series of sets, and reserves the memory that the engine needs for them.
 func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 	var requests []request
 	for _, s := range sets {
@@ -174,7 +176,7 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 	return q.take(window * pointBytes)
 }
 
-// takeHistograms takes the further memory for the points of a series, once it has turned out to have histograms.
+// takeHistograms reserves additional memory for the points of a series once it turns out to have histograms.
 func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
 	if s.hasHistograms || !endsInPayload(found) || s.source.set.reads.raw {
 		return nil
@@ -202,15 +204,15 @@ func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error)
 	return sources, nil
 }
 
-// micros returns the timestamp at, and beyond into, a millisecond, within what can be stored.
-func micros(ms millis, beyond int64) metric.Timestamp {
+// micros returns the timestamp offset microseconds into a millisecond, clamped to the storable range.
+func micros(ms millis, offset int64) metric.Timestamp {
 	switch {
 	case ms <= int64(metric.TimestampMin)/microsPerMilli:
 		return metric.TimestampMin
 	case ms >= int64(metric.TimestampMax)/microsPerMilli:
 		return metric.TimestampMax
 	}
-	return metric.Timestamp(ms*microsPerMilli + beyond)
+	return metric.Timestamp(ms*microsPerMilli + offset)
 }
 
 func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
@@ -223,7 +225,7 @@ func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
 	return b.Labels()
 }
 
-// SeriesOf returns the series with these labels. Labels without value do not count.
+// SeriesOf returns the series with these labels. Labels with empty values are ignored.
 func SeriesOf(ls labels.Labels) (metric.Series, error) {
 	var tags []metric.Tag
 	ls.Range(func(l labels.Label) {
@@ -249,7 +251,7 @@ type seriesSet struct {
 	matchers []*labels.Matcher
 	sorted   bool
 	from, to millis
-	reads    reads
+	reads    readPattern
 	windows  rawdata.Windows
 	newest   bool // only the newest sample of each series is needed: a plain selector at one step
 	// readsAtOnce is set if the reader keeps the iterators of all series, so that no batch can be dropped.

@@ -10,44 +10,44 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// splitFactor is by how much the steps of a slice are reduced when it does not get its memory.
+// splitFactor is the factor by which a slice shrinks when it cannot get its memory.
 const splitFactor = 4
 
 // slicer chooses how many steps of a range are evaluated at once.
 type slicer struct {
 	query aggregate.Allowance
-	// share bounds the memory of a slice, to leave some to other queries. It is 0 once a single step has needed more.
-	share   int64
+	// budget bounds the memory of a slice, to leave some for other queries. It is 0 once a single step has needed more.
+	budget  int64
 	left    int64 // steps
 	size    int64 // of the next slice
-	sizeMax int64 // more were too large
+	sizeMax int64 // larger slices have failed
 }
 
 func (x *execution) newSlicer(t target, memory aggregate.Allowance) *slicer {
 	size := min(t.steps(), rangefunc.StepsMax)
-	return &slicer{query: memory, share: x.engine.options.MemoryBytesMax / 2, left: t.steps(), size: size, sizeMax: size}
+	return &slicer{query: memory, budget: x.engine.options.MemoryBytesMax / 2, left: t.steps(), size: size, sizeMax: size}
 }
 
 // memory returns the memory for the next slice.
 func (s *slicer) memory() aggregate.Allowance {
-	return outbound.NewLimitedMemoryScope(s.query, s.share)
+	return outbound.NewLimitedMemoryScope(s.query, s.budget)
 }
 
-// advance moves on after a slice has succeeded. Slices that were small because of other queries grow again.
+// advance moves on after a slice has succeeded. Slices that shrank because of other queries grow again.
 func (s *slicer) advance() {
 	s.left -= s.size
 	s.size = min(2*s.size, s.sizeMax, s.left)
 }
 
-// retry changes the slice after it has failed, and reports whether that may help.
+// retry adjusts the slice after a failure, and reports whether retrying may help.
 func (s *slicer) retry(err error) bool {
 	switch smaller := max(1, s.size/splitFactor); {
 	case s.size > 1 && isTooLarge(err):
 		s.size, s.sizeMax = smaller, smaller
 	case s.size > 1 && codeOf(err) == "question_memory": // other queries hold the rest
 		s.size = smaller
-	case s.share > 0 && errors.Is(err, outbound.ErrMemoryScope):
-		s.share, s.size, s.sizeMax = 0, min(s.left, rangefunc.StepsMax), rangefunc.StepsMax
+	case s.budget > 0 && errors.Is(err, outbound.ErrMemoryScope):
+		s.budget, s.size, s.sizeMax = 0, min(s.left, rangefunc.StepsMax), rangefunc.StepsMax
 	default:
 		return false
 	}

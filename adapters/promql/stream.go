@@ -10,9 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// The engine needs the labels of all series first, and then reads one series after the other. So the first read returns
-// all series, but the samples of only one batch; the others are deferred. Their samples are read when the engine gets to
-// them, a batch at a time, and a series that is longer than a batch is read in pages of time.
+// The engine needs the labels of all series first, and then reads one series after the other. The first read therefore
+// returns all series, but the samples of only one batch; the others are deferred. Their samples are read when the
+// engine reaches them, a batch at a time, and a series that is longer than a batch is read in pages by time.
 
 // source is the series of one metric that a set selects.
 type source struct {
@@ -20,11 +20,11 @@ type source struct {
 	selector rawdata.Selector
 }
 
-// histogramLead is how many microseconds earlier the samples of histograms are read: whether a histogram's counters were
-// reset can only be seen by the one before it.
+// histogramLead is how many microseconds before the range histograms are read from: a counter reset can only be
+// detected by comparison with the previous histogram.
 const histogramLead = 5 * 60 * 1000 * microsPerMilli
 
-// widen makes the source read what histograms need. It returns false if it did so already.
+// widen extends the source by histogramLead. It returns false if the source was already widened.
 func (s *source) widen() bool {
 	from, to := max(metric.TimestampMin, micros(s.set.from, 0)-histogramLead), s.selector.Range.To()
 	span, err := aggregate.NewTimeRange(&from, &to)
@@ -38,20 +38,20 @@ func (s *source) widen() bool {
 	return true
 }
 
-// span is a range of microseconds, both ends included.
+// span is an inclusive range of microseconds.
 type span struct{ from, to metric.Timestamp }
 
 var allTime = span{from: metric.TimestampMin, to: metric.TimestampMax}
 
-// request is a read of the samples of a source in a span: of the series with keys, or of all.
+// request is a read of a source's samples in a span, for the series with the given keys or, without keys, for all.
 type request struct {
 	source *source
 	keys   []string
 	span
 }
 
-// read returns the series of each request, of which those beyond inlineMax samples are deferred. It reads histograms a
-// second time if their source has to be widened.
+// read returns the series of each request, deferring those beyond inlineMax samples. It reads histograms a second time
+// if their source has to be widened.
 func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (rawdata.Result, error) {
 	result, err := q.readOnce(ctx, requests, inlineMax, memory)
 	if err != nil {
@@ -71,7 +71,7 @@ func (q *querier) read(ctx context.Context, requests []request, inlineMax int, m
 	return result, err
 }
 
-// readOnce reads requests, as many at a time as a query may have selectors.
+// readOnce executes requests, in groups of at most rawdata.SelectorsMax.
 func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (result rawdata.Result, err error) {
 	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
 		selectors := make([]rawdata.Selector, len(some))
@@ -89,11 +89,11 @@ func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax in
 			return nil, err
 		}
 		query = query.Deferring(inlineMax).Within(memory)
-		found, release, err := q.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.need})
+		found, release, err := q.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.requirement})
 		if err != nil {
 			return nil, err
 		}
-		release() // memory accounts for the answer
+		release() // memory accounts for the result
 		q.samplesRead += int64(found.Len())
 		result = append(result, found...)
 		if inlineMax > 0 {
@@ -103,7 +103,7 @@ func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax in
 	return result, nil
 }
 
-// endsInPayload reports whether the last sample of a series is part of a histogram, as it then mostly is for all.
+// endsInPayload reports whether the last sample of a series is part of a histogram, in which case usually all are.
 func endsInPayload(s rawdata.Series) bool {
 	if len(s.Columns) == 0 {
 		return false
@@ -113,7 +113,7 @@ func endsInPayload(s rawdata.Series) bool {
 	return part
 }
 
-// deferral says where the samples of a deferred series are.
+// deferral locates the samples of a deferred series.
 type deferral struct {
 	rawdata.Summary
 	source *source
@@ -135,7 +135,7 @@ func (s *series) open() (columns []rawdata.Column, pages []span, err error) {
 	return nil, q.pagesOf(allTime, d.Summary), nil
 }
 
-// nextBatch returns the memory for the next batch or page of a set, after it has dropped the last one.
+// nextBatch drops the previous batch and returns the memory for the next batch or page of a set.
 func (q *querier) nextBatch(of *seriesSet) aggregate.Allowance {
 	if of.readsAtOnce {
 		return q.memory
@@ -148,18 +148,18 @@ func (q *querier) nextBatch(of *seriesSet) aggregate.Allowance {
 	return q.batchMemory
 }
 
-// loadBatch reads the samples of the deferred series of a set from an index on, as many as fit into a batch.
+// loadBatch reads the samples of as many deferred series of a set as fit into a batch, starting at index first.
 func (q *querier) loadBatch(set *seriesSet, first int) error {
 	memory := q.nextBatch(set)
 	var requests []request
-	wanted, room := map[string]*series{}, q.batchSamples
+	wanted, remaining := map[string]*series{}, q.batchSamples
 	for _, s := range set.series[first:] {
 		d := s.deferred
 		if d == nil || d.loaded || d.Samples > q.batchSamples {
 			continue
 		}
-		room -= d.Samples
-		if room < 0 || len(wanted) == batchSeriesMax {
+		remaining -= d.Samples
+		if remaining < 0 || len(wanted) == batchSeriesMax {
 			break
 		}
 		i := slices.IndexFunc(requests, func(r request) bool { return r.source == d.source })
@@ -172,8 +172,8 @@ func (q *querier) loadBatch(set *seriesSet, first int) error {
 			q.batch = append(q.batch, s)
 		}
 	}
-	// Nodes share the samples of a read by their shards, but a batch mostly is in one. So this read defers nothing: the
-	// summaries have bounded it.
+	// Nodes divide the inline limit of a read among their shards, but a batch is usually in one shard. This read
+	// therefore defers nothing; the summaries have already bounded it.
 	result, err := q.read(set.ctx, requests, 0, memory)
 	for _, found := range slices.Concat(result...) {
 		if s := wanted[found.Series.Key()]; s != nil && err == nil {
@@ -186,8 +186,8 @@ func (q *querier) loadBatch(set *seriesSet, first int) error {
 // batchSeriesMax bounds the series of a batch, and so the keys in its request.
 const batchSeriesMax = 1000
 
-// pagesOf divides a span into pages that would have a batch each if the samples were evenly spread. A page has whole
-// milliseconds, since the values of a histogram are in one.
+// pagesOf divides a span into pages that would hold one batch each if the samples were evenly spread. Pages consist of
+// whole milliseconds, since the values of a histogram share one.
 func (q *querier) pagesOf(all span, of rawdata.Summary) (pages []span) {
 	first, last := metric.Timestamp(of.First).UnixMilli(), metric.Timestamp(of.Last).UnixMilli()
 	width := max(1, (last-first+1)/int64(of.Samples/q.batchSamples+1))

@@ -52,7 +52,8 @@ func isOnGrid(path []parser.Node) bool {
 	})
 }
 
-// selectorsOnGrid returns the selectors that read one window for each step of an expression, by their first matchers.
+// selectorsOnGrid returns the selectors that read one window for each step of an expression, keyed by their first
+// matcher.
 func selectorsOnGrid(e parser.Expr) map[*labels.Matcher]bool {
 	found := map[*labels.Matcher]bool{}
 	parser.Inspect(e, func(n parser.Node, path []parser.Node) error {
@@ -82,7 +83,7 @@ func (t target) inner(i int, sub *parser.SubqueryExpr) target {
 func (x *execution) replaceSubqueries(ctx context.Context, t target, from *queryable, s *parser.EvalStmt) (all promql.Matrix, err error) {
 	for i, sub := range subqueriesOf(s.Expr) {
 		if sub.Step != 0 && sub.Step < time.Millisecond {
-			continue // the engine has the error for it
+			continue // the engine reports the error
 		}
 		var matrix promql.Matrix
 		if inner := t.inner(i, sub.SubqueryExpr); !inner.end.Before(inner.start) {
@@ -94,7 +95,7 @@ func (x *execution) replaceSubqueries(ctx context.Context, t target, from *query
 			OriginalOffset: sub.OriginalOffset, Offset: sub.OriginalOffset, Series: make([]storage.Series, len(matrix)),
 		}
 		for k, series := range matrix {
-			forgetResets(series.Histograms)
+			clearResetHints(series.Histograms)
 			selector.Series[k] = promql.NewStorageSeries(series)
 		}
 		*sub.at, all = &parser.MatrixSelector{Range: sub.Range, VectorSelector: selector}, append(all, matrix...)
@@ -104,8 +105,8 @@ func (x *execution) replaceSubqueries(ctx context.Context, t target, from *query
 
 // evaluateSubquery returns the result of a subquery, whose memory and warnings belong to from.
 func (x *execution) evaluateSubquery(ctx context.Context, t target, from *queryable) (promql.Matrix, error) {
-	// One series takes its points twice: in the result, and in the window of the function over it. Trying that first
-	// rejects absurd resolutions before any work is done. The result takes its half again as it grows.
+	// One series needs its points twice: in the result, and in the window of the function over it. Reserving that first
+	// rejects absurd resolutions before any work is done. The result reserves its half again as it grows.
 	window := float64(t.steps()) * pointBytes
 	if err := from.take(2 * window); err != nil {
 		return nil, err
@@ -116,9 +117,9 @@ func (x *execution) evaluateSubquery(ctx context.Context, t target, from *querya
 	return matrix, err
 }
 
-// forgetResets removes what histograms say about a counter reset since the stored sample before them: a subquery skips
-// and repeats samples.
-func forgetResets(points []promql.HPoint) {
+// clearResetHints clears the counter reset hints of histograms. They refer to the previous stored sample, but a
+// subquery skips and repeats samples.
+func clearResetHints(points []promql.HPoint) {
 	for i, p := range points {
 		if p.H.CounterResetHint == histogram.NotCounterReset || p.H.CounterResetHint == histogram.CounterReset {
 			unknown := *p.H

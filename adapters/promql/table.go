@@ -20,10 +20,10 @@ var errNoTable = fault.New(fault.Invalid, "invalid_statement", "the result of pr
 
 // Evaluate implements outbound.PromQLEvaluator.
 func (e *Engine) Evaluate(
-	ctx context.Context, q statement.PromQL, need consistency.Requirement, use outbound.ResultFunc,
+	ctx context.Context, q statement.PromQL, requirement consistency.Requirement, use outbound.ResultFunc,
 ) (samplesRead int64, err error) {
 	result, err := e.Exec(ctx, Query{
-		Text: q.Text, Start: q.From.Time(), End: q.To.Time(), Step: q.Step, Requirement: need,
+		Text: q.Text, Start: q.From.Time(), End: q.To.Time(), Step: q.Step, Requirement: requirement,
 	})
 	if err != nil {
 		return 0, err

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// topCount returns the number of series that a topk or bottomk keeps, if that is a plain number which keeps some.
+// topCount returns the k of a topk or bottomk, if it is a number literal of at least 1.
 func topCount(n *parser.AggregateExpr) (k int, ok bool) {
 	number, ok := unwrap(n.Param).(*parser.NumberLiteral)
 	if ok = ok && (n.Op == parser.TOPK || n.Op == parser.BOTTOMK) && number.Val >= 1 && number.Val <= math.MaxInt32; !ok {
@@ -19,7 +19,7 @@ func topCount(n *parser.AggregateExpr) (k int, ok bool) {
 	return int(number.Val), true
 }
 
-// keepTop computes a topk or bottomk in the memory of set.
+// keepTop computes a topk or bottomk in place.
 func keepTop(n *parser.AggregateExpr, set *seriesSet) {
 	k, _ := topCount(n)
 	t := top{sign: 1}
@@ -40,14 +40,14 @@ func keepTop(n *parser.AggregateExpr, set *seriesSet) {
 	})
 }
 
-// top is a heap of the values that are kept at a step, with the one first that goes next. Of equal values it keeps those that
-// the engine does.
+// top is a heap of the values kept at a step, with the next one to be evicted first. Among equal values it keeps the
+// same ones as the engine.
 type top struct {
 	sign   float64 // 1 keeps the greatest, -1 the least
 	values []*float64
 }
 
-// keep makes all values of a step stale but k.
+// keep replaces all but k values of a step by stale markers.
 func (t *top) keep(k int, rows [][]float64, step int) {
 	t.values = t.values[:0]
 	for _, row := range rows {
@@ -64,7 +64,7 @@ func (t *top) keep(k int, rows [][]float64, step int) {
 	}
 }
 
-// isBelow reports whether a goes before b. A NaN goes first.
+// isBelow reports whether a is evicted before b. A NaN is evicted first.
 func (t *top) isBelow(a, b float64) bool { return a != a || t.sign*a < t.sign*b }
 
 // Len implements heap.Interface.

@@ -10,7 +10,7 @@ import (
 )
 
 // withoutUnstorable returns t, the translation of m, without names and values that no series can have, such as those
-// over a limit. A selection would reject them, whereas in PromQL they just equal nothing.
+// over a limit. A selection would reject them, whereas in PromQL they simply match nothing.
 func withoutUnstorable(t metric.Matcher, m *labels.Matcher) metric.Matcher {
 	unstorable := func(key, value string) bool {
 		_, err := metric.NewTags([]metric.Tag{{Key: key, Value: value}})

@@ -10,10 +10,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// errNoVector refuses expressions that rules cannot use.
+// errNoVector rejects expressions that rules cannot use.
 var errNoVector = fault.New(fault.Invalid, "rule_type", "the expression of a rule is neither a vector nor a scalar")
 
-// Vector evaluates an expression at a time, as rules need it. A scalar is a vector with one series.
+// Vector evaluates an instant query for rules. A scalar is returned as a vector with one series.
 func (e *Engine) Vector(ctx context.Context, text string, at time.Time) (found promql.Vector, samplesRead int64, err error) {
 	result, err := e.Exec(ctx, Query{Text: text, Start: at, End: at})
 	if err != nil {
@@ -22,7 +22,7 @@ func (e *Engine) Vector(ctx context.Context, text string, at time.Time) (found p
 	defer result.Close()
 	switch value := result.Value.(type) {
 	case promql.Vector:
-		own := make(promql.Vector, len(value)) // the engine uses its memory again
+		own := make(promql.Vector, len(value)) // the engine reuses its memory
 		for i, s := range value {
 			own[i] = s
 			if s.H != nil {

@@ -13,11 +13,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// asks reports whether a template may ask a query.
-func asks(text string) bool { return strings.Contains(text, "{{") && strings.Contains(text, "query") }
+// mayQuery reports whether a template may run a query.
+func mayQuery(text string) bool {
+	return strings.Contains(text, "{{") && strings.Contains(text, "query")
+}
 
-// errSlow is the error of a rule that finds more alerts than it has time for.
-var errSlow = fault.New(fault.Timeout, "rule_slow", "there was no time to write the texts of all its alerts; have it find fewer, or ask less in their templates")
+// errSlow is returned for a rule that has more alerts than it can expand in time.
+var errSlow = fault.New(fault.Timeout, "rule_slow", "there was no time to expand the templates of all its alerts; make it match fewer series, or run fewer queries in its templates")
 
 // Alert implements outbound.RuleEngine.
 func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error) {
@@ -26,8 +28,8 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		return nil, err
 	}
 	alerts := make(rule.Alerts, len(found))
-	t := &templates{engine: e, rule: r, at: at, around: e.config.TemplateEnv(), instrumented: map[string]string{}}
-	end := e.texts.begin(r, g.Interval)
+	t := &templates{engine: e, rule: r, at: at, env: e.config.TemplateEnv(), instrumented: map[string]string{}}
+	end := e.textBudget.begin(r, g.Interval)
 	defer end()
 	for _, f := range found {
 		expand := t.expander(ctx, f)
@@ -42,12 +44,12 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		for key, text := range r.Annotations {
 			a.Annotations[key] = expand(text)
 		}
-		if ctx.Err() != nil { // a text may say so instead of what it should, and there may be many more alerts
+		if ctx.Err() != nil { // a template may have expanded to this error, and many alerts may remain
 			return nil, outbound.WaitError(ctx, errSlow)
 		}
 		key := rule.LabelsKey(a.Labels)
-		if _, twice := alerts[key]; twice {
-			return nil, errTwice
+		if _, duplicate := alerts[key]; duplicate {
+			return nil, errDuplicateLabels
 		}
 		alerts[key] = a
 	}

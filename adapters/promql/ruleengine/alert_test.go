@@ -13,24 +13,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// TestAlertEndsInTime has a rule with many alerts, whose texts take longer than it has.
+// TestAlertEndsInTime uses a rule with many alerts, whose templates take longer than the deadline allows.
 func TestAlertEndsInTime(t *testing.T) {
 	late := errors.New("late")
 	ctx, cancel := context.WithCancelCause(t.Context())
-	asked := 0
+	queries := 0
 	e := ruleengine.New(ruleengine.Config{
 		Query: func(ctx context.Context, text string, _ time.Time) (promql.Vector, error) {
 			if text == "up" {
 				return promql.Vector{{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")}}, nil
 			}
-			asked++
+			queries++
 			cancel(late)
 			return nil, context.Cause(ctx)
 		},
 		TemplateEnv: func() ruleengine.TemplateEnv { return ruleengine.TemplateEnv{} },
 	})
 	r := &rule.Rule{Alert: "Down", Expression: "up", Annotations: map[string]string{"load": `{{ query "load" }}`}}
-	if found, err := e.Alert(ctx, &rule.Group{}, r, time.Now()); !errors.Is(err, late) || asked != 1 {
-		t.Errorf("got %v, %v after %d texts; want the reason for which it had to end, after the first", found, err, asked)
+	if found, err := e.Alert(ctx, &rule.Group{}, r, time.Now()); !errors.Is(err, late) || queries != 1 {
+		t.Errorf("got %v, %v after %d templates; want the cancellation cause after the first", found, err, queries)
 	}
 }

@@ -18,11 +18,11 @@ import (
 
 var _ outbound.BackfillEngine = (*Engine)(nil)
 
-// lookback is how old a value may be that a selector takes, as in the engine for PromQL.
+// lookback is the lookback delta of selectors, as in the PromQL engine.
 const lookback = 5 * time.Minute
 
-// errAnchored refuses expressions whose results depend on the ends of the range.
-var errAnchored = fault.New(fault.Unprocessable, "rule_anchored", "its expression has the modifier @, so its past cannot be computed")
+// errAnchored rejects expressions whose results depend on the start or end of the range.
+var errAnchored = fault.New(fault.Unprocessable, "rule_anchored", "its expression has the modifier @, so it cannot be backfilled")
 
 // Lookback implements outbound.BackfillEngine.
 func (e *Engine) Lookback(r *rule.Rule) (time.Duration, error) {
@@ -60,17 +60,17 @@ func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, f
 		return err
 	}
 	return e.config.Range(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval, func(found promql.Matrix) error {
-		same := map[string][]int{} // series of the expression, by the one that they become
-		become := make([]metric.Series, len(found))
+		same := map[string][]int{} // indexes of input series, by the output series they map to
+		outputs := make([]metric.Series, len(found))
 		for i, f := range found {
 			series, err := seriesOf(name, f.Metric, r)
 			if err != nil {
 				return err
 			}
-			become[i] = series
+			outputs[i] = series
 			same[series.Key()] = append(same[series.Key()], i)
 		}
-		for i, series := range become {
+		for i, series := range outputs {
 			sources := same[series.Key()]
 			if sources[0] != i {
 				continue
@@ -84,7 +84,7 @@ func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, f
 			slices.SortFunc(c.Points, func(a, b rule.Point) int { return int(a.At - b.At) })
 			for k := 1; k < len(c.Points); k++ {
 				if c.Points[k].At == c.Points[k-1].At {
-					return errTwice
+					return errDuplicateLabels
 				}
 			}
 			if err := use(c); err != nil {
@@ -95,7 +95,7 @@ func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, f
 	})
 }
 
-// seriesOf returns the series that a rule makes of one with labels.
+// seriesOf returns the series that a rule records for a result with the given labels.
 func seriesOf(name metric.Metric, from labels.Labels, r *rule.Rule) (metric.Series, error) {
 	b := labels.NewBuilder(from)
 	b.Del(model.MetricNameLabel)

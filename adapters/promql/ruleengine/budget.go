@@ -20,12 +20,12 @@ import (
 
 // Limits of one expansion of a template.
 const (
-	// textBytesMax bounds the output, and each string on the way.
+	// textBytesMax bounds the output, and each intermediate string.
 	textBytesMax = 1 << 20
-	// workBytesMax bounds all values together. Each command and each iteration counts stepBytes more.
+	// workBytesMax bounds the total size of all values. Each command and each iteration costs another stepBytes.
 	workBytesMax = 64 << 20
 	stepBytes    = 64
-	// sampleBytes is about the memory of a sample of a query, without the strings of its labels.
+	// sampleBytes is the approximate memory of a sample in a query result, excluding its label strings.
 	sampleBytes = 400
 	// stackActionsMax bounds the depth of template calls times the actions of the template, and so the stack.
 	stackActionsMax = 2 * rule.TemplateActionsMax
@@ -51,8 +51,8 @@ func (b *budget) funcs() texttemplate.FuncMap {
 	return texttemplate.FuncMap{
 		valueFunc: b.value, emitFunc: b.emit, stepFunc: b.step, depthFunc: b.descend,
 		"printf": b.printf, "args": b.args, "match": b.match, "reReplaceAll": b.replaceAll,
-		"print": b.joining(fmt.Sprint), "println": b.joining(fmt.Sprintln), "html": b.joining(texttemplate.HTMLEscaper),
-		"js": b.joining(texttemplate.JSEscaper), "urlquery": b.joining(texttemplate.URLQueryEscaper),
+		"print": b.boundVariadic(fmt.Sprint), "println": b.boundVariadic(fmt.Sprintln), "html": b.boundVariadic(texttemplate.HTMLEscaper),
+		"js": b.boundVariadic(texttemplate.JSEscaper), "urlquery": b.boundVariadic(texttemplate.URLQueryEscaper),
 	}
 }
 
@@ -115,8 +115,8 @@ func (b *budget) chargeArguments(arguments []any) (total int, err error) {
 	return total, b.charge(total)
 }
 
-// joining bounds a function that prints any number of arguments.
-func (b *budget) joining(join func(...any) string) func(...any) (string, error) {
+// boundVariadic bounds a function that prints any number of arguments.
+func (b *budget) boundVariadic(join func(...any) string) func(...any) (string, error) {
 	return func(arguments ...any) (string, error) {
 		if _, err := b.chargeArguments(arguments); err != nil {
 			return "", err
@@ -125,7 +125,8 @@ func (b *budget) joining(join func(...any) string) func(...any) (string, error) 
 	}
 }
 
-// args is that of Prometheus. Unbounded, it could nest a value in itself, which takes exponential time to print.
+// args is Prometheus' function of that name. Without a bound it could nest a value in itself, which takes exponential
+// time to print.
 func (b *budget) args(arguments ...any) (map[string]any, error) {
 	named := make(map[string]any, len(arguments))
 	for i, v := range arguments {
@@ -189,7 +190,7 @@ func (b *budget) match(pattern, text string) (bool, error) {
 	return err == nil && re.MatchString(text), err
 }
 
-// replaceAll is reReplaceAll of Prometheus. A dry run bounds the result, and the time, which may be quadratic.
+// replaceAll is Prometheus' reReplaceAll. A dry run bounds the result, and the time, which may be quadratic.
 func (b *budget) replaceAll(pattern, replacement, text string) (string, error) {
 	re, err := b.compile(pattern, text)
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package ruleengine computes what rules of Prometheus say, with its templates and an engine for PromQL.
+// Package ruleengine evaluates Prometheus recording and alerting rules, using Prometheus' templates and a PromQL
+// engine.
 package ruleengine
 
 import (
@@ -22,43 +23,43 @@ import (
 
 var _ outbound.RuleEngine = (*Engine)(nil)
 
-// Config is what an Engine needs.
+// Config holds the dependencies of an Engine.
 type Config struct {
-	// Query evaluates an expression at a time.
+	// Query evaluates an instant query.
 	Query template.QueryFunc
-	// Range evaluates an expression at each step between two times. use gets the result, which is valid until it returns.
+	// Range evaluates a range query. use receives the result, which is valid until it returns.
 	Range func(ctx context.Context, text string, from, to time.Time, step time.Duration, use func(promql.Matrix) error) error
-	// Histogram appends the values that are stored of a histogram.
+	// Histogram appends the stored values of a histogram.
 	Histogram func(values []float64, h *histogram.FloatHistogram) ([]float64, error)
 	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
 	TextBytesMax int
-	// TemplateEnv returns what templates know of the cluster. It may change.
+	// TemplateEnv returns the cluster settings that templates can access. They may change.
 	TemplateEnv func() TemplateEnv
 }
 
-// TemplateEnv are what templates know of the cluster.
+// TemplateEnv holds the cluster settings that templates can access.
 type TemplateEnv struct {
-	ExternalURL    *url.URL // nil: none
+	ExternalURL    *url.URL // nil if unset
 	ExternalLabels map[string]string
 }
 
-// Engine computes what rules say.
+// Engine evaluates rules.
 type Engine struct {
-	config Config
-	parser parser.Parser
-	texts  *textMemory
+	config     Config
+	parser     parser.Parser
+	textBudget *textMemory
 }
 
-// New returns an engine. Its parser only analyses expressions that were accepted, so it allows all functions.
+// New returns an engine. Its parser only analyses expressions that were already accepted, so it allows all functions.
 func New(c Config) *Engine {
 	return &Engine{
 		config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
-		texts: &textMemory{bytesMax: max(c.TextBytesMax, textMemoryMin)},
+		textBudget: &textMemory{bytesMax: max(c.TextBytesMax, textMemoryMin)},
 	}
 }
 
-// errTwice refuses results that differ only in what the rule's labels replace.
-var errTwice = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")
+// errDuplicateLabels rejects results that differ only in labels that the rule overrides.
+var errDuplicateLabels = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")
 
 // Record implements outbound.RuleEngine.
 func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error) {
@@ -70,7 +71,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 	if err != nil {
 		return nil, err
 	}
-	readings := make([]rule.Sample, len(found))
+	samples := make([]rule.Sample, len(found))
 	seen := make(map[string]struct{}, len(found))
 	b := labels.NewBuilder(labels.EmptyLabels())
 	var tags []metric.Tag
@@ -90,8 +91,8 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 		if err != nil {
 			return nil, err
 		}
-		if _, twice := seen[series.Key()]; twice {
-			return nil, errTwice
+		if _, duplicate := seen[series.Key()]; duplicate {
+			return nil, errDuplicateLabels
 		}
 		seen[series.Key()] = struct{}{}
 		values := []float64{metric.Canonical(f.F)}
@@ -100,22 +101,22 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 				return nil, err
 			}
 		}
-		readings[i] = rule.Sample{Series: series, Values: values}
+		samples[i] = rule.Sample{Series: series, Values: values}
 	}
-	return readings, nil
+	return samples, nil
 }
 
 // Reads implements outbound.RuleEngine.
 func (e *Engine) Reads(r *rule.Rule) (metrics []string, known bool) {
-	texts := make([]string, 0, len(r.Labels)+len(r.Annotations))
+	sources := make([]string, 0, len(r.Labels)+len(r.Annotations))
 	for _, text := range r.Labels {
-		texts = append(texts, text)
+		sources = append(sources, text)
 	}
 	for _, text := range r.Annotations {
-		texts = append(texts, text)
+		sources = append(sources, text)
 	}
 	expression, err := e.parser.ParseExpr(r.Expression)
-	if err != nil || r.Alert != "" && slices.ContainsFunc(texts, asks) {
+	if err != nil || r.Alert != "" && slices.ContainsFunc(sources, mayQuery) {
 		return nil, false
 	}
 	for _, selector := range parser.ExtractSelectors(expression) {

@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// spanning are the functions whose result is right if their range has samples on both sides of a gap.
-var spanning = []string{"rate", "irate", "increase", "delta", "idelta", "deriv", "predict_linear", "last_over_time"}
+// gapTolerant are the functions whose result is correct if their range has samples on both sides of a gap.
+var gapTolerant = []string{"rate", "irate", "increase", "delta", "idelta", "deriv", "predict_linear", "last_over_time"}
 
 // Inputs implements outbound.RuleEngine.
 func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
@@ -49,7 +49,7 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 		case *parser.MatrixSelector:
 			in.Range += n.Range
 			call, isCall := path[max(i-1, 0)].(*parser.Call)
-			in.SpansGaps = isCall && !inSubquery && slices.Contains(spanning, call.Func.Name)
+			in.SpansGaps = isCall && !inSubquery && slices.Contains(gapTolerant, call.Func.Name)
 		}
 	}
 	return in, setMatchers(&in, selector.LabelMatchers) == nil

@@ -8,8 +8,8 @@ import (
 	"text/template/parse"
 )
 
-// The functions that instrumented templates call. Templates of users cannot, because rule files with unknown functions
-// do not load.
+// The functions that instrumented templates call. Users' templates cannot call them, because rule files with unknown
+// functions fail to load.
 const (
 	valueFunc = "__value" // gets the result of each command
 	emitFunc  = "__emit"  // gets what is printed
@@ -39,7 +39,7 @@ func instrument(name, text string) (string, error) {
 	return p.String(), nil
 }
 
-// printer prints parse trees with the calls of a budget.
+// printer prints parse trees with calls to a budget inserted.
 type printer struct{ strings.Builder }
 
 func (p *printer) write(parts ...string) {

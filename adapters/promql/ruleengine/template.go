@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	// variables are what Prometheus defines in front of each template.
+	// variables are the definitions that Prometheus prepends to each template.
 	variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}" +
 		"{{$externalURL := .ExternalURL}}{{$value := .Value}}"
-	// errorBytesMax bounds the error that takes the place of a template's output.
+	// errorBytesMax bounds the error that replaces a template's output.
 	errorBytesMax = 1 << 10
-	// alertBytesFree is how much expanded text each alert may have whatever other alerts have.
+	// alertBytesFree is how much expanded text each alert may have, regardless of other alerts.
 	alertBytesFree = 2 << 10
-	// textMemoryMin is the least memory for what exceeds that, of all rules together.
+	// textMemoryMin is the minimum budget, shared by all rules, for text beyond that.
 	textMemoryMin = 64 << 20
-	// textsKept is how long the texts of a rule count after its next evaluation was due: it may have been removed.
-	textsKept = time.Minute
+	// usageGracePeriod is how long a rule's text stays accounted after its next evaluation was due. After that, the
+	// rule may have been removed.
+	usageGracePeriod = time.Minute
 )
 
 var errTextMemory = errors.New("the labels and annotations of all alerts take too much memory; shorten them")
@@ -36,18 +37,18 @@ type templates struct {
 	engine       *Engine
 	rule         *rule.Rule
 	at           time.Time
-	around       TemplateEnv
-	instrumented map[string]string // by the template
+	env          TemplateEnv
+	instrumented map[string]string // keyed by the original template
 }
 
-// expander returns what expands the templates of one alert. As in Prometheus, the error of a template becomes its
-// output.
+// expander returns a function that expands the templates of one alert. As in Prometheus, the error of a template
+// becomes its output.
 func (t *templates) expander(ctx context.Context, f promql.Sample) func(string) string {
 	address := ""
-	if t.around.ExternalURL != nil {
-		address = t.around.ExternalURL.String()
+	if t.env.ExternalURL != nil {
+		address = t.env.ExternalURL.String()
 	}
-	data := template.AlertTemplateData(f.Metric.Map(), t.around.ExternalLabels, address, f)
+	data := template.AlertTemplateData(f.Metric.Map(), t.env.ExternalLabels, address, f)
 	free := alertBytesFree
 	return func(text string) string {
 		if !strings.Contains(text, "{{") {
@@ -55,7 +56,7 @@ func (t *templates) expander(ctx context.Context, f promql.Sample) func(string) 
 		}
 		expanded, err := t.expand(ctx, text, data)
 		if err == nil && len(expanded) > free {
-			err = t.engine.texts.take(t.rule, len(expanded)-free)
+			err = t.engine.textBudget.take(t.rule, len(expanded)-free)
 		}
 		if err != nil {
 			reason := err.Error()
@@ -72,7 +73,7 @@ func (t *templates) expand(ctx context.Context, text string, data any) (string, 
 	run := func(source string) (string, error) {
 		b := &budget{ctx: ctx, actions: strings.Count(text, "{{")}
 		expander := template.NewTemplateExpander(ctx, source, name, data, model.Time(timestamp.FromTime(t.at)),
-			b.query(t.engine.config.Query), t.around.ExternalURL, nil)
+			b.query(t.engine.config.Query), t.env.ExternalURL, nil)
 		expander.Funcs(b.funcs())
 		return expander.Expand()
 	}
@@ -88,8 +89,8 @@ func (t *templates) expand(ctx context.Context, text string, data any) (string, 
 	switch {
 	case errors.Is(err, errBudget):
 		return "", errBudget
-	case err != nil && ctx.Err() == nil && !asks(text):
-		// The original fails at the same point, and its error has the position that the author knows.
+	case err != nil && ctx.Err() == nil && !mayQuery(text):
+		// The original fails at the same point, and its error has a position that the author recognizes.
 		return run(variables + text)
 	}
 	return expanded, err
@@ -110,7 +111,7 @@ type textUsage struct {
 	expires time.Time
 }
 
-// begin releases what the last evaluation of a rule has taken, and what has expired. The returned function ends the
+// begin releases the memory of a rule's previous evaluation, and any that has expired. The returned function ends the
 // evaluation.
 func (m *textMemory) begin(r *rule.Rule, interval time.Duration) (end func()) {
 	m.mu.Lock()
@@ -126,12 +127,12 @@ func (m *textMemory) begin(r *rule.Rule, interval time.Duration) (end func()) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if usage, ok := m.mu.byRule[r]; ok {
-			m.mu.byRule[r] = textUsage{bytes: usage.bytes, expires: time.Now().Add(interval + textsKept)}
+			m.mu.byRule[r] = textUsage{bytes: usage.bytes, expires: time.Now().Add(interval + usageGracePeriod)}
 		}
 	}
 }
 
-// take counts bytes for a rule, or returns errTextMemory.
+// take charges bytes to a rule, or returns errTextMemory.
 func (m *textMemory) take(r *rule.Rule, bytes int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -104,7 +104,7 @@ func TestTemplatesAreBounded(t *testing.T) {
 	}
 }
 
-func TestTextsOfAllRulesAreBounded(t *testing.T) {
+func TestTemplateOutputOfAllRulesIsBounded(t *testing.T) {
 	e := newEngine(func(context.Context, string, time.Time) (found promql.Vector, _ error) {
 		for i := range 40 {
 			found = append(found, promql.Sample{Metric: labels.FromStrings("i", strconv.Itoa(i))})

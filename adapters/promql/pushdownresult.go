@@ -14,9 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// result returns the series of a table, with a stale marker at each step without value. It returns false if the engine must
-// compute them.
-func (f *pushdownFinder) result(of pushed, table rangefunc.Table) (set *seriesSet, ok bool) {
+// result returns the series of a table, with a stale marker at each step without a value. It returns false if the
+// engine must compute them.
+func (f *pushdownFinder) result(of pushdownExpr, table rangefunc.Table) (set *seriesSet, ok bool) {
 	if table.Rejected {
 		return nil, false
 	}
@@ -25,11 +25,11 @@ func (f *pushdownFinder) result(of pushed, table rangefunc.Table) (set *seriesSe
 	first, step := f.statement.Start.UnixMilli()*microsPerMilli, f.statement.Interval.Milliseconds()*microsPerMilli
 	for _, g := range table.Groups {
 		values, ok := g.Values(of.part.Aggregation)
-		if !ok || of.alone && slices.Max(g.Counts) > 1 { // the engine refuses equal series
+		if !ok || of.unaggregated && slices.Max(g.Counts) > 1 { // the engine rejects duplicate series
 			return nil, false
 		}
 		b.Reset()
-		if of.alone && of.part.Function.KeepsName() {
+		if of.unaggregated && of.part.Function.KeepsName() {
 			b.Add(model.MetricNameLabel, of.part.Metric.String())
 		}
 		for _, t := range g.Tags {
@@ -49,8 +49,8 @@ func (f *pushdownFinder) result(of pushed, table rangefunc.Table) (set *seriesSe
 // valueBytes is the memory of a step in a result.
 const valueBytes = 8
 
-// replace puts a selector in the place of an expression, for which Select returns set. isResult says that the expression
-// is all of a range query.
+// replace replaces an expression by a selector for which Select returns set. isResult means that the expression is the
+// root of a range query.
 func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) error {
 	bytes := 0.0
 	for _, s := range set.series {
@@ -102,12 +102,12 @@ func (q *queryable) computed(query promql.Query) (*promql.Result, bool) {
 	return &promql.Result{Value: matrix, Warnings: set.warnings}, true
 }
 
-// pointsKeptMax bounds the memory for points that is used again.
+// pointsKeptMax bounds the point buffers that are pooled.
 const pointsKeptMax = 1 << 16
 
 var pointBuffers = sync.Pool{New: func() any { return new([]promql.FPoint) }}
 
-// points returns room for a point at each step of a result's series, until the question ends.
+// points returns a buffer with a point for each step of each series of a result. It is valid until the query ends.
 func (q *queryable) points(set *seriesSet) []promql.FPoint {
 	if len(set.series) == 0 {
 		return nil
