@@ -28,8 +28,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// writeArrow writes the result of a statement that parse accepted to a file, as a stream of Arrow's IPC format. It holds one
-// chunk of rows at a time.
+// writeArrow writes the result of a statement that parse accepted to a file, as an Arrow IPC stream. It holds one data
+// chunk at a time.
 func (i *instance) writeArrow(text, output string) error {
 	var prepared mapping.PreparedStatement
 	defer mapping.DestroyPrepare(&prepared)
@@ -48,7 +48,7 @@ func (i *instance) writeArrow(text, output string) error {
 	return errors.Join(i.writeBatches(text, &result, file), file.Close())
 }
 
-// writeBatches writes a batch for each chunk of a result.
+// writeBatches writes a record batch for each data chunk of a result.
 func (i *instance) writeBatches(text string, result *mapping.Result, to io.Writer) error {
 	var options unsafe.Pointer
 	C.duckdb_connection_get_arrow_options(i.conn.Ptr, &options)
@@ -70,7 +70,7 @@ func (i *instance) writeBatches(text string, result *mapping.Result, to io.Write
 		}
 	}
 	if message := mapping.ResultError(result); message != "" {
-		return engineError(text, message) // without the end of the stream, which readers miss
+		return engineError(text, message) // no end-of-stream marker, so readers see the truncation
 	}
 	return w.Close()
 }
@@ -84,7 +84,7 @@ func arrowSchema(options unsafe.Pointer, result *mapping.Result) (*arrow.Schema,
 		defer mapping.DestroyLogicalType(&kind)
 		name := mapping.ColumnName(result, c)
 		if taken[name] {
-			return nil, errSameNames
+			return nil, errDuplicateColumns
 		}
 		taken[name] = true
 		types[c], names[c] = kind.Ptr, C.CString(name)
@@ -110,12 +110,12 @@ func writeBatch(w *ipc.Writer, options unsafe.Pointer, schema *arrow.Schema, chu
 	return w.Write(batch)
 }
 
-// arrowError returns what DuckDB says about a conversion, and frees it.
+// arrowError returns DuckDB's error for a conversion, if any, and frees it.
 func arrowError(report unsafe.Pointer) error {
 	data := mapping.ErrorData{Ptr: report}
 	defer mapping.DestroyErrorData(&data)
 	if report == nil || !mapping.ErrorDataHasError(data) {
 		return nil
 	}
-	return fault.New(fault.Invalid, CodeInvalid, "the result has no form in Arrow: "+mapping.ErrorDataMessage(data))
+	return fault.New(fault.Invalid, CodeInvalid, "the result cannot be represented in Arrow: "+mapping.ErrorDataMessage(data))
 }

@@ -30,7 +30,7 @@ func arrowRead(t *testing.T, text string, memoryBytesMax int64, use func(arrow.R
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = file.Close() }() // only read
+	defer func() { _ = file.Close() }() // read-only
 	r, err := ipc.NewReader(file)
 	if err != nil {
 		t.Fatalf("%s\n%v", text, err)
@@ -45,7 +45,7 @@ func arrowRead(t *testing.T, text string, memoryBytesMax int64, use func(arrow.R
 	return r.Schema()
 }
 
-// TestArrowHasEveryType has a value and NULL of each type that statements can give.
+// TestArrowHasEveryType covers a value and NULL of each type that statements can return.
 func TestArrowHasEveryType(t *testing.T) {
 	columns := []struct{ value, kind, want string }{
 		{"true", "bool", "true"},
@@ -94,7 +94,7 @@ func TestArrowHasEveryType(t *testing.T) {
 	}
 }
 
-// TestArrowStreams has a result that is larger than the memory for it.
+// TestArrowStreams uses a result that is larger than the memory limit.
 func TestArrowStreams(t *testing.T) {
 	const rows, memoryBytesMax = 4_000_000, 32 << 20
 	found := int64(0)
@@ -102,7 +102,7 @@ func TestArrowStreams(t *testing.T) {
 	if found != rows || schema.Field(1).Name != "m" {
 		t.Errorf("%d rows of %v, want %d", found, schema, rows)
 	}
-	schema = arrowRead(t, "SELECT * FROM cpu WHERE host = 'c'", memoryBytesMax, func(b arrow.RecordBatch) { t.Errorf("a row of nothing: %v", b) })
+	schema = arrowRead(t, "SELECT * FROM cpu WHERE host = 'c'", memoryBytesMax, func(b arrow.RecordBatch) { t.Errorf("an empty row: %v", b) })
 	if schema.NumFields() != 4 {
 		t.Errorf("an empty result has the columns %v", schema)
 	}

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// zonedBounds returns the constants of the type TIMESTAMPTZ that WHERE clauses use as bounds of time, such as
-// now() - INTERVAL 1 DAY. To compare with one, DuckDB converts the time of each row with a calendar, which takes
-// several times as long as the rest of a scan.
+// zonedBounds returns the TIMESTAMPTZ constants that WHERE clauses use as time bounds, such as now() - INTERVAL 1 DAY.
+// To compare with one, DuckDB converts the time of each row with a calendar, which takes several times as long as the
+// rest of a scan.
 func (r *run) zonedBounds(parsed node) (bounds []node) {
 	var visit func(condition node)
 	add := func(left node, others ...node) {
@@ -18,7 +18,7 @@ func (r *run) zonedBounds(parsed node) (bounds []node) {
 		var zoned []node
 		for _, other := range others {
 			at, known := r.constants.instant(other)
-			if !known { // it may need the type of the other bound of BETWEEN, as a string with the name of a zone does
+			if !known { // it may need the type of BETWEEN's other bound, as a string with a zone name does
 				return
 			}
 			if at.zoned {
@@ -49,6 +49,6 @@ func (r *run) castToTimestamp(expression node) error {
 		return err
 	}
 	cast["child"] = map[string]any(expression.clone())
-	expression.become(cast)
+	expression.replaceWith(cast)
 	return nil
 }

@@ -15,8 +15,8 @@ const (
 	day         = 24 * hour
 )
 
-// units has the length of the windows within which a part of a time does not change. Each is a unit of date_trunc and
-// date_part, or a function.
+// units maps each part of a time to the length of the windows within which it is constant. Each key is a unit of
+// date_trunc and date_part, or a function.
 var units = map[string]int64{
 	"second": second, "minute": minute, "hour": hour, "day": day, "week": day, "month": day, "quarter": day,
 	"year":   day,
@@ -24,11 +24,11 @@ var units = map[string]int64{
 	"weekday": day, "doy": day, "dayofyear": day, "dayofmonth": day, "dayname": day, "monthname": day, "last_day": day,
 }
 
-// formatUnits has the same for the specifiers of strftime.
+// formatUnits does the same for the specifiers of strftime.
 var formatUnits = map[string]int64{"S": second, "M": minute, "HIp": hour, "aAbBdGjmuUVwWyY%": day}
 
-// bucketWidth reports whether an expression is a function of time that does not change within windows of some width,
-// and returns that. It divides a day, so these windows begin at every midnight, as all buckets of DuckDB do.
+// bucketWidth reports whether an expression is a function of time that is constant within windows of some width, and
+// returns that width. It divides a day, so the windows are aligned to midnight, as all of DuckDB's buckets are.
 func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
 	of, width := p.bucketOf(n)
 	if width == 0 || p.isColumn(of, columnTime) {
@@ -71,8 +71,8 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 	return nil, 0
 }
 
-// alignedInZones reports whether each window that has partials is also a window on the clocks of zones. Their offsets
-// of this year suggest that, but in the past some were odd, or changed at odd times.
+// alignedInZones reports whether each window that has partials is also a window in the local time of each zone. The
+// zones' current offsets suggest so, but some historical offsets were unusual or changed at unusual times.
 func (r *run) alignedInZones(partials string, window int64, zones []string) (bool, error) {
 	for _, zone := range zones {
 		misaligned, _, err := r.db.query(fmt.Sprintf(`SELECT count(*)::VARCHAR
@@ -80,7 +80,7 @@ func (r *run) alignedInZones(partials string, window int64, zones []string) (boo
 			WHERE epoch_us(local_time(start, %[3]s)) %% %[1]d <> 0
 			OR local_time(start + to_microseconds(%[1]d - 1), %[3]s)
 				<> local_time(start, %[3]s) + to_microseconds(%[1]d - 1)`,
-			window, partials, quoteText(zone)))
+			window, partials, quoteString(zone)))
 		if err != nil || misaligned != "0" {
 			return false, err
 		}
@@ -109,7 +109,7 @@ func formatWidth(format string) (width int64) {
 	}
 }
 
-// stringOf returns the string that an expression is a literal of, or "".
+// stringOf returns the value of a string literal, or "" for other expressions.
 func stringOf(n node) string {
 	if n.text("class") != "CONSTANT" {
 		return ""

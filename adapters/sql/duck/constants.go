@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// steady are the functions that return the same at each call in a statement, as far as times are made of them.
-var steady = setOf(`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
+// stableFunctions are the functions used to build times that return the same value on every call within a statement.
+var stableFunctions = setOf(`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
 	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours
 	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`)
 
@@ -35,23 +35,23 @@ func newConstants(r *renderer, parsed node, columns map[string][]column) *consta
 	return c
 }
 
-// isSteady reports whether an expression has the same value for all rows.
-func (c *constants) isSteady(n node) bool {
+// isStable reports whether an expression has the same value for all rows.
+func (c *constants) isStable(n node) bool {
 	switch n.text("class") {
 	case "CONSTANT":
 		return true
 	case "CAST":
-		return c.isSteady(n.child("child"))
+		return c.isStable(n.child("child"))
 	case typeColumn:
 		path := n.list("column_names")
 		return len(path) == 1 && c.keywords[strings.ToLower(fmt.Sprint(path[0]))]
 	case "FUNCTION":
 		for _, argument := range nodes(n.list("children")) {
-			if !c.isSteady(argument) {
+			if !c.isStable(argument) {
 				return false
 			}
 		}
-		return steady[n.text("function_name")] && isPlainCall(n)
+		return stableFunctions[n.text("function_name")] && isPlainCall(n)
 	}
 	return false
 }
@@ -61,10 +61,10 @@ func isPlainCall(n node) bool {
 	return n.text("catalog") == "" && (n.text("schema") == "" || n.text("schema") == "main")
 }
 
-// evaluate returns the value of a template of type VARCHAR, in which $x stands for expression. It ignores errors: the
-// statement itself will report them.
+// evaluate returns the value of a template of type VARCHAR, in which $x is replaced by expression. It ignores errors:
+// the statement itself will report them.
 func (c *constants) evaluate(template string, expression node) (text string, known bool) {
-	if !c.isSteady(expression) {
+	if !c.isStable(expression) {
 		return "", false
 	}
 	sql, err := c.renderer.expression(expression)
@@ -82,7 +82,7 @@ type instant struct {
 	zoned          bool
 }
 
-// instant returns the time that an expression is when it is compared with the column time.
+// instant returns the value of an expression as it is compared with the time column.
 func (c *constants) instant(expression node) (at instant, known bool) {
 	const template = `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT,
 		($x::TIMESTAMP < $x)::INT, typeof($x))`
@@ -109,7 +109,7 @@ func (c *constants) offsets(zone node) (micros int64, known bool) {
 	return micros, known && err == nil && stringOf(zone) != ""
 }
 
-// number returns the finite number that an expression is when it is compared with the column value.
+// number returns the finite value of an expression as it is compared with the value column.
 func (c *constants) number(expression node) (value float64, known bool) {
 	text, known := c.evaluate("CAST($x AS DOUBLE)::VARCHAR", expression)
 	value, err := strconv.ParseFloat(text, 64)

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// CodeInvalid is the code of the errors of statements that are wrong.
+// CodeInvalid is the error code for invalid statements.
 const CodeInvalid = "invalid_statement"
 
 // report is an error as DuckDB writes it with errors_as_json, and as json_serialize_sql returns it.
@@ -23,11 +23,11 @@ type report struct {
 	Name     string `json:"name"`
 }
 
-// engineError returns DuckDB's error about a statement as a fault.
+// engineError converts DuckDB's error for a statement to a fault.
 func engineError(sql, text string) *fault.Error {
 	r := report{Message: text}
 	if at := strings.IndexByte(text, '{'); at >= 0 {
-		_ = json.Unmarshal([]byte(text[at:]), &r) // the text stays the message if it is no JSON
+		_ = json.Unmarshal([]byte(text[at:]), &r) // text remains the message if it is not JSON
 	}
 	if bytes, err := strconv.Atoi(r.Position); err == nil && r.Type != "Parser" && bytes <= len(sql) {
 		r.Position = strconv.Itoa(utf8.RuneCountInString(sql[:bytes])) // the parser counts characters
@@ -38,28 +38,28 @@ func engineError(sql, text string) *fault.Error {
 	case r.Subtype == "MISSING_ENTRY" && r.Entry == "Table":
 		return noMetric(r.Name, r.Position)
 	case r.Type == "Permission":
-		return at(fault.New(fault.Invalid, CodeInvalid, "the statement asks for files, the network or settings; it can read metrics only"), r.Position)
+		return at(fault.New(fault.Invalid, CodeInvalid, "the statement tries to access files, the network or settings; it can read metrics only"), r.Position)
 	}
 	if strings.HasPrefix(r.Message, "Duplicate struct entry name") {
-		return errSameNames
+		return errDuplicateColumns
 	}
 	message, _, _ := strings.Cut(r.Message, "\nCandidate")
 	message, _, _ = strings.Cut(message, "\n\nLINE")
 	return at(fault.New(fault.Invalid, CodeInvalid, strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))), r.Position)
 }
 
-// noMetric is the error of a table that does not exist.
+// noMetric returns the error for a table that does not exist.
 func noMetric(name, position string) *fault.Error {
 	return at(fault.Newf(fault.NotFound, "metric_not_found",
 		"no metric is called %q; names are case-sensitive, and those with other characters than letters, digits and _ need double quotes", name), position)
 }
 
-// DetailPosition is the detail of an error that says where in the statement it is, in characters from 1.
+// DetailPosition is the error detail with the 1-based character position in the statement.
 const DetailPosition = "position"
 
-var errSameNames = fault.New(fault.Invalid, CodeInvalid, "two columns of the result have one name; name them apart with AS")
+var errDuplicateColumns = fault.New(fault.Invalid, CodeInvalid, "two columns of the result have one name; give them different names with AS")
 
-// at adds where in the text the error is. DuckDB counts from 0.
+// at adds the position in the statement to an error. DuckDB counts from 0.
 func at(e *fault.Error, position string) *fault.Error {
 	if n, err := strconv.Atoi(position); err == nil {
 		return e.WithDetail(DetailPosition, n+1)
@@ -67,7 +67,7 @@ func at(e *fault.Error, position string) *fault.Error {
 	return e
 }
 
-// PositionOf returns where in the text the error is, from 1, or 0.
+// PositionOf returns the 1-based position of an error in the statement, or 0.
 func PositionOf(e *fault.Error) int {
 	for _, d := range e.Details() {
 		if n, is := d.Value.(int); is && d.Name == DetailPosition {

@@ -15,13 +15,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// blank matches white space or a comment.
-const blank = `(?:\s|--[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)`
+// whitespace matches white space or a comment.
+const whitespace = `(?:\s|--[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)`
 
 // explainPrefix matches the beginning of EXPLAIN, which DuckDB cannot return as a syntax tree.
-var explainPrefix = regexp.MustCompile(`(?i)^` + blank + `*EXPLAIN\b(` + blank + `+ANALY[SZ]E\b)?`)
+var explainPrefix = regexp.MustCompile(`(?i)^` + whitespace + `*EXPLAIN\b(` + whitespace + `+ANALY[SZ]E\b)?`)
 
-// cutExplain returns a statement with spaces in place of EXPLAIN, so that positions stay, and the keywords that it cut.
+// cutExplain replaces the EXPLAIN prefix of a statement by spaces, which preserves positions, and returns the removed
+// keywords.
 func cutExplain(text string) (rest, keywords string) {
 	found := explainPrefix.FindStringSubmatch(text)
 	if found == nil {
@@ -39,11 +40,11 @@ const explainAnalyze = "EXPLAIN ANALYZE "
 // step is a row of the result of EXPLAIN.
 type step struct{ key, value string }
 
-// explain replaces the statement by one that returns how it is computed.
+// explain replaces the statement by one that returns its plan.
 func (r *run) explain(keywords string) error {
 	plan, _, err := r.db.query(keywords + r.sql)
 	if err != nil {
-		return r.located(err, keywords)
+		return r.withClientPosition(err, keywords)
 	}
 	steps := r.steps
 	for _, name := range slices.Sorted(maps.Keys(r.tables)) {

@@ -34,14 +34,14 @@ type tableFunction struct {
 	bind func(arguments []mapping.Value) (*table, error)
 }
 
-// register makes a table function that returns t. Its name, which it returns, appears in DuckDB's plans.
+// register creates a table function that returns t. Its name, which it returns, appears in DuckDB's plans.
 func (r *run) register(kind string, t *table) (name string, err error) {
 	r.functions++
 	name = fmt.Sprintf("%s_%d", kind, r.functions)
 	return name, r.define(name, &tableFunction{run: r, bind: func([]mapping.Value) (*table, error) { return t, nil }})
 }
 
-// define makes a table function known to DuckDB.
+// define registers a table function with DuckDB.
 func (r *run) define(name string, function *tableFunction) error {
 	f := mapping.CreateTableFunction()
 	defer mapping.DestroyTableFunction(&f)
@@ -51,7 +51,7 @@ func (r *run) define(name string, function *tableFunction) error {
 		mapping.TableFunctionAddParameter(f, kind)
 		mapping.DestroyLogicalType(&kind)
 	}
-	mapping.TableFunctionSetExtraInfo(f, keep(function), C.raftmetrics_scan_drop)
+	mapping.TableFunctionSetExtraInfo(f, newHandle(function), C.raftmetrics_scan_drop)
 	mapping.TableFunctionSetBind(f, C.raftmetrics_scan_bind)
 	mapping.TableFunctionSetInit(f, C.raftmetrics_scan_init)
 	mapping.TableFunctionSetFunction(f, C.raftmetrics_scan_next)
@@ -62,17 +62,17 @@ func (r *run) define(name string, function *tableFunction) error {
 	return nil
 }
 
-// keep returns a pointer to value that C can keep. raftmetrics_scan_drop frees it.
-func keep(value any) unsafe.Pointer { return C.keep_handle(C.uintptr_t(cgo.NewHandle(value))) }
+// newHandle returns a pointer to value that C may retain. raftmetrics_scan_drop frees it.
+func newHandle(value any) unsafe.Pointer { return C.keep_handle(C.uintptr_t(cgo.NewHandle(value))) }
 
-func kept[T any](pointer unsafe.Pointer) T {
+func handleValue[T any](pointer unsafe.Pointer) T {
 	value, _ := cgo.Handle(*(*C.uintptr_t)(pointer)).Value().(T)
 	return value
 }
 
 //export raftmetrics_scan_drop
 func raftmetrics_scan_drop(pointer unsafe.Pointer) {
-	if s := kept[*scan](pointer); s != nil {
+	if s := handleValue[*scan](pointer); s != nil {
 		s.close()
 	}
 	cgo.Handle(*(*C.uintptr_t)(pointer)).Delete()
@@ -82,7 +82,7 @@ func raftmetrics_scan_drop(pointer unsafe.Pointer) {
 //export raftmetrics_scan_bind
 func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 	info := mapping.BindInfo{Ptr: pointer}
-	f := kept[*tableFunction](mapping.BindGetExtraInfo(info))
+	f := handleValue[*tableFunction](mapping.BindGetExtraInfo(info))
 	arguments := make([]mapping.Value, len(f.parameters))
 	for i := range arguments {
 		arguments[i] = mapping.BindGetParameter(info, mapping.IdxT(i))
@@ -101,19 +101,19 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 	if t.rows > 0 {
 		mapping.BindSetCardinality(info, mapping.IdxT(t.rows), false)
 	}
-	mapping.BindSetBindData(info, keep(t), C.raftmetrics_scan_drop)
+	mapping.BindSetBindData(info, newHandle(t), C.raftmetrics_scan_drop)
 }
 
 //export raftmetrics_scan_init
 func raftmetrics_scan_init(pointer unsafe.Pointer) {
 	info := mapping.InitInfo{Ptr: pointer}
-	r := kept[*tableFunction](mapping.InitGetExtraInfo(info)).run
-	s := &scan{run: r, table: kept[*table](mapping.InitGetBindData(info))}
+	r := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).run
+	s := &scan{run: r, table: handleValue[*table](mapping.InitGetBindData(info))}
 	for i := range mapping.InitGetColumnCount(info) {
-		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the number of the row
+		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the row number
 	}
-	mapping.InitSetInitData(info, keep(s), C.raftmetrics_scan_drop)
-	// Each thread has tables of its own for groups, which cost more than a second thread saves on few rows.
+	mapping.InitSetInitData(info, newHandle(s), C.raftmetrics_scan_drop)
+	// Each thread has its own hash tables for grouping, which cost more than a second thread saves on few rows.
 	threads := int64(r.db.options.Threads)
 	if s.table.held.Load() != nil {
 		threads = min(threads, 1+s.table.rows/rowsPerThread)
@@ -126,7 +126,7 @@ const rowsPerThread = 1 << 20
 //export raftmetrics_scan_next
 func raftmetrics_scan_next(pointer, output unsafe.Pointer) {
 	info, chunk := mapping.FunctionInfo{Ptr: pointer}, mapping.DataChunk{Ptr: output}
-	s := kept[*scan](mapping.FunctionGetInitData(info))
+	s := handleValue[*scan](mapping.FunctionGetInitData(info))
 	pieces, rows, err := s.next(int(mapping.VectorSize()))
 	if err != nil {
 		mapping.FunctionSetError(info, s.run.fail(err))

@@ -1,17 +1,17 @@
-// Package duck runs one SQL statement in a DuckDB of its own, over tables that are made of samples. The DuckDB can reach no
-// file, no network and no setting.
+// Package duck runs one SQL statement in a dedicated DuckDB instance, over tables backed by samples. The instance has
+// no access to files, the network or settings.
 //
 // Open returns a Database, and Database.Run takes these steps:
 //
-//  1. parse has DuckDB parse the statement, and rejects all but a single SELECT (parse.go).
-//  2. rejectCalls rejects functions that reach for more than values (fence.go, functions.txt).
-//  3. makeTables makes a view of each metric that the statement names (run.go).
-//  4. rewrite has the nodes compute the aggregations that they can (pushdown.go, rewrite.go).
-//  5. selects finds the times and tags that the rest of the statement can need (select.go).
+//  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go).
+//  2. rejectCalls rejects functions that do more than compute values (allowlist.go, functions.txt).
+//  3. makeTables creates a view for each metric that the statement names (run.go).
+//  4. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go).
+//  5. selects finds the times and tags that the rest of the statement may need (select.go).
 //  6. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //
-// Use it in a process of its own, as package process does: DuckDB does not count all of its memory, and some functions
-// do not end when they are interrupted. ../DESIGN.md has the reasons.
+// Use it in a separate process, as package process does: DuckDB does not account for all of its memory, and some
+// functions do not stop when they are interrupted. ../DESIGN.md has the reasons.
 package duck
 
 import (
@@ -25,25 +25,25 @@ import (
 
 // Options bound an instance.
 type Options struct {
-	MemoryBytesMax int64  // of data that DuckDB counts
-	Threads        int    // that compute
-	Output         string // the file that gets the result, such as /dev/stdout
+	MemoryBytesMax int64  // of the data that DuckDB accounts for
+	Threads        int    // worker threads
+	Output         string // the file that receives the result, such as /dev/stdout
 }
 
 // HeldBytesMax bounds the partial aggregates, PromQL results and small tables that a statement holds from its start to
 // its end, in addition to the memory of DuckDB.
 func HeldBytesMax(memoryBytesMax int64) int64 { return memoryBytesMax / 2 }
 
-// clocks are the functions of DuckDB that return the time, with the type of each.
+// clocks maps DuckDB's functions for the current time to their types.
 var clocks = map[string]string{
 	"now": "TIMESTAMPTZ", "get_current_timestamp": "TIMESTAMPTZ", "current_timestamp": "TIMESTAMPTZ", "transaction_timestamp": "TIMESTAMPTZ",
 	"today": "DATE", "current_date": "DATE",
 }
 
-// setClock has all of clocks return the same time, when samples are selected and when the statement runs. Macros come
-// before functions of the same name.
+// setClock makes all clock functions return the same time, both when samples are selected and when the statement runs.
+// Macros take precedence over functions of the same name.
 func (i *instance) setClock(now time.Time) error {
-	text := quoteText(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
+	text := quoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
 	for name, of := range clocks {
 		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of + ")"); err != nil {
 			return err
@@ -52,7 +52,7 @@ func (i *instance) setClock(now time.Time) error {
 	return nil
 }
 
-// localTime defines what clocks in a time zone show at a time, which is in UTC.
+// localTime defines a macro that converts a UTC time to the local time of a zone.
 const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT TIME ZONE zone"
 
 // settings returns the statements that restrict an instance. Nothing is written to disk: without a temporary directory a
@@ -60,7 +60,7 @@ const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMES
 func (o Options) settings() []string {
 	return []string{
 		"SET threads = " + strconv.Itoa(o.Threads),
-		"SET memory_limit = " + quoteText(strconv.FormatInt(o.MemoryBytesMax, 10)+"B"),
+		"SET memory_limit = " + quoteString(strconv.FormatInt(o.MemoryBytesMax, 10)+"B"),
 		"SET temp_directory = ''",
 		"SET TimeZone = 'UTC'",
 		"SET errors_as_json = true",
@@ -68,13 +68,13 @@ func (o Options) settings() []string {
 		"SET autoload_known_extensions = false",
 		"SET allow_community_extensions = false",
 		"SET allow_persistent_secrets = false",
-		"SET allowed_paths = [" + quoteText(o.Output) + "]",
+		"SET allowed_paths = [" + quoteString(o.Output) + "]",
 		"SET enable_external_access = false",
 		"SET lock_configuration = true",
 	}
 }
 
-// instance is a DuckDB with one connection.
+// instance is a DuckDB database with one connection.
 type instance struct {
 	db   mapping.Database
 	conn mapping.Connection
@@ -158,6 +158,6 @@ func (i *instance) describe(sql string) (columns []column, err error) {
 	return columns, nil
 }
 
-func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+func quoteString(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

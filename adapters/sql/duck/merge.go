@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 )
 
-// aggregateFunctions are those of DuckDB. TestFunctionsAreClassified compares them and opaque with its catalog.
+// aggregateFunctions are DuckDB's aggregates. TestFunctionsAreClassified compares them and opaque with its catalog.
 var aggregateFunctions = setOf(`any_value approx_count_distinct approx_quantile approx_top_k arbitrary arg_max
 	arg_max_null arg_max_nulls_last arg_min arg_min_null arg_min_nulls_last argmax argmin array_agg avg bit_and bit_or
 	bit_xor bitstring_agg bool_and bool_or corr count count_if count_star countif covar_pop covar_samp cume_dist
@@ -33,14 +33,14 @@ func setOf(names string) map[string]bool {
 	return set
 }
 
-// measurePrefix begins the name of the column of a measure.
+// measurePrefix is the prefix of measure column names.
 const measurePrefix = "partial_"
 
 // measureColumn finds the measures in an expression of merged.
 var measureColumn = regexp.MustCompile(measurePrefix + `(\w+)`)
 
-// merged has, for aggregates of samples, the expression that has the same value and type over partials. The value of a
-// partial is its minimum, so min(value) stays as it is.
+// merged maps aggregates over samples to the expression that has the same value and type over partials. The value of a
+// partial is its minimum, so min(value) is unchanged.
 var merged = map[string]string{
 	"count_star()":         "CAST(coalesce(sum(partial_count), 0) AS BIGINT)",
 	"sum(value)":           "fsum(partial_sum)",
@@ -96,7 +96,7 @@ func (p *pushdown) visitAggregate(call node, name string) {
 	}
 }
 
-// signature returns a call as merged has it. Arguments other than time, value and 1 are written as an ellipsis.
+// signature formats a call as a key of merged. Arguments other than time, value and 1 are written as an ellipsis.
 func (p *pushdown) signature(call node, name string) string {
 	describe := func(n node) string {
 		c, _ := p.columnOf(n)

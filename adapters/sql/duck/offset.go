@@ -29,8 +29,8 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// timeTypes are the types to which DuckDB casts a string without regard to its offset from UTC, with the format that
-// errors name.
+// timeTypes are the types to which DuckDB casts a string while ignoring its UTC offset, with the format to name in
+// errors.
 var timeTypes = map[mapping.Type]struct{ name, format string }{
 	mapping.TypeTimestamp:   {"timestamp", timestampFormat},
 	mapping.TypeTimestampS:  {"timestamp", timestampFormat},
@@ -41,8 +41,8 @@ var timeTypes = map[mapping.Type]struct{ name, format string }{
 
 const timestampFormat = "(YYYY-MM-DD HH:MM:SS[.US][±HH[:MM[:SS]]]); with the name of a zone write TIMESTAMPTZ '…'"
 
-// registerTimeCasts replaces DuckDB's casts from strings to timeTypes. So an offset counts wherever a string becomes a
-// time, and a string that stays one is not changed.
+// registerTimeCasts replaces DuckDB's casts from strings to timeTypes. An offset is thus honoured wherever a string
+// becomes a time, and a string that remains a string is unchanged.
 func (i *instance) registerTimeCasts() error {
 	from := mapping.CreateLogicalType(mapping.TypeVarchar)
 	defer mapping.DestroyLogicalType(&from)
@@ -74,15 +74,15 @@ func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output 
 	var number int64
 	var err error
 	parsed, success := false, true
-	texts := unsafe.Slice((*[2]uint64)(mapping.VectorGetData(from)), count)
-	for row := range texts {
+	inputs := unsafe.Slice((*[2]uint64)(mapping.VectorGetData(from)), count)
+	for row := range inputs {
 		if valid != nil && !mapping.ValidityRowIsValid(valid, mapping.IdxT(row)) {
 			setNull(to, row)
 			continue
 		}
-		if !parsed || texts[row] != previous {
-			number, err = parseTime(mapping.StringTData((*mapping.StringT)(unsafe.Pointer(&texts[row]))), kind)
-			parsed, previous = true, texts[row]
+		if !parsed || inputs[row] != previous {
+			number, err = parseTime(mapping.StringTData((*mapping.StringT)(unsafe.Pointer(&inputs[row]))), kind)
+			parsed, previous = true, inputs[row]
 		}
 		switch {
 		case err != nil:
@@ -101,7 +101,7 @@ func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output 
 // zoned matches a time with an offset, also in forms that DuckDB rejects: without seconds, or with a space or a t.
 var zoned = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?([+-]\d\d(?::?\d\d)?)$`)
 
-// parseTime returns a string as DuckDB represents a value of kind, in UTC.
+// parseTime converts a string to DuckDB's representation of a value of kind, in UTC.
 func parseTime(text string, kind mapping.Type) (int64, error) {
 	canonical := text
 	if parts := zoned.FindStringSubmatch(text); parts != nil {
@@ -135,7 +135,7 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 	case utc < written*day || utc >= (written+1)*day:
 		return 0, fmt.Errorf(
 			"%q is on another date in UTC; write TIMESTAMPTZ %s for the instant, or DATE '%s' for the date",
-			text, quoteText(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
+			text, quoteString(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
 	}
 	return written, nil
 }
@@ -148,8 +148,8 @@ func invalidTime(text string, kind mapping.Type) error {
 		timeTypes[kind].format)
 }
 
-// defaultCast casts a string as DuckDB does by itself. It makes a list of it, because the functions that convert a
-// single value return 0 for an invalid one.
+// defaultCast applies DuckDB's built-in cast to a string. It wraps the string in a list, because the functions that
+// convert a single value return 0 for an invalid one.
 func defaultCast(text string, kind mapping.Type) (number int64, valid bool) {
 	logical, value := mapping.CreateLogicalType(kind), mapping.CreateVarcharLength(text, mapping.IdxT(len(text)))
 	defer mapping.DestroyLogicalType(&logical)

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// node is a part of a parsed statement, as json_serialize_sql returns it.
+// node is a node of a parsed statement, as json_serialize_sql returns it.
 type node map[string]any
 
 func (n node) text(name string) string {
@@ -30,14 +30,14 @@ func (n node) list(name string) []any {
 	return list
 }
 
-// each calls visit for every part directly below n, through lists.
+// each calls visit for every direct child of n, including those in lists.
 func (n node) each(visit func(node)) {
 	for _, value := range n {
 		eachIn(value, visit)
 	}
 }
 
-// walk calls visit for n and for every part below it, in an order that is the same each time.
+// walk calls visit for n and all its descendants, in a deterministic order.
 func (n node) walk(visit func(node)) {
 	visit(n)
 	for _, part := range slices.Sorted(maps.Keys(n)) {
@@ -45,13 +45,13 @@ func (n node) walk(visit func(node)) {
 	}
 }
 
-// has reports whether n or a part below it is of one of types.
+// has reports whether n or a descendant has one of the types.
 func (n node) has(types ...string) (found bool) {
 	n.walk(func(part node) { found = found || slices.Contains(types, part.text("type")) })
 	return found
 }
 
-// clone returns a copy of a part, or of a list of parts, that shares nothing with it.
+// clone returns a deep copy of a node or a list of nodes.
 func clone(value any) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -75,8 +75,8 @@ func (n node) clone() node {
 	return copied
 }
 
-// become replaces n by other, where it stands. It keeps its alias.
-func (n node) become(other node) {
+// replaceWith replaces n by other in place, keeping the alias of n.
+func (n node) replaceWith(other node) {
 	alias := n["alias"]
 	clear(n)
 	maps.Copy(n, other)
@@ -97,11 +97,11 @@ func eachIn(value any, visit func(node)) {
 	}
 }
 
-var errSeveral = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
+var errMultipleStatements = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
 
-// parse returns the parts of text, which must be one SELECT statement.
+// parse returns the syntax tree of text, which must be a single SELECT statement.
 func (i *instance) parse(text string) (node, error) {
-	serialized, some, err := i.query("SELECT json_serialize_sql(" + quoteText(text) + ")::VARCHAR")
+	serialized, some, err := i.query("SELECT json_serialize_sql(" + quoteString(text) + ")::VARCHAR")
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (i *instance) parse(text string) (node, error) {
 	}
 	if failed, _ := parsed["error"].(bool); failed {
 		if parsed.text("error_type") == "not implemented" {
-			return nil, fault.New(fault.Invalid, CodeInvalid, "this is no SELECT statement; only those are allowed")
+			return nil, fault.New(fault.Invalid, CodeInvalid, "this is not a SELECT statement; only those are allowed")
 		}
 		return nil, at(fault.New(fault.Invalid, CodeInvalid, parsed.text("error_message")), parsed.text(position))
 	}
@@ -126,11 +126,11 @@ func (i *instance) parse(text string) (node, error) {
 	case 1:
 		return parsed, nil
 	}
-	return nil, errSeveral
+	return nil, errMultipleStatements
 }
 
-// withoutEnd returns a statement without its semicolon and the comments after that, so that it can be a subquery.
-func (i *instance) withoutEnd(text string) string {
+// trimTerminator returns a statement without its semicolon and any comments after it, so that it can be a subquery.
+func (i *instance) trimTerminator(text string) string {
 	if !strings.Contains(text, ";") {
 		return text
 	}
@@ -147,10 +147,10 @@ func (i *instance) withoutEnd(text string) string {
 	return text
 }
 
-// position is where a part stands in the statement, in characters from 0.
+// position is the key for a node's 0-based character position in the statement.
 const position = "position"
 
-// locate gives n and the parts below it a position. DuckDB has it in bytes, of which characters says the position.
+// locate sets the position of n and its descendants. DuckDB reports byte offsets, which characters maps to positions.
 func locate(n node, characters []int) {
 	location, _ := n["query_location"].(json.Number)
 	if bytes, err := strconv.Atoi(string(location)); err == nil && bytes < len(characters) {
@@ -159,7 +159,7 @@ func locate(n node, characters []int) {
 	n.each(func(child node) { locate(child, characters) })
 }
 
-// charactersOf returns for each byte of a text how many characters begin before it.
+// charactersOf returns, for each byte of text, how many characters begin before it.
 func charactersOf(text string) []int {
 	counts := make([]int, len(text))
 	count := 0
@@ -172,9 +172,9 @@ func charactersOf(text string) []int {
 
 const typeTable = "BASE_TABLE"
 
-var errTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement names more than %d tables", statement.TablesMax)
+var errTooManyTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement names more than %d tables", statement.TablesMax)
 
-// tableNames returns the names of all tables in a statement, ascending. Some may be those of its own WITH clause.
+// tableNames returns the sorted names of all tables in a statement. Some may come from its own WITH clauses.
 func tableNames(parsed node) (names []string, err error) {
 	var visit func(node)
 	visit = func(n node) {
@@ -187,7 +187,7 @@ func tableNames(parsed node) (names []string, err error) {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	if len(names) > statement.TablesMax {
-		return nil, errTables
+		return nil, errTooManyTables
 	}
 	for i, name := range names {
 		for _, other := range names[:i] {

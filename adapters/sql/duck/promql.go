@@ -25,7 +25,7 @@ const promQLMacro = `CREATE MACRO promql
 
 // preparePromQL defines promql() and evaluates its calls, if the statement has any.
 func (r *run) preparePromQL(parsed node) error {
-	isPromQL := func(c call) bool { return c.listed == listed{kindTable, "promql"} }
+	isPromQL := func(c call) bool { return c.listEntry == listEntry{kindTable, "promql"} }
 	if !slices.ContainsFunc(calls(parsed, kindValue), isPromQL) {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (r *run) preparePromQL(parsed node) error {
 	return r.failure()
 }
 
-// bindPromQL evaluates a query, once. Its columns are known only from the result.
+// bindPromQL evaluates a query and caches the result. The columns are known only from the result.
 func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
 	query, err := promQLOf(arguments)
 	if err != nil || r.results[query] != nil {

@@ -11,21 +11,21 @@ import (
 )
 
 // pushdown decides whether a SELECT has the same result over partial aggregates as over the samples of its metric, and
-// which partials it needs. It accepts only what it knows to be safe.
+// which partials it needs. It accepts only what is known to be safe.
 type pushdown struct {
 	constants *constants
 	columns   []column        // of the metric
-	table     string          // what the SELECT calls the metric
+	table     string          // the name or alias of the metric in the SELECT
 	aliases   map[string]bool // of the select list, in lower case
 
 	request    wire.Aggregate
 	merges     []merge  // to be replaced
-	zones      []string // in which buckets are made
+	zones      []string // time zones used for bucketing
 	aggregates bool     // the SELECT has an aggregate function
 	obstacle   string   // the first reason why it needs the samples; "" if there is none
 }
 
-// clause says what a name means in a part of a SELECT.
+// clause determines how names are resolved in a part of a SELECT.
 type clause uint8
 
 const (
@@ -115,8 +115,8 @@ func isOrderByAll(key node) bool {
 		len(key.list("exclude_list")) == 0 && len(key.list("replace_list")) == 0
 }
 
-// visitCondition examines a WHERE clause. The nodes apply its comparisons of time and value with constants. These stay
-// in the statement, where every partial passes them: see wire.Aggregate.
+// visitCondition examines a WHERE clause. The nodes apply its comparisons of time and value with constants. These also
+// stay in the statement, where every partial satisfies them: see wire.Aggregate.
 func (p *pushdown) visitCondition(n node) {
 	kind, left, right := n.text("type"), n.child("left"), n.child("right")
 	switch {
@@ -135,7 +135,7 @@ func (p *pushdown) visitCondition(n node) {
 		limitTime(&p.request.Select, "COMPARE_GREATERTHANOREQUALTO", lower)
 		limitTime(&p.request.Select, "COMPARE_LESSTHANOREQUALTO", upper)
 	default:
-		if p.constants.isSteady(left) && mirrored[kind] != "" {
+		if p.constants.isStable(left) && mirrored[kind] != "" {
 			kind, left, right = mirrored[kind], right, left
 		}
 		applied := p.compare(left, kind, right)
@@ -177,7 +177,7 @@ const (
 	needsValue = "value is used other than in count, sum, avg, min, max, or one comparison with a constant"
 )
 
-// visit examines the expressions in a part or a list of parts.
+// visit examines the expressions in a node or a list of nodes.
 func (p *pushdown) visit(value any, in clause) {
 	eachIn(value, func(n node) { p.visitExpression(n, in) })
 }
@@ -224,7 +224,7 @@ func (p *pushdown) visitColumn(n node, in clause) {
 		p.reject("the name " + name + " is needed for partials")
 	case c.tag != "":
 		p.groupBy(c.tag)
-	case isAlias && (!isColumn || in == aliasesFirst), p.constants.isSteady(n):
+	case isAlias && (!isColumn || in == aliasesFirst), p.constants.isStable(n):
 	case c.name == columnTime:
 		p.reject(needsTime)
 	case c.name == columnValue:
@@ -240,7 +240,7 @@ func (p *pushdown) groupBy(tag string) {
 	}
 }
 
-// columnOf returns the column of the metric that an expression is.
+// columnOf returns the column of the metric that an expression refers to.
 func (p *pushdown) columnOf(n node) (column, bool) {
 	path := n.list("column_names")
 	if len(path) == 2 && sameName(fmt.Sprint(path[0]), p.table) {

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// TestWhatIsPushedDown checks the requests for partials. Package tests/cluster compares the results.
-func TestWhatIsPushedDown(t *testing.T) {
+// TestPushdownRequests checks the requests for partials. Package tests/cluster compares the results.
+func TestPushdownRequests(t *testing.T) {
 	for text, want := range map[string]string{
 		"SELECT count(*), avg(value) FROM cpu":                            "[count sum] by [] every 0",
 		"SELECT DISTINCT zone FROM cpu WHERE host LIKE 'a%'":              "[] by [zone host] every 0",
@@ -50,8 +50,8 @@ func TestBoundsAreTimestamps(t *testing.T) {
 	}
 }
 
-// TestWhatNeedsSamples has statements whose results would be wrong over partials.
-func TestWhatNeedsSamples(t *testing.T) {
+// TestPushdownObstacles covers statements whose results would be wrong over partials.
+func TestPushdownObstacles(t *testing.T) {
 	for _, text := range []string{
 		"SELECT host FROM cpu",
 		"SELECT median(value) FROM cpu",

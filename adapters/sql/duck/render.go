@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// errNotRendered is the error of a tree that DuckDB cannot turn back into SQL with the same meaning.
+// errNotRendered is returned for a tree that DuckDB cannot turn back into SQL with the same meaning.
 var errNotRendered = errors.New("DuckDB does not reproduce the statement from its syntax tree")
 
 // renderer turns syntax trees into SQL, and short pieces of SQL into trees.
@@ -37,7 +37,7 @@ func (r *renderer) parseExpression(sql string) (node, error) {
 	return nodes(parsed.top().list("select_list"))[0], nil
 }
 
-// name returns what DuckDB calls a column that is an expression without an alias.
+// name returns DuckDB's column name for an expression without an alias.
 func (r *renderer) name(expression node) (string, error) {
 	const before = "SELECT "
 	parsed, err := r.template(before + "1")
@@ -54,16 +54,16 @@ func (r *renderer) name(expression node) (string, error) {
 // expression returns the SQL of an expression.
 func (r *renderer) expression(expression node) (string, error) {
 	expression = expression.clone()
-	if err := r.spellDoubles(expression); err != nil {
+	if err := r.castDoubles(expression); err != nil {
 		return "", err
 	}
 	return r.name(expression)
 }
 
-// statement returns the SQL of a statement, and for positions in it those in the statement that the client sent. DuckDB
-// does not reproduce every tree, so the SQL is parsed again and compared. It changes parsed.
+// statement returns the SQL of a statement, and a map from positions in it to positions in the client's statement.
+// DuckDB does not reproduce every tree, so the SQL is parsed again and compared. It modifies parsed.
 func (r *renderer) statement(parsed node) (sql string, positions map[string]string, err error) {
-	if err := r.spellDoubles(parsed); err != nil {
+	if err := r.castDoubles(parsed); err != nil {
 		return "", nil, err
 	}
 	if sql, err = r.deserialize(parsed); err != nil {
@@ -86,27 +86,27 @@ func (r *renderer) deserialize(parsed node) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	sql, _, err := r.instance.query("SELECT json_deserialize_sql(" + quoteText(string(serialized)) + "::JSON)")
+	sql, _, err := r.instance.query("SELECT json_deserialize_sql(" + quoteString(string(serialized)) + "::JSON)")
 	return sql, err
 }
 
-// spellDoubles replaces constants such as 1e3 by casts. DuckDB would write 1000.0, which is a DECIMAL.
-func (r *renderer) spellDoubles(n node) (err error) {
+// castDoubles replaces constants such as 1e3 by casts. DuckDB would write 1000.0, which is a DECIMAL.
+func (r *renderer) castDoubles(n node) (err error) {
 	n.walk(func(part node) {
 		value := part.child("value")
 		if err != nil || part.text("class") != "CONSTANT" || value.child("type").text("id") != "DOUBLE" {
 			return
 		}
 		var cast node
-		if cast, err = r.parseExpression("CAST(" + quoteText(fmt.Sprint(value["value"])) + " AS DOUBLE)"); err == nil {
-			part.become(cast)
+		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value["value"])) + " AS DOUBLE)"); err == nil {
+			part.replaceWith(cast)
 		}
 	})
 	return err
 }
 
-// sameTree reports whether two trees are equal but for where their parts stand and for what this package notes in them.
-// It records for each position in a the one in b.
+// sameTree reports whether two trees are equal, ignoring positions and this package's own annotations. It records the
+// position in b for each position in a.
 func sameTree(a, b any, positions map[string]string) bool {
 	switch a := a.(type) {
 	case map[string]any:

@@ -12,15 +12,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// rewrite replaces SHOW TABLES, the SELECTs that can read partial aggregates in place of samples, and bounds of time
-// that are slow to compare. It returns the tree of the statement that is to run, and sets its SQL.
+// rewrite replaces SHOW TABLES, the SELECTs that can read partial aggregates instead of samples, and time bounds that
+// are slow to compare. It returns the tree of the statement to run, and sets its SQL.
 func (r *run) rewrite(original node) (node, error) {
 	parsed := original.clone()
 	candidates, lists, bounds := r.candidates(parsed), tableLists(parsed), r.zonedBounds(parsed)
 	if len(candidates)+len(lists)+len(bounds) == 0 {
 		return original, nil
 	}
-	want, err := r.db.describe(r.sql) // errors are about what the client wrote, and come before any work of the nodes
+	want, err := r.db.describe(r.sql) // errors refer to the client's SQL, and precede any work on the nodes
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ type candidate struct {
 	plan  *pushdown
 }
 
-// candidates returns the SELECTs of a statement that can read partials, and notes why others cannot.
+// candidates returns the SELECTs of a statement that can read partials, and records why others cannot.
 func (r *run) candidates(parsed node) (found []candidate) {
 	var own []string // names from WITH clauses, which may hide metrics
 	parsed.walk(func(n node) {
@@ -138,7 +138,7 @@ func (p *pushdown) partialColumns() []column {
 	return columns
 }
 
-// nameColumns gives the columns of a SELECT the names that they have now as aliases, so that they keep them.
+// nameColumns gives the columns of a SELECT their current names as aliases, so that the rewrite preserves them.
 func (r *run) nameColumns(query node) (err error) {
 	for _, item := range nodes(query.list("select_list")) {
 		if item.text("alias") == "" && item.text("class") != typeColumn {
@@ -165,7 +165,7 @@ func (r *run) merge(m merge) error {
 	for _, call := range calls {
 		call["filter"] = clone(m.call["filter"])
 	}
-	m.call.become(replacement)
+	m.call.replaceWith(replacement)
 	return nil
 }
 
@@ -175,11 +175,11 @@ func (r *run) readFrom(item node, sql string) error {
 	if err != nil {
 		return err
 	}
-	item.become(parsed.top().child("from_table"))
+	item.replaceWith(parsed.top().child("from_table"))
 	return nil
 }
 
-var errOtherColumns = errors.New("the rewritten statement has other columns")
+var errColumnsChanged = errors.New("the rewritten statement has other columns")
 
 // adopt makes a rewritten statement the one that runs, if its result has the columns that the client expects.
 func (r *run) adopt(parsed node, want []column) error {
@@ -192,9 +192,9 @@ func (r *run) adopt(parsed node, want []column) error {
 		return err
 	}
 	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.kind == b.kind }) {
-		return errOtherColumns
+		return errColumnsChanged
 	}
-	if !slices.Equal(got, want) { // DuckDB spells some expressions differently in names than in SQL
+	if !slices.Equal(got, want) { // DuckDB formats some expressions differently in names than in SQL
 		names := make([]string, len(want))
 		for i := range want {
 			names[i] = fmt.Sprintf("#%d AS %s", i+1, quoteName(want[i].name))

@@ -12,29 +12,29 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// Source has the tables of a statement.
+// Source provides the tables of a statement.
 type Source interface {
 	// Do returns the response to a request other than Done, which the caller owns. Calls do not overlap.
 	Do(request wire.Request) (wire.Response, error)
 }
 
-// timestamps is how a result in text writes times, as strftime does.
+// timestamps is the strftime format of times in JSON and CSV results.
 const timestamps = "%Y-%m-%dT%H:%M:%S.%fZ"
 
-// options are those of COPY for each format that it writes.
+// options are the COPY options for each output format.
 var options = map[statement.Format]string{
-	statement.JSON:    "FORMAT json, ARRAY true, TIMESTAMPFORMAT " + quoteText(timestamps),
-	statement.CSV:     "FORMAT csv, HEADER true, TIMESTAMPFORMAT " + quoteText(timestamps),
+	statement.JSON:    "FORMAT json, ARRAY true, TIMESTAMPFORMAT " + quoteString(timestamps),
+	statement.CSV:     "FORMAT csv, HEADER true, TIMESTAMPFORMAT " + quoteString(timestamps),
 	statement.Parquet: "FORMAT parquet, COMPRESSION zstd",
 }
 
-// Database is a DuckDB that is ready for one statement.
+// Database is a DuckDB instance that is ready for one statement.
 type Database struct {
 	*instance
 	options Options
 }
 
-// Open does all that does not depend on the statement.
+// Open performs all setup that does not depend on the statement.
 func Open(o Options) (*Database, error) {
 	i, err := open(o)
 	return &Database{instance: i, options: o}, err
@@ -50,8 +50,8 @@ type run struct {
 	constants *constants
 
 	sql       string            // that DuckDB runs
-	wrapper   string            // with which sql begins, if it restores the names of columns
-	positions map[string]string // in the client's statement, of those after wrapper; nil if sql is that statement
+	wrapper   string            // prefix of sql that restores the column names, if any
+	positions map[string]string // from sql after wrapper to the client's statement; nil if they are the same
 
 	columns   map[string][]column // of the metrics that the statement names
 	tables    map[string]*table   // their samples
@@ -96,7 +96,7 @@ func (r *run) execute(start wire.Start) error {
 	if err := r.db.rejectCalls(parsed); err != nil {
 		return err
 	}
-	r.sql = r.db.withoutEnd(text)
+	r.sql = r.db.trimTerminator(text)
 	if err := r.db.setClock(start.Now); err != nil {
 		return err
 	}
@@ -119,18 +119,18 @@ func (r *run) execute(start wire.Start) error {
 		}
 	}
 	if start.Format == statement.Arrow {
-		return r.located(r.db.writeArrow(r.sql, r.db.options.Output), "")
+		return r.withClientPosition(r.db.writeArrow(r.sql, r.db.options.Output), "")
 	}
 	before, after := "COPY (", "\n)"
-	if parsed.top().child("from_table").text("type") == typeShow { // COPY takes DESCRIBE only as a subquery
+	if parsed.top().child("from_table").text("type") == typeShow { // COPY accepts DESCRIBE only as a subquery
 		before, after = "COPY (FROM (", "\n))"
 	}
-	after += " TO " + quoteText(r.db.options.Output) + " (" + options[start.Format] + ")"
-	return r.located(r.db.exec(before+r.sql+after), before)
+	after += " TO " + quoteString(r.db.options.Output) + " (" + options[start.Format] + ")"
+	return r.withClientPosition(r.db.exec(before+r.sql+after), before)
 }
 
-// located returns an error of r.sql, in front of which other SQL stood, with its position in the client's statement.
-func (r *run) located(err error, before string) error {
+// withClientPosition maps the position of an error in r.sql, which was prefixed with before, to the client's statement.
+func (r *run) withClientPosition(err error, before string) error {
 	e := (*fault.Error)(nil)
 	if !errors.As(err, &e) || PositionOf(e) <= len(before) {
 		return err
@@ -178,7 +178,7 @@ func (r *run) hold(series []wire.Series) (fits bool) {
 	return true
 }
 
-// makeTables makes a view for each metric that the statement names.
+// makeTables creates a view for each metric that the statement names.
 func (r *run) makeTables(parsed node) error {
 	names, err := tableNames(parsed)
 	if err != nil || len(names) == 0 {
@@ -212,8 +212,8 @@ func (r *run) makeTables(parsed node) error {
 	return nil
 }
 
-// selectSamples narrows the tables of metrics to what the statement needs. For joins it has the samples counted, since
-// DuckDB keeps the smaller side in memory and streams the other.
+// selectSamples narrows the tables of metrics to what the statement needs. For joins it also requests sample counts,
+// since DuckDB keeps the smaller side in memory and streams the other.
 func (r *run) selectSamples(parsed node) error {
 	joins := parsed.has("JOIN", "SUBQUERY")
 	for name, selected := range selects(parsed, r.columns, r.constants) {

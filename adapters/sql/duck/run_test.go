@@ -70,7 +70,7 @@ func TestUnusualValuesStayInDuckDB(t *testing.T) {
 	}
 }
 
-func TestWrongStatements(t *testing.T) {
+func TestInvalidStatements(t *testing.T) {
 	for text, want := range map[string]struct {
 		code, message string
 		position      int
@@ -106,8 +106,8 @@ func TestWrongStatements(t *testing.T) {
 	}
 }
 
-// TestNothingButMetrics has statements that reach for more than the tables.
-func TestNothingButMetrics(t *testing.T) {
+// TestOnlyMetricsAreAccessible covers statements that try to access more than the tables.
+func TestOnlyMetricsAreAccessible(t *testing.T) {
 	for _, text := range []string{
 		"SELECT * FROM read_csv('/etc/passwd')", "SELECT * FROM '/etc/passwd'", "SELECT * FROM read_text('/proc/self/environ')",
 		"SELECT * FROM read_parquet('https://127.0.0.1/x')", "SELECT * FROM glob('/*')",
@@ -118,13 +118,13 @@ func TestNothingButMetrics(t *testing.T) {
 		"SELECT * FROM query('COPY (SELECT 1) TO ''/dev/null''')",
 	} {
 		if got, err := run(t, newSource(), text, statement.JSON); err == nil || fault.KindOf(err) == fault.Internal {
-			t.Errorf("%s\n%s%v, want it refused", text, got, err)
+			t.Errorf("%s\n%s%v, want it rejected", text, got, err)
 		}
 	}
 }
 
-// TestReadsWhatIsNeeded checks which samples are asked for.
-func TestReadsWhatIsNeeded(t *testing.T) {
+// TestReadsOnlyNeededSamples checks which samples are requested.
+func TestReadsOnlyNeededSamples(t *testing.T) {
 	const second, from, to = 1_000_000, int64(metric.TimestampMin), int64(metric.TimestampMax)
 	all := []wire.Select{{Metric: "cpu", From: from, To: to}}
 	a := []wire.Match{{Key: "host", Values: []string{"a"}}}
@@ -160,7 +160,7 @@ func TestReadsWhatIsNeeded(t *testing.T) {
 	}
 }
 
-// TestNowIsGiven asks for the time in each way that DuckDB knows, and selects samples by it.
+// TestNowIsGiven reads the current time in every way that DuckDB supports, and selects samples by it.
 func TestNowIsGiven(t *testing.T) {
 	s := newSource()
 	const text = `SELECT count(*) AS n, CAST(now() AS VARCHAR) AS a, CAST(current_timestamp AS VARCHAR) AS b, CAST(get_current_timestamp() AS VARCHAR) AS c,

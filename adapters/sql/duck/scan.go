@@ -7,24 +7,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// scan is one pass over a table. Several threads take pieces of it. It holds one page at a time.
+// scan is one pass over a table, shared by several threads. It holds one page at a time.
 type scan struct {
 	run     *run
 	table   *table
-	columns []int // what each column of the result is in table.columns
+	columns []int // index in table.columns of each output column
 
 	mu struct {
 		sync.Mutex
-		number      int           // by which the source knows the scan; 0 before the first page
+		number      int           // the scan's ID at the source; 0 before the first page
 		last        bool          // no page follows
-		series      []wire.Series // of the page that are not finished
-		column, row int           // where the first of them goes on
+		series      []wire.Series // unfinished series of the page
+		column, row int           // position in the first of them
 	}
 }
 
-// rowsOfOneSeries is from how many rows on a vector ends with its series. Its tags are constants then, which DuckDB
-// hashes and compares once, while fewer rows do not pay for the overhead of a vector.
-const rowsOfOneSeries = 512
+// singleSeriesRowsMin is the number of rows from which a vector ends at the end of a series. Its tags are then
+// constants, which DuckDB hashes and compares once. Fewer rows would not justify the overhead of a vector.
+const singleSeriesRowsMin = 512
 
 // next returns the next rows, at most rowsMax. It returns none only at the end of the table.
 func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
@@ -44,7 +44,7 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 		series := &m.series[0]
 		if m.column == len(series.Columns) {
 			m.series, m.column = m.series[1:], 0
-			if rows >= rowsOfOneSeries {
+			if rows >= singleSeriesRowsMin {
 				break
 			}
 			continue
@@ -62,7 +62,7 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 	return pieces, rows, nil
 }
 
-// nextPage reads a page. The lock is held.
+// nextPage reads a page. The caller holds the lock.
 func (s *scan) nextPage() error {
 	m, first := &s.mu, s.mu.number == 0
 	m.series, m.last = nil, true

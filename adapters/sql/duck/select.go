@@ -9,8 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// selection finds out which samples a statement needs at most. DuckDB applies all conditions itself, so it is enough
-// that no sample is missing. Conditions count that a WHERE clause puts on columns of a table in its own FROM clause.
+// selection determines an upper bound on the samples that a statement needs. DuckDB applies all conditions itself, so
+// it suffices that no sample is missing. Only the conditions that a WHERE clause puts on tables in its own FROM clause
+// are used.
 type selection struct {
 	constants *constants
 	columns   map[string][]column     // of each table
@@ -27,11 +28,11 @@ func selects(parsed node, columns map[string][]column, c *constants) map[string]
 // reference is a table in a FROM clause.
 type reference struct {
 	name, alias string
-	filtered    bool // a row that the WHERE clause refuses changes nothing else
+	filtered    bool // a row that the WHERE clause rejects affects nothing else
 	read        wire.Select
 }
 
-// visit reads a part of a statement and all below it.
+// visit examines a subtree of a statement.
 func (s *selection) visit(n node) {
 	switch n.text("type") {
 	case typeSelect:
@@ -52,7 +53,7 @@ func everything(name string) wire.Select {
 	return wire.Select{Metric: name, From: int64(metric.TimestampMin), To: int64(metric.TimestampMax)}
 }
 
-// add makes sure that the samples of read are read.
+// add extends the selection to cover the samples of read.
 func (s *selection) add(read wire.Select) {
 	known, seen := s.selects[read.Metric]
 	if !seen {
@@ -82,7 +83,7 @@ func (s *selection) from(n node, filtered bool) []*reference {
 		switch n.text("ref_type") {
 		case "REGULAR", "NATURAL", "CROSS":
 			right = right && slices.Contains([]string{"INNER", "LEFT", "RIGHT", "OUTER"}, n.text("join_type"))
-		case "ASOF": // the nearest row may be one that the WHERE clause refuses
+		case "ASOF": // the nearest row may be one that the WHERE clause rejects
 			right = false
 		default:
 			left, right = false, false
@@ -145,7 +146,7 @@ var mirrored = map[string]string{
 }
 
 // compare applies a comparison of a column with one of several values to the tables that have the column. If several
-// have it, a join has made them equal: otherwise DuckDB refuses the name as ambiguous.
+// have it, a join has made them equal; otherwise DuckDB rejects the name as ambiguous.
 func (s *selection) compare(comparison string, left node, references []*reference, values ...node) {
 	if _, known := mirrored[comparison]; !known || left.text("type") != typeColumn {
 		return
@@ -176,7 +177,7 @@ func (s *selection) compare(comparison string, left node, references []*referenc
 	}
 }
 
-// limitTime applies a comparison of the column time.
+// limitTime applies a comparison of the time column.
 func limitTime(read *wire.Select, comparison string, with instant) {
 	switch comparison {
 	case "COMPARE_GREATERTHAN":
@@ -192,8 +193,8 @@ func limitTime(read *wire.Select, comparison string, with instant) {
 	}
 }
 
-// These bound the values that other nodes compare a tag with. Nodes of earlier releases reject more, longer ones, and
-// control characters, so only DuckDB applies such a condition.
+// These bound the values that other nodes match a tag against. Nodes of earlier releases reject more values, longer
+// ones and control characters, so only DuckDB applies such a condition.
 const (
 	matchedValuesMax = 1000
 	matchedBytesMax  = 8 << 10
@@ -211,7 +212,7 @@ func matchTag(read *wire.Select, key string, values []node) {
 		if len(text) > matchedBytesMax || strings.ContainsFunc(text, unicode.IsControl) {
 			return
 		}
-		if text != "" { // which no tag is
+		if text != "" { // no tag is empty
 			match.Values = append(match.Values, text)
 		}
 	}

@@ -26,8 +26,8 @@ func tableLists(parsed node) (found []node) {
 	return found
 }
 
-// The replacements of SHOW TABLES and SHOW ALL TABLES. They read a row for each metric, with the names of its columns
-// on lines of one string.
+// The replacements for SHOW TABLES and SHOW ALL TABLES. They read one row per metric, with its column names in one
+// newline-separated string.
 const (
 	showTables    = `(SELECT name FROM %s())`
 	showAllTables = `(SELECT 'memory' AS database, 'main' AS schema, name, split(names, chr(10)) AS column_names,

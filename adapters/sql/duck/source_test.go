@@ -18,8 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// source has metrics by name, and records what was requested of them. It declines to aggregate, and ignores what a scan
-// selects. The result of PromQL is the metric that the query names.
+// source serves metrics by name and records the requests. It declines to aggregate, and ignores what a scan selects.
+// The result of PromQL is the metric that the query names.
 type source struct {
 	tables map[string][]wire.Series
 	paged  bool // each series is a page
@@ -109,7 +109,7 @@ func run(t *testing.T, s *source, text string, format statement.Format) (string,
 	return string(result), err
 }
 
-// TestScansReadPages has pages of all sizes around that of a vector, and one without finite values.
+// TestScansReadPages covers pages of all sizes around that of a vector, and one without finite values.
 func TestScansReadPages(t *testing.T) {
 	paged := func() *source {
 		s := newSource()
@@ -128,7 +128,7 @@ func TestScansReadPages(t *testing.T) {
 	}
 	s = paged()
 	if _, err = run(t, s, "FROM m LIMIT 1", statement.CSV); err != nil || s.pages > 3 || len(s.open) > 0 {
-		t.Errorf("%v after %d pages with %d scans open, want that LIMIT ends the scan", err, s.pages, len(s.open))
+		t.Errorf("%v after %d pages with %d scans open, want LIMIT to end the scan", err, s.pages, len(s.open))
 	}
 	s = newSource()
 	const recursive = `WITH RECURSIVE r(n) AS (SELECT 0.0::DOUBLE UNION SELECT n + value FROM r, mem WHERE n < 1000)
@@ -171,8 +171,8 @@ func TestPromQLIsATable(t *testing.T) {
 	}
 }
 
-// TestOffsetsCountEverywhere has strings that become the second 1 of 1970, and some that stay strings.
-func TestOffsetsCountEverywhere(t *testing.T) {
+// TestOffsetsApplyEverywhere covers strings that become second 1 of 1970, and some that remain strings.
+func TestOffsetsApplyEverywhere(t *testing.T) {
 	const at, utc = "'1970-01-01T02:00:01+02:00'", "TIMESTAMP '1970-01-01 00:00:01'"
 	conditions := []string{
 		"date_trunc('second', time) = " + at, "t = " + at, "t IN (" + at + ")",

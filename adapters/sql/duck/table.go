@@ -25,11 +25,11 @@ type column struct {
 	name    string
 	kind    mapping.Type
 	tag     string // the key, "" for the others
-	measure int    // which of a series' measures it is, from 1; 0 for the others
+	measure int    // 1-based index into a series' measures; 0 for the others
 }
 
-// columnsOf returns the columns of a metric whose series have these tags. SQL ignores the case of names: a tag whose
-// name another column has already gets the prefix tag_.
+// columnsOf returns the columns of a metric whose series have these tags. SQL names are case-insensitive, so a tag
+// whose name collides with another column gets the prefix tag_.
 func columnsOf(tagKeys []string) []column {
 	columns := []column{{name: columnTime, kind: mapping.TypeTimestamp}, {name: columnValue, kind: mapping.TypeDouble}}
 	taken := map[string]bool{columnTime: true, columnValue: true}
@@ -51,11 +51,11 @@ type table struct {
 	selected wire.Select // the samples, unless held is set
 	scanned  bool        // the statement reads them
 
-	held atomic.Pointer[[]wire.Series] // all rows. A metric has them once a scan has found that they are one page
+	held atomic.Pointer[[]wire.Series] // all rows; set for a metric once a scan finds that it fits into one page
 	read atomic.Int64                  // samples that came from the source
 }
 
-// heldTable returns a table of rows that are complete.
+// heldTable returns a table whose rows are all in memory.
 func heldTable(columns []column, series []wire.Series) *table {
 	t := &table{columns: columns}
 	t.held.Store(&series)

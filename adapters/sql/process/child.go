@@ -12,23 +12,23 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Command is the argument with which the program runs as the process of one statement.
+// Command is the argument that makes the program run as the child process for one statement.
 const Command = "run-statement"
 
-// asksFile is the file descriptor for messages to the node. Standard output is for the result.
-const asksFile = 3
+// requestsFD is the file descriptor for messages to the node. Standard output carries the result.
+const requestsFD = 3
 
 // IsChild reports whether the program was started by an Engine.
 func IsChild(args []string) bool { return len(args) == 1 && args[0] == Command }
 
-// RunChild locks the process in, opens DuckDB, waits for a statement and runs it. It returns the exit code.
+// RunChild sandboxes the process, opens DuckDB, waits for a statement and runs it. It returns the exit code.
 func RunChild() int {
-	asks := os.NewFile(asksFile, "asks")
-	if asks == nil {
+	requests := os.NewFile(requestsFD, "requests")
+	if requests == nil {
 		return failed(errors.New("this command is only for the server itself"))
 	}
 	go exitWithNode()
-	c := &child{from: wire.NewReader(os.Stdin), to: wire.NewWriter(asks)}
+	c := &child{from: wire.NewReader(os.Stdin), to: wire.NewWriter(requests)}
 	var setup wire.Setup
 	if err := c.from.Receive(&setup); err != nil {
 		return failed(err)
@@ -36,8 +36,8 @@ func RunChild() int {
 	if err := limitProcess(setup); err != nil {
 		return failed(err)
 	}
-	missing := fence()
-	// The database is not closed: the end of the process frees it faster.
+	missing := confine()
+	// The database is not closed: exiting frees it faster.
 	db, err := duck.Open(duck.Options{
 		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
 	})
@@ -49,7 +49,7 @@ func RunChild() int {
 		return failed(err)
 	}
 	outcome := outcomeOf(db.Run(start, c))
-	outcome.Unfenced = missing
+	outcome.SandboxMissing = missing
 	if err := c.to.Send(wire.Request{Done: outcome}); err != nil {
 		return failed(err)
 	}
@@ -74,7 +74,7 @@ func outcomeOf(err error) *wire.Outcome {
 	return o
 }
 
-// child asks the node for the tables.
+// child requests tables from the node.
 type child struct {
 	from *wire.Reader
 	to   *wire.Writer
@@ -88,11 +88,11 @@ func (c *child) Do(request wire.Request) (wire.Response, error) {
 	return c.from.ReceiveResponse()
 }
 
-// exitWithNode ends the process once the node has closed its side of standard input: it closes it when the statement is
-// to end, and the system does when the node has ended.
+// exitWithNode exits the process once the node's end of standard input is closed. The node closes it to cancel the
+// statement, and the kernel does when the node exits.
 func exitWithNode() {
 	for {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(os.Stdin.Fd())}}, -1) // without events it waits for the end only
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(os.Stdin.Fd())}}, -1) // with no events, this waits only for hangup
 		if n > 0 || err != nil && !errors.Is(err, unix.EINTR) {
 			os.Exit(1)
 		}

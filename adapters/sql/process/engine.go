@@ -1,10 +1,10 @@
-// Package process runs each statement in a process of its own, which the node can end at any time. The process requests
-// the tables that the statement names, and its memory is bounded by the system. So a statement can neither take
-// the node's memory nor crash it. Before it sees the statement, the process locks itself out of files, the network, other
-// processes and new privileges (fence_linux.go), so that a mistake in DuckDB opens nothing.
+// Package process runs each statement in a separate process, which the node can kill at any time. The process requests
+// the tables that the statement names, and the kernel bounds its memory, so a statement can neither exhaust the node's
+// memory nor crash it. Before it sees the statement, the process sandboxes itself against files, the network, other
+// processes and new privileges (confine_linux.go), so that a bug in DuckDB exposes nothing.
 //
-// The process is the node's own program, started with Command as its argument: its main function must call RunChild when
-// IsChild reports so.
+// The process is the node's own binary, started with Command as its argument: its main function must call RunChild when
+// IsChild returns true.
 package process
 
 import (
@@ -32,27 +32,27 @@ const overheadBytes = 512 << 20
 // pageBytes is the memory for the pages of scans in a process. Most have 16 MiB, but an export is a single page.
 const pageBytes = 320 << 20
 
-// spareIdleMax is how long a spare process waits for a statement. A node that gets no SQL has no such process.
+// spareIdleMax is how long a spare process waits for a statement. A node that receives no SQL has no such process.
 const spareIdleMax = time.Hour
 
 // Options configure an Engine.
 type Options struct {
 	// MemoryBytesMax bounds DuckDB's memory for one statement. All other limits on memory are multiples of it.
 	MemoryBytesMax int64
-	// Threads compute a statement.
+	// Threads is the number of worker threads of a statement.
 	Threads int
-	// Now returns the time for now() in statements; nil: that of this machine.
+	// Now returns the time for now() in statements. Nil means the system clock.
 	Now func() time.Time
-	// Failed is called with the cause when a process ends without an answer.
+	// Failed is called with the cause when a process exits without reporting an outcome.
 	Failed func(error)
-	// Unfenced is called once, if the kernel does not lock processes out of all that they do not need.
+	// SandboxIncomplete is called once if the kernel does not support every part of the sandbox.
 	Unfenced func(missing []string)
 }
 
 // Engine starts the processes. It is safe for concurrent use.
 type Engine struct {
 	options  Options
-	warn     sync.Once     // of what is missing
+	warn     sync.Once     // about an incomplete sandbox
 	wanted   chan struct{} // signals to Run that a statement has begun
 	resident atomic.Int64  // bytes of all processes that run a statement
 	mu       struct {
@@ -61,7 +61,7 @@ type Engine struct {
 	}
 }
 
-// New returns an engine that starts this program again for each statement.
+// New returns an engine that re-executes this program for each statement.
 func New(o Options) *Engine {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -69,8 +69,8 @@ func New(o Options) *Engine {
 	return &Engine{options: o, wanted: make(chan struct{}, 1)}
 }
 
-// Run keeps one process ready while statements come, until ctx ends. Without it each statement waits for its process
-// to start.
+// Run keeps a spare process ready while statements keep arriving, until ctx ends. Without it, each statement waits for
+// its process to start.
 func (e *Engine) Run(ctx context.Context) error {
 	defer e.discardSpare()
 	var idle <-chan time.Time
@@ -87,7 +87,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	}
 }
 
-// startSpare starts a spare process, unless there is one. Statements wait for that, which is not slower than starting
+// startSpare starts a spare process, unless there is one. Statements wait for it, which is no slower than starting
 // their own.
 func (e *Engine) startSpare() {
 	e.mu.Lock()
@@ -132,16 +132,16 @@ func (e *Engine) begin(s statement.Statement) (*sandbox, error) {
 		if err := spare.messages.Send(start); err == nil {
 			return spare, nil
 		}
-		spare.discard() // it ended while it waited, as when the system is short of memory
+		spare.discard() // it exited while idle, for example under memory pressure
 	}
 	process, err := startSandbox(e.setup())
 	if err == nil {
-		_ = process.messages.Send(start) // the conversation notices if the process has ended
+		_ = process.messages.Send(start) // the session detects if the process has exited
 	}
 	return process, err
 }
 
-// RunStatement implements outbound.StatementEngine. The process has ended when it returns.
+// RunStatement implements outbound.StatementEngine. The process has exited when it returns.
 func (e *Engine) RunStatement(
 	ctx context.Context, s statement.Statement, source outbound.TableSource, to io.Writer,
 ) error {
@@ -168,7 +168,7 @@ func (e *Engine) RunStatement(
 			cancel(err)
 		}
 	})
-	c := &conversation{
+	c := &session{
 		from: wire.NewReader(process.requests), to: process.messages, source: source,
 		scans: map[int]outbound.SampleScan{},
 	}
@@ -181,13 +181,13 @@ func (e *Engine) RunStatement(
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, errGone):
-		return e.died(ended, &process.complaint)
+	case errors.Is(err, errExited):
+		return e.died(ended, &process.stderr)
 	case err != nil:
 		return err
 	}
-	if len(outcome.Unfenced) > 0 {
-		e.warn.Do(func() { e.options.Unfenced(outcome.Unfenced) })
+	if len(outcome.SandboxMissing) > 0 {
+		e.warn.Do(func() { e.options.Unfenced(outcome.SandboxMissing) })
 	}
 	if outcome.Failed {
 		return failure(outcome)
@@ -195,14 +195,14 @@ func (e *Engine) RunStatement(
 	return ended
 }
 
-// errDied is the error of a statement whose process ended without an answer.
+// errDied is returned for a statement whose process exited without reporting an outcome.
 var errDied = fault.New(fault.Unprocessable, "statement_failed", "the statement made DuckDB fail; write it in another way")
 
-// died returns the error for a process that ended without an answer.
-func (e *Engine) died(ended error, complaint *head) error {
-	cause := fmt.Errorf("a statement's process ended: %w: %s", ended, complaint.text)
+// died returns the error for a process that exited without reporting an outcome.
+func (e *Engine) died(ended error, stderr *prefixBuffer) error {
+	cause := fmt.Errorf("a statement's process ended: %w: %s", ended, stderr.text)
 	e.options.Failed(cause)
-	if killed := (*exec.ExitError)(nil); errors.As(ended, &killed) && wasKilled(killed.ProcessState) || complaint.isMemory() {
+	if killed := (*exec.ExitError)(nil); errors.As(ended, &killed) && wasKilled(killed.ProcessState) || stderr.isOutOfMemory() {
 		return statement.ErrTooLarge.WithCause(cause)
 	}
 	return errDied.WithCause(cause)

@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if probe := os.Getenv(probeVariable); probe != "" {
-		os.Exit(reach(probe))
+		os.Exit(tryAccess(probe))
 	}
 	if process.IsChild(os.Args[1:]) {
 		os.Exit(process.RunChild())
@@ -120,8 +120,8 @@ func TestPromQLResultsAreBounded(t *testing.T) {
 	}
 }
 
-// TestGreedyStatementsEnd has statements that would take a machine's memory or run for ever.
-func TestGreedyStatementsEnd(t *testing.T) {
+// TestRunawayStatementsEnd covers statements that would exhaust a machine's memory or run forever.
+func TestRunawayStatementsEnd(t *testing.T) {
 	for _, text := range []string{
 		"SELECT length(repeat('a', 4000000000))",
 		"SELECT len(range(1000000000))",
@@ -134,7 +134,7 @@ func TestGreedyStatementsEnd(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT 1 - n FROM r) SELECT count(*) FROM r", // keeps its rows: memory may end first
+		"WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT 1 - n FROM r) SELECT count(*) FROM r", // keeps its rows, so memory may run out first
 		endless,
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -147,13 +147,13 @@ func TestGreedyStatementsEnd(t *testing.T) {
 
 const endless = "SELECT count(*) FROM range(1000000000) a, range(1000000000) b WHERE a.range * b.range = 7"
 
-// TestProcessEndsWithItsNode closes a process's input, as the system does when the node is killed.
+// TestProcessEndsWithItsNode closes a process's input, as the kernel does when the node is killed.
 func TestProcessEndsWithItsNode(t *testing.T) {
-	asks, asksOfProcess, err := os.Pipe()
+	requests, asksOfProcess, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = asks.Close() }()
+	defer func() { _ = requests.Close() }()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], process.Command)
@@ -175,11 +175,11 @@ func TestProcessEndsWithItsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); ctx.Err() != nil || cmd.ProcessState.ExitCode() != 1 {
-		t.Errorf("%v, want that it ends by itself with code 1", err)
+		t.Errorf("%v, want it to exit with code 1", err)
 	}
 }
 
-// BenchmarkSmallStatement measures what each statement costs, whatever it computes: its process.
+// BenchmarkSmallStatement measures the fixed cost of a statement: its process.
 func BenchmarkSmallStatement(b *testing.B) {
 	s, err := statement.New("SELECT host, avg(value) AS mean FROM cpu GROUP BY host", statement.JSON)
 	if err != nil {

@@ -2,14 +2,14 @@ package process
 
 import "golang.org/x/sys/unix"
 
-// Fence takes the second step of the fence.
-var Fence = fence
+// Confine takes the second step of the sandbox.
+var Confine = confine
 
-// MakeOld makes the kernel refuse this process and those that it starts what came with Linux 3.17 and later: seccomp for all
-// threads, and Landlock.
-func MakeOld() error {
+// SimulateOldKernel denies this process and its children the features of Linux 3.17 and later: seccomp for all threads,
+// and Landlock.
+func SimulateOldKernel() error {
 	steps := filter([]allowed{{call: unix.SYS_LANDLOCK_CREATE_RULESET}, {call: unix.SYS_SECCOMP}})
-	for i := range steps { // allow what the filter refuses, and the reverse
+	for i := range steps { // allow what the filter rejects, and vice versa
 		switch steps[i].K {
 		case unix.SECCOMP_RET_ALLOW:
 			steps[i].K = unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)

@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// finiteJSON replaces the numbers that JSON does not have by null. DuckDB writes them as NaN and Infinity.
+// finiteJSON replaces non-finite numbers, which JSON lacks, by null. DuckDB writes them as NaN and Infinity.
 type finiteJSON struct {
-	to      io.Writer
-	text    []byte
-	word    []byte // letters outside of texts that may go on
-	inText  bool
-	escaped bool
+	to       io.Writer
+	buf      []byte
+	word     []byte // an unfinished word outside strings
+	inString bool
+	escaped  bool
 }
 
 // Write implements io.Writer.
@@ -20,29 +20,29 @@ func (f *finiteJSON) Write(b []byte) (int, error) {
 	// No string spans lines, so whole lines without such a number need no closer look.
 	first, last := bytes.IndexByte(b, '\n')+1, bytes.LastIndexByte(b, '\n')+1
 	lines := b[first:last]
-	f.text = f.text[:0]
+	f.buf = f.buf[:0]
 	f.replace(b[:first])
 	if slices.ContainsFunc(suspects, func(word []byte) bool { return bytes.Contains(lines, word) }) {
 		f.replace(lines)
 	} else {
-		f.text = append(f.text, lines...)
+		f.buf = append(f.buf, lines...)
 	}
 	f.replace(b[last:])
-	if _, err := f.to.Write(f.text); err != nil {
+	if _, err := f.to.Write(f.buf); err != nil {
 		return 0, err
 	}
 	return len(b), nil
 }
 
-// suspects are parts of all words that endWord replaces.
+// suspects are substrings of all words that endWord replaces.
 var suspects = [][]byte{[]byte("NaN"), []byte("nan"), []byte("Inf"), []byte("inf")}
 
 // replace appends b with the replacements.
 func (f *finiteJSON) replace(b []byte) {
 	for _, c := range b {
-		if f.inText {
-			f.text = append(f.text, c)
-			f.inText = c != '"' || f.escaped
+		if f.inString {
+			f.buf = append(f.buf, c)
+			f.inString = c != '"' || f.escaped
 			f.escaped = c == '\\' && !f.escaped
 			continue
 		}
@@ -51,20 +51,20 @@ func (f *finiteJSON) replace(b []byte) {
 			continue
 		}
 		f.endWord()
-		f.text = append(f.text, c)
-		f.inText = c == '"'
+		f.buf = append(f.buf, c)
+		f.inString = c == '"'
 	}
 }
 
-// endWord appends the word. None is at the end of a result, which is an array.
+// endWord appends the pending word. A result is an array, so it never ends in a word.
 func (f *finiteJSON) endWord() {
 	switch string(f.word) {
 	case "":
 		return
 	case "NaN", "-NaN", "nan", "-nan", "Infinity", "-Infinity", "inf", "-inf":
-		f.text = append(f.text, "null"...)
+		f.buf = append(f.buf, "null"...)
 	default:
-		f.text = append(f.text, f.word...)
+		f.buf = append(f.buf, f.word...)
 	}
 	f.word = f.word[:0]
 }

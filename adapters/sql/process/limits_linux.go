@@ -12,14 +12,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 )
 
-// niceness lets the node have the processors first.
+// niceness gives the node priority for CPU time.
 const niceness = 10
 
-// limitProcess bounds what the process may use, whatever DuckDB counts.
+// limitProcess sets resource limits, which hold regardless of DuckDB's own accounting.
 func limitProcess(setup wire.Setup) error {
 	// Threads inherit the priority of the one that starts them, so DuckDB's get it from this one.
 	runtime.LockOSThread()
-	_ = unix.Setpriority(unix.PRIO_PROCESS, 0, niceness) // refused if the node itself runs with a lower one
+	_ = unix.Setpriority(unix.PRIO_PROCESS, 0, niceness) // fails if the node itself has a lower priority
 	data := uint64(setup.ProcessBytesMax)
 	if err := unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: data, Max: data}); err != nil {
 		return err
@@ -43,14 +43,14 @@ func residentBytes(pid int) int64 {
 	return (resident - shared) * int64(os.Getpagesize())
 }
 
-// wasKilled reports whether the system ended the process, as it does when memory is short.
+// wasKilled reports whether the process was killed with SIGKILL, as the OOM killer does.
 func wasKilled(state *os.ProcessState) bool {
 	status, ok := state.Sys().(syscall.WaitStatus)
 	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
-// ownProgram returns the path of the running program, also when an upgrade has replaced its file.
-func ownProgram() (string, error) {
+// executablePath returns the path of the running program, even if an upgrade has replaced its file.
+func executablePath() (string, error) {
 	const running = "/proc/self/exe"
 	if _, err := os.Stat(running); err == nil {
 		return running, nil

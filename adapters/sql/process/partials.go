@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// aggregations has what the nodes compute for each measure.
+// aggregations maps each measure to the aggregation that the nodes compute for it.
 var aggregations = map[wire.Measure]aggregate.Aggregation{
 	wire.Count: aggregate.Count, wire.Sum: aggregate.Sum, wire.Max: aggregate.Max,
 	wire.First: aggregate.First, wire.Last: aggregate.Last, wire.FirstTime: aggregate.First,
@@ -25,7 +25,7 @@ var aggregations = map[wire.Measure]aggregate.Aggregation{
 const sumMax = math.MaxFloat64 / aggregate.CellsMax
 
 // sendPartials sends the partial aggregates that a process requests, or returns the limit that they exceed.
-func (c *conversation) sendPartials(
+func (c *session) sendPartials(
 	ctx context.Context, a *wire.Aggregate, bytesMax int64,
 ) (declined string, err error) {
 	var result aggregate.Result
@@ -80,7 +80,7 @@ func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 			return query, err
 		}
 	}
-	// A limit allows more groups than a response of the HTTP API has. The query fails before it would cut any off.
+	// Setting a limit allows more groups than an HTTP API response has. The query fails rather than truncating them.
 	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}
 	for _, m := range a.Measures {
 		f, known := aggregations[m]
@@ -95,11 +95,11 @@ func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 	return query, err
 }
 
-// partialsBuilder turns the groups of an answer into series, each in the memory of the one before.
+// partialsBuilder turns the groups of a result into series, reusing the memory of the previous one.
 type partialsBuilder struct {
 	request *wire.Aggregate
 	span    aggregate.TimeRange
-	places  []int // of the request's measures among the answer's aggregations
+	places  []int // of the request's measures among the result's aggregations
 
 	times    []int64
 	minimums []float64

@@ -11,24 +11,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 )
 
-// waitAfterKill bounds the wait for the files of an ended process.
+// waitAfterKill bounds the wait for the pipes of an exited process.
 const waitAfterKill = 5 * time.Second
 
-// complaintBytesMax bounds what is kept of the text that a process writes before it fails.
-const complaintBytesMax = 4 << 10
+// stderrBytesMax bounds how much of a process's standard error is kept.
+const stderrBytesMax = 4 << 10
 
 // sandbox is a process for one statement. Its owner must call wait.
 type sandbox struct {
-	cmd       *exec.Cmd
-	messages  *wire.Writer
-	requests  *os.File
-	result    *os.File
-	complaint head
+	cmd      *exec.Cmd
+	messages *wire.Writer
+	requests *os.File
+	result   *os.File
+	stderr   prefixBuffer
 }
 
-// startSandbox starts a process, which gets ready for a statement by itself.
+// startSandbox starts a process, which prepares for a statement in the background.
 func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
-	program, err := ownProgram()
+	program, err := executablePath()
 	if err != nil {
 		return nil, fmt.Errorf("find the program for a statement: %w", err)
 	}
@@ -38,12 +38,12 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 		s.closePipes()
 		return nil, fmt.Errorf("start a process for the statement: %w", err)
 	}
-	_ = s.messages.Send(setup) // if the process has ended already, so does the sending of its statement
+	_ = s.messages.Send(setup) // if the process has already exited, sending the statement fails too
 	return s, nil
 }
 
 func (s *sandbox) start() (err error) {
-	var requests, result *os.File // the ends that the process writes to, of which it gets its own copies
+	var requests, result *os.File // the write ends, which the process inherits
 	defer func() { _, _ = requests.Close(), result.Close() }()
 	if s.requests, requests, err = os.Pipe(); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (s *sandbox) start() (err error) {
 		return err
 	}
 	s.cmd.Env, s.cmd.Dir = []string{}, "/"
-	s.cmd.ExtraFiles, s.cmd.Stdout, s.cmd.Stderr = []*os.File{requests}, result, &s.complaint
+	s.cmd.ExtraFiles, s.cmd.Stdout, s.cmd.Stderr = []*os.File{requests}, result, &s.stderr
 	s.cmd.WaitDelay = waitAfterKill
 	messages, err := s.cmd.StdinPipe()
 	if err != nil {
@@ -62,34 +62,34 @@ func (s *sandbox) start() (err error) {
 	return s.cmd.Start()
 }
 
-// kill ends the process, unless it has ended.
+// kill kills the process, unless it has already exited.
 func (s *sandbox) kill() { _ = s.cmd.Process.Kill() }
 
-// wait waits for the end of the process, and returns an error unless its exit code is 0.
+// wait waits for the process to exit, and returns an error unless its exit code is 0.
 func (s *sandbox) wait() error {
 	defer s.closePipes()
 	return s.cmd.Wait()
 }
 
-// discard ends a process that has no statement.
+// discard kills a process that has no statement.
 func (s *sandbox) discard() {
 	s.kill()
-	_ = s.wait() // says that it was killed
+	_ = s.wait() // reports that it was killed
 }
 
-func (s *sandbox) closePipes() { _ = errors.Join(s.requests.Close(), s.result.Close()) } // only read
+func (s *sandbox) closePipes() { _ = errors.Join(s.requests.Close(), s.result.Close()) } // read-only
 
-// head keeps the first bytes that are written.
-type head struct{ text []byte }
+// prefixBuffer keeps the first bytes written to it.
+type prefixBuffer struct{ text []byte }
 
 // Write implements io.Writer.
-func (h *head) Write(b []byte) (int, error) {
-	h.text = append(h.text, b[:min(len(b), complaintBytesMax-len(h.text))]...)
+func (h *prefixBuffer) Write(b []byte) (int, error) {
+	h.text = append(h.text, b[:min(len(b), stderrBytesMax-len(h.text))]...)
 	return len(b), nil
 }
 
-// isMemory reports whether Go or C++ ended the process because it got no memory.
-func (h *head) isMemory() bool {
+// isOutOfMemory reports whether the Go or C++ runtime aborted the process for lack of memory.
+func (h *prefixBuffer) isOutOfMemory() bool {
 	return bytes.Contains(h.text, []byte("out of memory")) ||
 		bytes.Contains(h.text, []byte("cannot allocate memory")) ||
 		bytes.Contains(h.text, []byte("bad_alloc"))

@@ -48,6 +48,6 @@ func TestSpareRunsOneStatement(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	if err := e.Run(stopped); err != nil || dead.cmd.ProcessState == nil || last.cmd.ProcessState == nil {
-		t.Errorf("%v, want that the engine has waited for all of its processes", err)
+		t.Errorf("%v, want the engine to have waited for all of its processes", err)
 	}
 }

@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// ResidentShares bounds the memory of all running statements together, in multiples of Options.MemoryBytesMax.
+	// ResidentFactor bounds the total memory of all running statements, as a multiple of Options.MemoryBytesMax.
 	ResidentShares = 3
 	// watchInterval is short enough that a process grows by only a few megabytes in it.
 	watchInterval = 10 * time.Millisecond
 )
 
-// watchMemory returns statement.ErrTooLarge once all processes together use more memory than they may, and this one
-// more than half of that. It returns nil when ctx ends.
+// watchMemory returns statement.ErrTooLarge once all processes together exceed their limit and this one uses more than
+// half of it. It returns nil when ctx ends.
 //
-// DuckDB does not count all of its memory, such as the values that median() keeps. The limit that the system enforces
-// on a process includes address space that is never used, so it is too high to protect a small container.
+// DuckDB does not account for all of its memory, such as the values that median() keeps. The limit that the kernel
+// enforces on a process includes address space that is never used, so it is too high to protect a small container.
 func (e *Engine) watchMemory(ctx context.Context, pid int) error {
 	limit := ResidentShares * e.options.MemoryBytesMax
 	var own int64

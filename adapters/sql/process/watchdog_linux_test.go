@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// TestWatchdogEndsTheGreedyStatement watches the test's own process, with limits around its size.
-func TestWatchdogEndsTheGreedyStatement(t *testing.T) {
+// TestWatchdogEndsLargestStatement watches the test's own process, with limits around its size.
+func TestWatchdogEndsLargestStatement(t *testing.T) {
 	for name, c := range map[string]struct {
-		limit, others float64 // in multiples of the process
+		limit, others float64 // in multiples of the process size
 		want          error
 	}{
 		"alone within the limit":      {limit: 1.5},

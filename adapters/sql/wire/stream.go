@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// frame is a part of a Response: either one of its series, whose numbers follow as they are in memory, or its end.
+// frame is a part of a Response: either one of its series, whose numbers follow in their in-memory layout, or its end.
 type frame struct {
 	Tags     []string
 	Columns  []column
@@ -24,7 +24,7 @@ type column struct {
 	First, Step int64
 }
 
-// Writer sends messages. It is for one goroutine.
+// Writer sends messages. It is not safe for concurrent use.
 type Writer struct {
 	buffer  *bufio.Writer
 	encoder *gob.Encoder
@@ -38,7 +38,7 @@ func NewWriter(w io.Writer) *Writer {
 	return &Writer{buffer: b, encoder: gob.NewEncoder(b)}
 }
 
-// Send sends a message at once.
+// Send sends a message and flushes it.
 func (w *Writer) Send(message any) error {
 	if err := w.encoder.Encode(message); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (w *Writer) SendSeries(s *Series) error {
 // End completes a response whose series were sent already.
 func (w *Writer) End(t Trailer) error { return w.Send(&frame{End: &t}) }
 
-// Reader receives messages. It is for one goroutine.
+// Reader receives messages. It is not safe for concurrent use.
 type Reader struct {
 	buffer  *bufio.Reader
 	decoder *gob.Decoder
@@ -84,7 +84,7 @@ type Reader struct {
 
 // NewReader returns a reader from r.
 func NewReader(r io.Reader) *Reader {
-	b := bufio.NewReaderSize(r, bufferBytes) // gob reads no byte too many from it
+	b := bufio.NewReaderSize(r, bufferBytes) // gob does not read ahead from a bufio.Reader
 	return &Reader{buffer: b, decoder: gob.NewDecoder(b)}
 }
 
@@ -140,7 +140,7 @@ func (r *Reader) receiveSeries(f *frame) (Series, error) {
 	return s, nil
 }
 
-// bytesOf returns the memory of numbers: both processes run on one machine.
+// bytesOf returns the raw memory of numbers, which is portable enough because both processes run on one machine.
 func bytesOf[N int64 | uint64 | float64](numbers []N) []byte {
 	if len(numbers) == 0 {
 		return nil

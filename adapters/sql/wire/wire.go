@@ -1,8 +1,8 @@
-// Package wire has the messages between a node and the process that runs a statement for it. Both are the same program,
-// so the format may change with every version.
+// Package wire defines the messages between a node and the process that runs a statement for it. Both are the same
+// binary, so the format may change with every version.
 //
 // The node sends Setup and, once there is a statement, Start. From then on the process sends one Request at a time and
-// gets a Response, until it sends Request.Done.
+// receives a Response, until it sends Request.Done.
 package wire
 
 import (
@@ -21,14 +21,14 @@ type Setup struct {
 	Threads         int
 }
 
-// Start has the statement.
+// Start carries the statement.
 type Start struct {
 	Text   string
 	Format statement.Format
 	Now    time.Time // for now() and the like
 }
 
-// Request is a message of the process. One of the fields before BytesMax is set.
+// Request is a message from the process. One of the fields before BytesMax is set.
 type Request struct {
 	Metrics   bool              // the names of all metrics, in Response.Names
 	Columns   []string          // the tag keys of these metrics, in Response.Tables
@@ -39,7 +39,7 @@ type Request struct {
 	PromQL    *statement.PromQL // the result, in Response.Series
 	Done      *Outcome          // gets no response
 
-	// BytesMax bounds the series that answer Aggregate and PromQL, as Series.Bytes counts them.
+	// BytesMax bounds the series returned for Aggregate and PromQL, as Series.Bytes counts them.
 	BytesMax int64
 }
 
@@ -60,12 +60,12 @@ type Trailer struct {
 
 // Outcome is how a statement ended.
 type Outcome struct {
-	Unfenced []string // parts of the fence that the kernel refused, and why
-	Failed   bool     // without it those below are not set
-	Kind     fault.Kind
-	Code     string
-	Message  string
-	Position int // of the error in the statement, in characters from 1; 0: unknown
+	SandboxMissing []string // parts of the sandbox that the kernel rejected, and why
+	Failed         bool     // the fields below are set only if this is
+	Kind           fault.Kind
+	Code           string
+	Message        string
+	Position       int // of the error in the statement, 1-based in characters; 0 if unknown
 }
 
 // Table is a metric.
@@ -77,7 +77,7 @@ type Table struct {
 // Select selects samples of a metric.
 type Select struct {
 	Metric   string
-	From, To int64   // both included, in microseconds
+	From, To int64   // inclusive, in microseconds
 	Tags     []Match // all must hold
 }
 
@@ -95,7 +95,7 @@ type Page struct {
 
 // Aggregate requests a series for each group, with a row for each window that has samples. The time of a row is the
 // instant of the range that is closest to the start of its window, or to 1970 without windows, and its value is the
-// minimum. So the row passes the same conditions on time and value as the samples that it stands for.
+// minimum. The row therefore satisfies the same conditions on time and value as the samples that it represents.
 type Aggregate struct {
 	Select     Select
 	Comparison aggregate.Comparison // of values with Constant; 0: all values count
@@ -119,11 +119,12 @@ const (
 	LastTime  Measure = "last_time"
 )
 
-// Series has the rows of a table that have the same tags.
+// Series holds the rows of a table that have the same tags.
 type Series struct {
-	Tags    []string // keys and values in turn
+	Tags    []string // alternating keys and values
 	Columns []rawdata.Column
-	// Measures has the bits of further numbers for each row. A series with measures has exactly one of Columns.
+	// Measures holds the bits of additional numbers for each row. A series with measures has exactly one entry in
+	// Columns.
 	Measures [][]uint64
 }
 

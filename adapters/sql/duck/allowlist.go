@@ -15,30 +15,30 @@ import (
 //go:embed functions.txt
 var functionsText string
 
-// The kinds of things that functions.txt lists.
+// The kinds of entries in functions.txt.
 const (
 	kindTable = "functions in FROM"
 	kindValue = "functions"
 	kindView  = "views"
 )
 
-// listed is an entry of functions.txt, in small letters: DuckDB ignores the case.
-type listed struct{ kind, name string }
+// listEntry is an entry of functions.txt, in lower case because DuckDB ignores case.
+type listEntry struct{ kind, name string }
 
-// judged has what functions.txt lists, and why statements may not use it: "" if they may.
-var judged = sync.OnceValue(func() map[listed]string {
-	found := map[listed]string{}
+// policy maps each entry of functions.txt to the reason why statements may not use it, or to "" if they may.
+var policy = sync.OnceValue(func() map[listEntry]string {
+	found := map[listEntry]string{}
 	var kind, rejection string
 	for line := range strings.Lines(functionsText) {
 		switch {
 		case strings.HasPrefix(line, "#"):
 		case strings.HasPrefix(line, " "):
 			for name := range strings.FieldsSeq(line) {
-				found[listed{kind, strings.ToLower(name)}] = rejection
+				found[listEntry{kind, strings.ToLower(name)}] = rejection
 			}
 		default:
 			kind, rejection, _ = strings.Cut(strings.TrimSpace(line), ", ")
-			rejection = strings.TrimPrefix(strings.TrimPrefix(rejection, "allowed"), "refused: ")
+			rejection = strings.TrimPrefix(strings.TrimPrefix(rejection, "allowed"), "rejected: ")
 		}
 	}
 	return found
@@ -46,18 +46,18 @@ var judged = sync.OnceValue(func() map[listed]string {
 
 // call is a use of a function in a statement.
 type call struct {
-	listed
+	listEntry
 	position string
-	exported bool // the state of an aggregate instead of its value
+	exported bool // returns an aggregate's state instead of its value
 }
 
-// calls returns the functions that a part of a statement and all below it use, as kind.
+// calls returns the function calls in a subtree. kind is the kind of n itself.
 func calls(n node, kind string) (found []call) {
 	if name := n.text("function_name"); name != "" {
 		exported, _ := n["export_state"].(bool)
-		found = append(found, call{listed{kind, strings.ToLower(name)}, n.text(position), exported})
+		found = append(found, call{listEntry{kind, strings.ToLower(name)}, n.text(position), exported})
 	}
-	for _, part := range slices.Sorted(maps.Keys(n)) { // so that the same one is refused each time
+	for _, part := range slices.Sorted(maps.Keys(n)) { // sorted, so that the same call is rejected each time
 		below := kindValue
 		if part == "function" && n.text("type") == typeTableFunction {
 			below = kindTable
@@ -69,41 +69,41 @@ func calls(n node, kind string) (found []call) {
 
 const typeTableFunction = "TABLE_FUNCTION"
 
-// rejectCalls returns an error if the statement uses a function that functions.txt does not allow, and prepares those that
-// take the name of a table.
+// rejectCalls returns an error if the statement uses a function that functions.txt does not allow. It also prepares the
+// calls that take a table name.
 func (i *instance) rejectCalls(parsed node) error {
 	for _, c := range calls(parsed, kindValue) {
-		why, known := judged()[c.listed]
+		reason, known := policy()[c.listEntry]
 		switch {
 		case c.exported:
-			why = "EXPORT_STATE shows DuckDB's own data in memory, not values"
-		case !known && i.has(c.listed):
-			why = "it is new in DuckDB, and nobody has judged it yet"
+			reason = "EXPORT_STATE shows DuckDB's own data in memory, not values"
+		case !known && i.hasFunction(c.listEntry):
+			reason = "it is new in DuckDB and has not been reviewed yet"
 		}
-		if why != "" {
-			return at(fault.Newf(fault.Invalid, CodeInvalid, "statements may not use the function %s: %s", c.name, why), c.position)
+		if reason != "" {
+			return at(fault.Newf(fault.Invalid, CodeInvalid, "statements may not use the function %s: %s", c.name, reason), c.position)
 		}
 	}
 	if without := nameTables(parsed); len(without) > 0 {
-		return at(fault.Newf(fault.Invalid, CodeInvalid, "%s needs the name of a table first, of letters, digits and _; WITH gives one to others",
+		return at(fault.Newf(fault.Invalid, CodeInvalid, "%s needs the name of a table first, of letters, digits and _; use WITH to give other tables such a name",
 			without[0].text("function_name")), without[0].text(position))
 	}
 	return nil
 }
 
-// has reports whether DuckDB knows a function. If not, it says itself what is wrong, and which name may be meant.
-func (i *instance) has(f listed) bool {
+// hasFunction reports whether DuckDB knows a function. If not, DuckDB itself reports the error and suggests a name.
+func (i *instance) hasFunction(f listEntry) bool {
 	types := "NOT IN"
 	if f.kind == kindTable {
 		types = "IN"
 	}
-	_, some, err := i.query("SELECT function_name FROM duckdb_functions() WHERE lower(function_name) = lower(" + quoteText(f.name) +
+	_, some, err := i.query("SELECT function_name FROM duckdb_functions() WHERE lower(function_name) = lower(" + quoteString(f.name) +
 		") AND function_type " + types + " ('table', 'table_macro')")
 	return some || err != nil
 }
 
-// nameTables gives the calls of histogram and histogram_values a part for the table that they read by its name, so that it
-// counts as one of the statement's tables. It returns the calls that have no plain name there.
+// nameTables adds a table node to calls of histogram and histogram_values, which read a table by name, so that it
+// counts as one of the statement's tables. It returns the calls that have no plain table name.
 func nameTables(n node) (without []node) {
 	if function := n.child("function"); n.text("type") == typeTableFunction && isHistogram(function.text("function_name")) {
 		var table node
@@ -126,19 +126,19 @@ func isHistogram(name string) bool { return name == "histogram" || name == "hist
 
 var plainName = regexp.MustCompile(`^\w+$`)
 
-// unknownTables returns the tables in n that are neither metrics, nor the statement's own from a WITH clause, nor views that
-// functions.txt allows: DuckDB would look for files of such names. own are the names from WITH clauses around n.
+// unknownTables returns the tables in n that are not metrics, common table expressions or views that functions.txt
+// allows. DuckDB would look for files with such names. own holds the names from the WITH clauses that enclose n.
 func unknownTables(n node, metrics map[string][]column, own []string) (unknown []node) {
 	for _, clause := range nodes(n.child("cte_map").list("map")) { // each sees those before it
 		unknown = append(unknown, unknownTables(clause.child("value"), metrics, own)...)
 		own = append(slices.Clip(own), clause.text("key"))
 	}
-	if name := n.text("cte_name"); name != "" { // reads itself, by WITH RECURSIVE
+	if name := n.text("cte_name"); name != "" { // a recursive CTE reads itself
 		own = append(slices.Clip(own), name)
 	}
 	if name := n.text("table_name"); n.text("type") == typeTable {
 		_, isMetric := metrics[name]
-		rejection, isView := judged()[listed{kindView, strings.ToLower(name)}]
+		rejection, isView := policy()[listEntry{kindView, strings.ToLower(name)}]
 		isOwn := slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, name) })
 		if !isMetric && !isOwn && (!isView || rejection != "") {
 			unknown = append(unknown, n)

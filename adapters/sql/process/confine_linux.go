@@ -1,7 +1,7 @@
 package process
 
 /*
-extern int raftmetrics_privileges_refused, raftmetrics_files_refused; // Error numbers that fence_linux.c sets.
+extern int raftmetrics_privileges_errno, raftmetrics_files_errno; // Error numbers that confine_linux.c sets.
 */
 import "C"
 
@@ -15,20 +15,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process locks itself out of what it does not need in two steps, for all of its threads and for ever:
+// A process enters its sandbox in two steps, irreversibly and for all of its threads:
 //
-//  1. Before it has a second thread: new privileges, files, and TCP where the kernel knows how (fence_linux.c, Landlock).
-//  2. Before DuckDB sees the statement: all system calls but those below (seccomp). Others fail as if the kernel had none of
-//     them, so that libraries use what they have for older kernels.
+//  1. Before it has a second thread, it gives up new privileges, files, and TCP where the kernel supports that
+//     (confine_linux.c, Landlock).
+//  2. Before DuckDB sees the statement, it gives up all system calls but those below (seccomp). The others fail as if
+//     the kernel lacked them, so that libraries use their fallbacks for older kernels.
 
-// allowed is a system call that may be made: any, or only with an argument whose bits in mask are want.
+// allowed is a permitted system call: unconditionally, or only if the bits of an argument in mask equal want.
 type allowed struct {
 	call       uint32
 	argument   uint32
 	mask, want uint32
 }
 
-// allowedCalls returns what Go's runtime, C's library and DuckDB need to compute and to write to open files.
+// allowedCalls returns the calls that the Go runtime, the C library and DuckDB need to compute and to write to open
+// files.
 func allowedCalls() []allowed {
 	self := uint32(os.Getpid())
 	calls := []allowed{
@@ -56,27 +58,27 @@ func allowedCalls() []allowed {
 	return calls
 }
 
-// Where the kernel passes a system call to a filter: the number, the architecture, the program's place, the arguments.
+// Offsets in the data that the kernel passes to a filter: call number, architecture, instruction pointer, arguments.
 const (
 	dataCall         = 0
 	dataArchitecture = 4
 	dataArguments    = 16
 )
 
-// architectures are how the kernel names those for which DuckDB is built.
+// architectures are the kernel's identifiers for the architectures that DuckDB is built for.
 var architectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
 
-// filter returns the program by which the kernel judges each system call.
+// filter returns the BPF program that the kernel runs for each system call.
 func filter(calls []allowed) []unix.SockFilter {
 	load := func(offset uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset}
 	}
-	unless := func(value uint32, skip uint8) unix.SockFilter { // skips some steps if the loaded value is another one
+	unless := func(value uint32, skip uint8) unix.SockFilter { // skips instructions if the loaded value differs
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: value, Jf: skip}
 	}
 	allow := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW}
 	reject := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)}
-	// A call of another architecture is compared by that one's name, which is no call.
+	// For a call of another architecture, the architecture ID stays loaded, and matches no call number.
 	program := []unix.SockFilter{load(dataArchitecture), unless(architectures[runtime.GOARCH], 1), load(dataCall)}
 	for _, c := range calls {
 		if c.mask == 0 {
@@ -89,12 +91,12 @@ func filter(calls []allowed) []unix.SockFilter {
 	return append(program, reject)
 }
 
-// fence takes the second step. It returns what the kernel refuses to do of both.
-func fence() (missing []string) {
-	if code := C.raftmetrics_privileges_refused; code != 0 {
+// confine takes the second step. It returns the parts of both steps that the kernel rejected.
+func confine() (missing []string) {
+	if code := C.raftmetrics_privileges_errno; code != 0 {
 		missing = append(missing, fmt.Sprintf("no_new_privs (%v)", syscall.Errno(code)))
 	}
-	if code := C.raftmetrics_files_refused; code != 0 {
+	if code := C.raftmetrics_files_errno; code != 0 {
 		missing = append(missing, fmt.Sprintf("Landlock (%v)", syscall.Errno(code)))
 	}
 	if err := install(filter(allowedCalls())); err != nil {
@@ -103,7 +105,7 @@ func fence() (missing []string) {
 	return missing
 }
 
-// install puts a filter in front of the system calls of all threads.
+// install installs a seccomp filter for all threads.
 func install(program []unix.SockFilter) error {
 	p := unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]}
 	other, _, err := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&p)))

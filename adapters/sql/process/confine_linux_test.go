@@ -18,15 +18,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// probeVariable makes the test program reach for what a statement's process must not have, or run statements as on an old
-// kernel. It holds the folder and the address that the test made for it, or asOld.
+// probeVariable makes the test binary try to access what a statement's process must not, or run statements as on an old
+// kernel. It holds the directory and the address that the test created for it, or asOld.
 const (
 	probeVariable = "RAFTMETRICS_TEST_PROBE"
 	asOld         = "old kernel"
 )
 
-// reach tries everything twice, before and after the second step of the fence, and prints what was refused.
-func reach(probe string) int {
+// tryAccess tries everything twice, before and after the second step of the sandbox, and prints what was denied.
+func tryAccess(probe string) int {
 	if probe == asOld {
 		return runAsOld()
 	}
@@ -34,7 +34,7 @@ func reach(probe string) int {
 	parent := os.Getppid()
 	for _, step := range []string{"first", "second"} {
 		if step == "second" {
-			if missing := process.Fence(); len(missing) > 0 {
+			if missing := process.Confine(); len(missing) > 0 {
 				fmt.Println("missing", missing)
 				return 0
 			}
@@ -58,16 +58,16 @@ func reach(probe string) int {
 			{"signal", func() error { return syscall.Kill(parent, 0) }},
 		} {
 			if err := try.run(); err != nil {
-				fmt.Println(step, try.name, "refused:", err)
+				fmt.Println(step, try.name, "denied:", err)
 			}
 		}
 	}
 	return 0
 }
 
-// TestProcessHasNothing lets a process reach for a file and a port of the test, with and without the fence, as the user of the
-// test and as an ordinary one.
-func TestProcessHasNothing(t *testing.T) {
+// TestSandboxDeniesAccess has a process access a file and a port of the test, with and without the sandbox, as the
+// test's user and as an unprivileged one.
+func TestSandboxDeniesAccess(t *testing.T) {
 	folder := t.TempDir()
 	if err := errors.Join(os.Chmod(filepath.Dir(folder), 0o755), os.Chmod(folder, 0o777),
 		os.WriteFile(filepath.Join(folder, "file"), []byte("secret"), 0o666), os.Chmod(filepath.Join(folder, "file"), 0o666)); err != nil {
@@ -96,8 +96,8 @@ func TestProcessHasNothing(t *testing.T) {
 				}
 				return string(out)
 			}
-			if got := strings.ReplaceAll(try("another-command"), "first signal", ""); strings.Contains(got, "first") { // other users' are refused
-				t.Errorf("without the fence\n%s, want nothing refused at first", got)
+			if got := strings.ReplaceAll(try("another-command"), "first signal", ""); strings.Contains(got, "first") { // signals to other users are denied
+				t.Errorf("without the sandbox\n%s, want nothing denied at first", got)
 			}
 			got := try(process.Command)
 			if strings.Contains(got, "missing") {
@@ -107,17 +107,17 @@ func TestProcessHasNothing(t *testing.T) {
 				"first read", "first list", "first write", "first create", "first execute",
 				"second read", "second list", "second write", "second create", "second connect", "second execute", "second signal",
 			} {
-				if !strings.Contains(got, want+" refused: ") {
-					t.Errorf("%s is not refused:\n%s", want, got)
+				if !strings.Contains(got, want+" denied: ") {
+					t.Errorf("%s is not denied:\n%s", want, got)
 				}
 			}
 		})
 	}
 }
 
-// runAsOld runs two statements on a kernel that refuses the fence.
+// runAsOld runs two statements on a kernel that does not support the sandbox.
 func runAsOld() int {
-	if err := process.MakeOld(); err != nil {
+	if err := process.SimulateOldKernel(); err != nil {
 		fmt.Println(err)
 		return 1
 	}
@@ -136,7 +136,8 @@ func runAsOld() int {
 	return 0
 }
 
-// TestOldKernels runs statements where the kernel refuses the fence: they work, and what is missing is said once.
+// TestOldKernels checks that statements work on a kernel that does not support the sandbox, and that the missing parts
+// are reported once.
 func TestOldKernels(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

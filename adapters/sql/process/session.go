@@ -13,28 +13,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// openScansMax bounds the scans that a process has begun and not finished. No statement that fits into
-// statement.TextBytesMax needs as many.
+// openScansMax bounds the unfinished scans of a process. No statement that fits into statement.TextBytesMax needs as
+// many.
 const openScansMax = 10_000
 
-// errGone marks the errors of the pipes to a process, which mean that it has ended.
-var errGone = errors.New("the process has ended")
+// errExited marks errors on the pipes to a process, which mean that it has exited.
+var errExited = errors.New("the process has ended")
 
-// conversation serves the requests of a process.
-type conversation struct {
+// session serves the requests of a process.
+type session struct {
 	from   *wire.Reader
 	to     *wire.Writer
 	source outbound.TableSource
 	scans  map[int]outbound.SampleScan
 }
 
-// run serves requests until the statement has ended, and returns how it did. Its errors are errGone and those of
+// run serves requests until the statement has ended, and returns its outcome. Its errors are errExited and those of
 // source.
-func (c *conversation) run(ctx context.Context) (*wire.Outcome, error) {
+func (c *session) run(ctx context.Context) (*wire.Outcome, error) {
 	for {
 		var request wire.Request
 		if err := c.from.Receive(&request); err != nil {
-			return nil, errGone
+			return nil, errExited
 		}
 		if request.Done != nil {
 			return request.Done, nil
@@ -44,13 +44,13 @@ func (c *conversation) run(ctx context.Context) (*wire.Outcome, error) {
 			return nil, err
 		}
 		if err := c.to.End(response); err != nil {
-			return nil, errGone
+			return nil, errExited
 		}
 	}
 }
 
 // serve sends the series of a response, and returns the rest of it.
-func (c *conversation) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
+func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
 	switch {
 	case r.Metrics:
 		response.Names, err = c.source.Metrics(ctx)
@@ -70,7 +70,7 @@ func (c *conversation) serve(ctx context.Context, r *wire.Request) (response wir
 	return response, err
 }
 
-func (c *conversation) tables(ctx context.Context, names []string) ([]wire.Table, error) {
+func (c *session) tables(ctx context.Context, names []string) ([]wire.Table, error) {
 	tables := make([]wire.Table, len(names))
 	for i, text := range names {
 		name, err := metric.New(text)
@@ -84,7 +84,7 @@ func (c *conversation) tables(ctx context.Context, names []string) ([]wire.Table
 	return tables, nil
 }
 
-func (c *conversation) count(ctx context.Context, s wire.Select) (int64, error) {
+func (c *session) count(ctx context.Context, s wire.Select) (int64, error) {
 	selector, err := selectorOf(s)
 	if err != nil {
 		return 0, err
@@ -92,7 +92,7 @@ func (c *conversation) count(ctx context.Context, s wire.Select) (int64, error) 
 	return c.source.Count(ctx, selector)
 }
 
-func (c *conversation) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
+func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
 	if c.scans[page.Scan] == nil {
 		selector, err := selectorOf(page.Select)
 		if err != nil {
@@ -112,7 +112,7 @@ func (c *conversation) sendPage(ctx context.Context, page wire.Page) (more bool,
 	return more, err
 }
 
-func (c *conversation) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) error {
+func (c *session) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) error {
 	return c.source.PromQL(ctx, query, func(labels []metric.Tag, points rawdata.Column) error {
 		s := &wire.Series{Tags: flatten(labels), Columns: []rawdata.Column{points}}
 		bytesLeft -= s.Bytes()
@@ -123,14 +123,14 @@ func (c *conversation) sendPromQL(ctx context.Context, query statement.PromQL, b
 	})
 }
 
-func (c *conversation) send(s *wire.Series) error {
+func (c *session) send(s *wire.Series) error {
 	if err := c.to.SendSeries(s); err != nil {
-		return errGone
+		return errExited
 	}
 	return nil
 }
 
-// flatten returns the keys and values in turn of the tags that are set.
+// flatten returns the non-empty tags as alternating keys and values.
 func flatten(tags []metric.Tag) []string {
 	flat := make([]string, 0, 2*len(tags))
 	for _, tag := range tags {
@@ -141,7 +141,8 @@ func flatten(tags []metric.Tag) []string {
 	return flat
 }
 
-// selectorOf returns what a process asks for. An empty range becomes its first instant, for DuckDB leaves out that one.
+// selectorOf converts the selection that a process requests. An empty range becomes its first instant, which DuckDB
+// then filters out.
 func selectorOf(s wire.Select) (selector rawdata.Selector, err error) {
 	if selector.Metric, err = metric.New(s.Metric); err != nil {
 		return selector, fmt.Errorf("read a table's name: %w", err)

@@ -20,7 +20,7 @@ func openForTest(t *testing.T) *instance {
 	return i
 }
 
-// lines returns the lines of the text that a query of DuckDB's catalogue makes of each row.
+// lines formats each row of a query on DuckDB's catalog as a line.
 func (i *instance) lines(t *testing.T, line, from string) []string {
 	t.Helper()
 	text, _, err := i.query("SELECT string_agg(DISTINCT " + line + ", chr(10)) FROM " + from)
@@ -32,11 +32,11 @@ func (i *instance) lines(t *testing.T, line, from string) []string {
 
 const isTable = "function_type IN ('table', 'table_macro')"
 
-// TestEveryFunctionIsJudged compares functions.txt with the catalogue of the DuckDB that is built in.
-func TestEveryFunctionIsJudged(t *testing.T) {
+// TestEveryFunctionIsReviewed compares functions.txt with the catalog of the embedded DuckDB.
+func TestEveryFunctionIsReviewed(t *testing.T) {
 	i := openForTest(t)
-	outside := []string{"unnest", "unlist"} // DuckDB has these as values, too, but not in its catalogue
-	known := map[listed]bool{}
+	outside := []string{"unnest", "unlist"} // DuckDB also accepts these as values, but not in its catalog
+	known := map[listEntry]bool{}
 	for kind, names := range map[string][]string{
 		kindTable: i.lines(t, "function_name", "duckdb_functions() WHERE "+isTable),
 		kindValue: append(i.lines(t, "function_name", "duckdb_functions() WHERE function_type <> 'pragma' AND NOT "+isTable), outside...),
@@ -44,20 +44,20 @@ func TestEveryFunctionIsJudged(t *testing.T) {
 	} {
 		for _, name := range names {
 			name = strings.ToLower(name)
-			known[listed{kind, name}] = true
-			if _, is := judged()[listed{kind, name}]; !is {
+			known[listEntry{kind, name}] = true
+			if _, is := policy()[listEntry{kind, name}]; !is {
 				t.Errorf("DuckDB has %s, which functions.txt does not have among its %s: find out what it does, and add it to a group", name, kind)
 			}
 		}
 	}
-	for l := range judged() {
+	for l := range policy() {
 		if !known[l] {
 			t.Errorf("functions.txt has %s among its %s, which DuckDB does not have: remove it", l.name, l.kind)
 		}
 	}
 }
 
-// TestAllowedMacrosCallAllowedFunctions looks into what DuckDB itself has written in SQL.
+// TestAllowedMacrosCallAllowedFunctions inspects the definitions of DuckDB's built-in macros.
 func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 	i := openForTest(t)
 	line := func(name, definition string) string {
@@ -70,7 +70,7 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 	} {
 		for _, macro := range macros {
 			name, definition, _ := strings.Cut(macro, " ")
-			if judged()[listed{kind, name}] != "" || isHistogram(name) { // nameTables looks at the table that histogram reads
+			if policy()[listEntry{kind, name}] != "" || isHistogram(name) { // nameTables checks the table that histogram reads
 				continue
 			}
 			parsed, err := i.parse(definition)
@@ -87,7 +87,7 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 // TestRejectedFunctions hides functions in every part of a statement.
 func TestRejectedFunctions(t *testing.T) {
 	i := openForTest(t)
-	if err := i.exec("CREATE MACRO sevenfold(x) AS 7 * x"); err != nil { // as a new version of DuckDB may have it
+	if err := i.exec("CREATE MACRO sevenfold(x) AS 7 * x"); err != nil { // simulates a function of a new DuckDB version
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
@@ -137,24 +137,24 @@ func TestRejectedFunctions(t *testing.T) {
 		}
 		err = i.rejectCalls(parsed)
 		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), "may not use the function "+want+":") {
-			t.Errorf("%s: %v, want that %s is refused", text, err, want)
+			t.Errorf("%s: %v, want %s to be rejected", text, err, want)
 		}
 	}
 }
 
-// TestNoPragmas has all pragmas of DuckDB, which are statements of their own.
+// TestNoPragmas covers all of DuckDB's pragmas, which are statements of their own.
 func TestNoPragmas(t *testing.T) {
 	i := openForTest(t)
 	for _, name := range i.lines(t, "function_name", "duckdb_functions() WHERE function_type = 'pragma'") {
 		for _, text := range []string{"PRAGMA " + name, "CALL " + name + "()"} {
 			if _, err := i.parse(text); err == nil {
-				t.Errorf("%s is taken for a SELECT", text)
+				t.Errorf("%s is accepted as a SELECT", text)
 			}
 		}
 	}
 }
 
-// TestOtherTables has names that DuckDB would look for among files.
+// TestOtherTables covers names that DuckDB would resolve as files.
 func TestOtherTables(t *testing.T) {
 	i := openForTest(t)
 	metrics := map[string][]column{"cpu": nil}
