@@ -5,7 +5,7 @@
 // Observe updates newest samples. Queries use Series, which returns an immutable List, and Index, which selects the
 // series of a metric by their tags.
 //
-// The package is built for a million series in 200 MB, so equal names, tags and sets of tags are stored once: start
+// The package is built for a million series in 200 MB, so equal names, tags and tag sets are stored once: start
 // reading at content.go. ../memtable/DESIGN.md explains the reasons.
 package catalog
 
@@ -26,54 +26,54 @@ type SeriesID uint32
 // MetricID numbers a shard's metrics from 0, in the order of their first series. No number is used twice.
 type MetricID uint32
 
-// The memory of items without their texts, as measured by BenchmarkBytes.
+// Memory per item, excluding its strings, as measured by BenchmarkBytes.
 const (
-	// seriesBytes: entry 8, newest sample 16, slot of the key 11 to 21, number in the metric's list 5, and 8 for a
-	// value in an index, which each series may be the first to have; rounded up.
+	// seriesBytes covers the entry (8), the newest sample (16), the hash slot (11 to 21), the ID in the metric's list
+	// (5) and an index value (8), which any series may be the first to have. It is rounded up.
 	seriesBytes = 58
-	// seriesTagBytes: the entry of a series in the index, for each of its tags.
+	// seriesTagBytes is the size of a posting; a series has one per tag.
 	seriesTagBytes = 4
-	// setBytes: the slot of a set of tags, and the number of tags.
+	// setBytes covers the hash slot and the length of a tag set.
 	setBytes = 20
-	// setTagBytes: a tag's number in a set.
+	// setTagBytes is the size of a tag ID in a set.
 	setTagBytes = 4
-	// tagBytes: the two string headers of a tag, and its slot.
+	// tagBytes covers the two string headers of a tag and its hash slot.
 	tagBytes = 56
-	// metricBytes: a metric without its series.
+	// metricBytes is the size of a metric, excluding its series.
 	metricBytes = 120
 )
 
 // Catalog is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
 // WithoutEmpty and Replace. The owner provides the lock. Results of Series and Metric stay valid and unchanged while the
-// catalogue changes.
+// catalog changes.
 type Catalog struct {
 	seriesMax int
 	content   content // all series
 	list      List    // a copy of content
 	seed      maphash.Seed
-	ids       numbers // of series, by key
-	metrics   numbers // by name
-	tags      numbers
-	sets      numbers // offsets in content.sets, by the numbers of tags
+	ids       idTable // of series, by key
+	metrics   idTable // by name
+	tags      idTable
+	sets      idTable // offsets in content.sets, by the numbers of tags
 	tagKeys   map[string]*tagKey
-	texts     texts
+	arena     stringArena
 	scratch   struct {
 		run  []uint32
 		text []byte
 	}
-	newest   StableList[newest]
-	byMetric StableList[metricEntry]
-	largest  largest
-	live     int // number of series with samples
-	unswept  int // number of series removed since tags without series were
-	bytes    int64
-	cutoffOf func(metric.Metric) int64 // nil: none
+	newest         StableList[newest]
+	byMetric       StableList[metricEntry]
+	largest        largest
+	live           int // number of series with samples
+	removedSinceGC int // series removed since unused tags were last collected
+	bytes          int64
+	cutoffOf       func(metric.Metric) int64 // nil: none
 }
 
-// tagKey is a key of tags. They share its text.
+// tagKey is an interned tag key, shared by all tags with that key.
 type tagKey struct {
 	text   string
-	values int // number of different ones
+	values int // number of distinct values
 }
 
 // largest is the metric with most series.
@@ -96,17 +96,17 @@ type metricEntry struct {
 	cutoff int64 // samples before it are ignored
 }
 
-// newest is a series' newest sample. at is notKnown if there is none.
+// newest is a series' newest sample. at is noSample if there is none.
 type newest struct {
 	at    int64
 	value float64
 }
 
-const notKnown = math.MinInt64
+const noSample = math.MinInt64
 
-func (n *newest) known() bool { return n.at != notKnown }
+func (n *newest) isSet() bool { return n.at != noSample }
 
-// New returns an empty catalogue for up to seriesMax series; 0 means metric.SeriesPerShardMax.
+// New returns an empty catalog for up to seriesMax series; 0 means metric.SeriesPerShardMax.
 func New(seriesMax int) *Catalog {
 	if seriesMax <= 0 {
 		seriesMax = metric.SeriesPerShardMax
@@ -114,7 +114,7 @@ func New(seriesMax int) *Catalog {
 	return &Catalog{seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}}
 }
 
-// Plan is the result of Prepare. It refers to the memory of the keys until Define.
+// Plan is the result of Prepare. It references the keys' memory until Define is called.
 type Plan struct {
 	ids     []SeriesID
 	unknown []int // indexes in ids of new series
@@ -130,8 +130,8 @@ var (
 	errRemoved = fault.New(fault.Conflict, "series_removed", "a series was removed; name it by its key")
 )
 
-// Prepare finds or assigns the numbers of keys, without changing the catalogue. keys has no duplicates; numbers, which
-// may be nil, are those of outbound.Columns. The catalogue never refers to the memory of keys. scratch is a plan to
+// Prepare finds or assigns the numbers of keys, without changing the catalog. keys has no duplicates; numbers, which
+// may be nil, are those of outbound.Columns. The catalog never refers to the memory of keys. scratch is a plan to
 // reuse, or nil.
 //
 // Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RejectedSeriesError if some new
@@ -216,7 +216,7 @@ func (c *Catalog) fits(p *Plan, name metric.Metric, limit int) bool {
 	return true
 }
 
-// Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none.
+// Number sets numbers[i] to the ID of the series with keys[i] plus one, or to 0 if there is no such series.
 func (c *Catalog) Number(keys []string, numbers []uint32) {
 	for i, key := range keys {
 		numbers[i] = 0
@@ -229,7 +229,7 @@ func (c *Catalog) Number(keys []string, numbers []uint32) {
 // IDs returns the numbers of the keys, in the order given to Prepare.
 func (p *Plan) IDs() []SeriesID { return p.ids }
 
-// Define adds the plan's new series. The catalogue must not have changed since Prepare.
+// Define adds the plan's new series. The catalog must not have changed since Prepare.
 func (c *Catalog) Define(p *Plan) {
 	if len(p.created) == 0 {
 		return
@@ -255,7 +255,7 @@ func (c *Catalog) Observe(id SeriesID, at int64, value float64) {
 	if at < n.at {
 		return
 	}
-	if !n.known() {
+	if !n.isSet() {
 		m := c.metric(c.metricOf(id))
 		if at < m.cutoff {
 			return
@@ -268,37 +268,37 @@ func (c *Catalog) Observe(id SeriesID, at int64, value float64) {
 
 // Forget removes the newest sample of id: the series then has no samples.
 func (c *Catalog) Forget(id SeriesID) {
-	if n := c.newest.At(uint32(id)); n.known() {
+	if n := c.newest.At(uint32(id)); n.isSet() {
 		c.metric(c.metricOf(id)).live--
 		c.live--
-		*n = newest{at: notKnown}
+		*n = newest{at: noSample}
 	}
 }
 
-// SetCutoffs sets the cut-offs of all metrics, future ones included, and forgets series that have only older samples.
-// If cut-offs fall it returns the old ones by metric, with TimestampMin for metrics whose cut-off did not fall;
-// otherwise nil.
-func (c *Catalog) SetCutoffs(of func(metric.Metric) int64) (fallen []int64) {
+// SetCutoffs sets the cut-offs of all metrics, including future ones, and forgets series that have only older samples.
+// If any cut-off is lowered, it returns the previous cut-offs by metric, with TimestampMin for those that were not
+// lowered. Otherwise it returns nil.
+func (c *Catalog) SetCutoffs(of func(metric.Metric) int64) (lowered []int64) {
 	c.cutoffOf = of
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		before := m.cutoff
 		m.cutoff = of(c.content.name(MetricID(i)))
 		if m.cutoff < before {
-			if fallen == nil {
-				fallen = slices.Repeat([]int64{int64(metric.TimestampMin)}, c.byMetric.Len())
+			if lowered == nil {
+				lowered = slices.Repeat([]int64{int64(metric.TimestampMin)}, c.byMetric.Len())
 			}
-			fallen[i] = before
+			lowered[i] = before
 		}
 		if m.cutoff <= before {
 			return
 		}
 		for _, id := range m.series {
-			if n := c.newest.At(uint32(id)); n.known() && n.at < m.cutoff {
+			if n := c.newest.At(uint32(id)); n.isSet() && n.at < m.cutoff {
 				c.Forget(id)
 			}
 		}
 	})
-	return fallen
+	return lowered
 }
 
 func (c *Catalog) newCutoff(name metric.Metric) int64 {
@@ -336,7 +336,7 @@ func (c *Catalog) PlannedCutoff(p *Plan, key uint32) int64 {
 // Index returns the index of a metric's series.
 func (c *Catalog) Index(id MetricID) *Index { return c.metric(id).index }
 
-// WantedIndexes returns the metrics whose index is Wanted.
+// WantedIndexes returns the metrics whose index needs to be rebuilt; see Index.Wanted.
 func (c *Catalog) WantedIndexes() (names []metric.Metric) {
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		if m.index.Wanted() {
@@ -363,7 +363,7 @@ func (c *Catalog) RankMetrics() []metric.Ranked {
 	return all
 }
 
-// RankTags returns every tag key with the number of its different values.
+// RankTags returns every tag key with its number of distinct values.
 func (c *Catalog) RankTags() []metric.Ranked {
 	all := make([]metric.Ranked, 0, len(c.tagKeys))
 	for _, key := range c.tagKeys {
@@ -372,7 +372,8 @@ func (c *Catalog) RankTags() []metric.Ranked {
 	return all
 }
 
-// EachLive calls use for every metric that has live series, with all its series, ascending, which must not be changed.
+// EachLive calls use for every metric that has live series. It passes all of the metric's series in ascending order;
+// use must not modify them.
 func (c *Catalog) EachLive(use func(id MetricID, series []SeriesID)) {
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
 		if m.live > 0 {
@@ -409,10 +410,10 @@ func (c *Catalog) Newest(id SeriesID) (at int64, value float64, ok bool) {
 		return 0, 0, false
 	}
 	n := c.newest.At(uint32(id))
-	return n.at, n.value, n.known()
+	return n.at, n.value, n.isSet()
 }
 
-// Len returns the number of the next new series.
+// Len returns the ID that the next new series will get.
 func (c *Catalog) Len() int { return c.content.series.Len() }
 
 // Stored returns the number of series.

@@ -64,7 +64,7 @@ func TestKeysAreCopied(t *testing.T) {
 		t.Errorf("the series follows its caller's memory: %s", s.Key())
 	}
 	if ids := define(t, c, "cpu"); ids[0] != 0 {
-		t.Errorf("cpu is numbered %d anew", ids[0])
+		t.Errorf("cpu is renumbered to %d", ids[0])
 	}
 }
 
@@ -86,7 +86,7 @@ func TestPrepareChangesNothing(t *testing.T) {
 	}
 }
 
-func TestNumbersStandForKeys(t *testing.T) {
+func TestIDsReplaceKeys(t *testing.T) {
 	c := catalog.New(4)
 	define(t, c, "a", "b", "c")
 	numbers := []uint32{9, 9, 9}
@@ -129,7 +129,7 @@ func TestNewest(t *testing.T) {
 	}
 }
 
-// TestMetricsAfter names each metric once, and none for a sample that is gone.
+// TestMetricsAfter checks that each metric is returned once, and none for a removed sample.
 func TestMetricsAfter(t *testing.T) {
 	c := catalog.New(0)
 	define(t, c, "a", `b{host="1"}`, `b{host="2"}`, "empty")
@@ -149,7 +149,7 @@ func TestMetricsAfter(t *testing.T) {
 	}
 }
 
-// BenchmarkMetricsAfter looks at 20,000 metrics of ten series, of which none or all are ahead.
+// BenchmarkMetricsAfter scans 20,000 metrics of ten series each, of which none or all have future samples.
 func BenchmarkMetricsAfter(b *testing.B) {
 	c := catalog.New(0)
 	keys := make([]string, 200_000)

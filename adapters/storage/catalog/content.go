@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// content stores series as numbers of a metric and a set of tags, a set as numbers of tags. Equal names, tags and sets
+// content stores series as numbers of a metric and a tag set, a set as numbers of tags. Equal names, tags and sets
 // are stored once. Copies of content are immutable.
 type content struct {
 	series StableList[entry]
@@ -22,11 +22,11 @@ type entry struct {
 	set    uint32 // index of its tags in content.sets
 }
 
-// A set and its length must fit into one piece of content.sets, or this does not compile.
-const _ = uint(pieceLen - 1 - metric.TagsMax)
+// Compile-time check that a set and its length fit into one page of content.sets.
+const _ = uint(pageLen - 1 - metric.TagsMax)
 
-// partsUsual is the number of tags that fit on the stack.
-const partsUsual = 8
+// stackTags is the number of tags that stack-allocated buffers hold.
+const stackTags = 8
 
 // set returns the numbers of the tags of the set at an index.
 func (c *content) set(at uint32) []uint32 {
@@ -67,16 +67,16 @@ func (c *content) name(id MetricID) metric.Metric { return *c.names.At(uint32(id
 
 // appendKey appends a series' key to b.
 func (c *content) appendKey(b []byte, id SeriesID) []byte {
-	var room [partsUsual]metric.CheckedTag
+	var buf [stackTags]metric.CheckedTag
 	e := c.series.At(uint32(id))
-	return metric.AppendSeriesKey(b, c.name(e.metric), metric.UncheckedTags(c.appendTags(room[:0], e.set)))
+	return metric.AppendSeriesKey(b, c.name(e.metric), metric.UncheckedTags(c.appendTags(buf[:0], e.set)))
 }
 
 // hasKey reports whether a series has this key.
 func (c *content) hasKey(id SeriesID, key string) bool {
 	const usualBytesMax = 256
-	var room [usualBytesMax]byte
-	return string(c.appendKey(room[:0], id)) == key
+	var buf [usualBytesMax]byte
+	return string(c.appendKey(buf[:0], id)) == key
 }
 
 // compareKeys compares the keys of two series.
@@ -85,10 +85,10 @@ func (c *content) compareKeys(a, b SeriesID) int {
 	if ea.metric == eb.metric {
 		return c.compareSets(ea.set, eb.set)
 	}
-	var roomA, roomB [partsUsual]metric.CheckedTag
+	var bufA, bufB [stackTags]metric.CheckedTag
 	return metric.CompareSeriesKeys(
-		c.name(ea.metric), metric.UncheckedTags(c.appendTags(roomA[:0], ea.set)),
-		c.name(eb.metric), metric.UncheckedTags(c.appendTags(roomB[:0], eb.set)))
+		c.name(ea.metric), metric.UncheckedTags(c.appendTags(bufA[:0], ea.set)),
+		c.name(eb.metric), metric.UncheckedTags(c.appendTags(bufB[:0], eb.set)))
 }
 
 // compareSets compares the tags of two series of one metric as their keys compare.
@@ -99,12 +99,14 @@ func (c *content) compareSets(a, b uint32) int {
 	sa, sb := c.set(a), c.set(b)
 	for i := range min(len(sa), len(sb)) {
 		if sa[i] != sb[i] { // The first different tag decides.
-			return metric.CompareTags(c.alone(sa[i]), c.alone(sb[i]))
+			return metric.CompareTags(c.singleTag(sa[i]), c.singleTag(sb[i]))
 		}
 	}
-	var roomA, roomB [partsUsual]metric.CheckedTag
-	return metric.CompareTags(metric.UncheckedTags(c.appendTags(roomA[:0], a)), metric.UncheckedTags(c.appendTags(roomB[:0], b)))
+	var bufA, bufB [stackTags]metric.CheckedTag
+	return metric.CompareTags(metric.UncheckedTags(c.appendTags(bufA[:0], a)), metric.UncheckedTags(c.appendTags(bufB[:0], b)))
 }
 
-// alone returns a set of one tag.
-func (c *content) alone(tag uint32) metric.Tags { return metric.UncheckedTags(c.tags.slice(tag, 1)) }
+// singleTag returns a set that contains only the given tag.
+func (c *content) singleTag(tag uint32) metric.Tags {
+	return metric.UncheckedTags(c.tags.slice(tag, 1))
+}

@@ -10,46 +10,48 @@ import (
 )
 
 const (
-	// indexedMin is the number of series from which an index is built. Fewer are matched one by one.
+	// indexedMin is the minimum number of series for which an index is built. Fewer are matched one by one.
 	indexedMin = 64
-	// An index is rebuilt when more than staleMin series, and more than 1/staleShare of the indexed ones, were added or
-	// removed since. Added ones are matched one by one up to then. So the cost of rebuilding is bounded per series.
-	staleMin   = 1024
-	staleShare = 8
-	// If one matcher selects less than 1/fewShare of the series, the others are applied to these one by one.
-	fewShare = 16
+	// An index is rebuilt when more than staleMin series, and more than 1/staleDivisor of the indexed ones, have been
+	// added or removed since it was built. Until then, added series are matched one by one. This bounds the amortized
+	// cost per series.
+	staleMin     = 1024
+	staleDivisor = 8
+	// If one matcher selects less than 1/selectiveDivisor of the series, the other matchers are applied to those one by
+	// one.
+	selectiveDivisor = 16
 )
 
 // Index finds a metric's series by their tags: it has the distinct values of each tag key, ascending, and the positions
 // of the series with each value. Queries never wait for it: they use what Build has built, and match the other series
 // one by one. It is safe for concurrent use.
 type Index struct {
-	built  atomic.Pointer[built]
-	wanted atomic.Bool // a query would have used a newer one
+	builtIndex atomic.Pointer[builtIndex]
+	wanted     atomic.Bool // a query found the index stale
 }
 
-// built is an index of some series of a metric. It is immutable.
-type built struct {
+// builtIndex is an immutable index over some of a metric's series.
+type builtIndex struct {
 	ids  []SeriesID // ascending; some may be removed since
 	keys []keyIndex // ascending by key
 }
 
-// keyIndex is the inverted index of one tag key: the series with values[i] are at the positions
-// places[starts[i]:starts[i+1]], ascending, in the list of series. Values are stored as numbers of tags.
+// keyIndex is the inverted index of one tag key. postings[starts[i]:starts[i+1]] holds, in ascending order, the
+// positions in the series list of the series with values[i]. Values are stored as tag IDs.
 type keyIndex struct {
-	key    string
-	tags   StableList[metric.CheckedTag]
-	values []uint32 // ascending by text
-	starts []uint32
-	places []uint32
+	key      string
+	tags     StableList[metric.CheckedTag]
+	values   []uint32 // sorted by string value
+	starts   []uint32
+	postings []uint32
 }
 
-// Select returns those of ids that matchers select, ascending. ids are all series of the metric in list. Those that were
-// removed since may be missing. It returns the cause of ctx when that ends.
+// Select returns the ids that match, in ascending order. ids must be all series of the metric in list; series removed
+// since may be missing. If ctx is canceled, Select returns its cause.
 func (x *Index) Select(ctx context.Context, list List, ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, err error) {
 	rest := ids
 	if len(ids) >= indexedMin {
-		b := x.built.Load()
+		b := x.builtIndex.Load()
 		if b.isStale(ids) {
 			x.wanted.Store(true)
 		}
@@ -57,60 +59,60 @@ func (x *Index) Select(ctx context.Context, list List, ids []SeriesID, matchers 
 			if matched, err = b.selectFrom(ctx, list, matchers); err != nil {
 				return nil, err
 			}
-			rest = b.others(ids)
+			rest = b.unindexed(ids)
 		}
 	}
 	return list.AppendMatching(ctx, matched, rest, matchers)
 }
 
-// others returns the series of ids that are newer than the index.
-func (b *built) others(ids []SeriesID) []SeriesID {
+// unindexed returns the ids that are newer than the index.
+func (b *builtIndex) unindexed(ids []SeriesID) []SeriesID {
 	after, _ := slices.BinarySearch(ids, b.ids[len(b.ids)-1]+1)
 	return ids[after:]
 }
 
-// isStale reports whether an index for ids is worth building, where b, which may be nil, is the present one.
-func (b *built) isStale(ids []SeriesID) bool {
+// isStale reports whether it is worth building a new index for ids. b is the current index and may be nil.
+func (b *builtIndex) isStale(ids []SeriesID) bool {
 	if len(ids) < indexedMin {
 		return false
 	}
 	if b == nil {
 		return true
 	}
-	added := len(b.others(ids))
+	added := len(b.unindexed(ids))
 	removed := len(b.ids) + added - len(ids)
-	return max(added, removed) > max(staleMin, len(b.ids)/staleShare)
+	return max(added, removed) > max(staleMin, len(b.ids)/staleDivisor)
 }
 
-// Wanted reports whether a query would have used a newer index.
+// Wanted reports whether a query found the index stale.
 func (x *Index) Wanted() bool { return x.wanted.Load() }
 
 // Build builds an index of ids, which are all series of the metric in list.
 func (x *Index) Build(list List, ids []SeriesID) {
 	x.wanted.Store(false)
-	if x.built.Load().isStale(ids) {
-		x.built.Store(build(list, ids))
+	if x.builtIndex.Load().isStale(ids) {
+		x.builtIndex.Store(build(list, ids))
 	}
 }
 
 // keyBuilder numbers the values of one key in the order of their appearance.
 type keyBuilder struct {
-	values []uint32 // their tags
-	counts []uint32
-	of     []uint32 // by entry: number of the value
-	places []uint32 // by entry: position of the series, ascending
+	values   []uint32 // their tags
+	counts   []uint32
+	of       []uint32 // by entry: number of the value
+	postings []uint32 // by entry: position of the series, ascending
 }
 
-// known says which builder a tag belongs to, and the number of its value there.
-type known struct {
+// valueRef locates a tag: its builder, and the number of its value in that builder.
+type valueRef struct {
 	builder *keyBuilder
 	value   uint32
 }
 
-func build(list List, ids []SeriesID) *built {
+func build(list List, ids []SeriesID) *builtIndex {
 	content := list.content
 	builders := map[string]*keyBuilder{}
-	byTag := map[uint32]known{} // so that the texts of a tag are read once
+	byTag := map[uint32]valueRef{} // so that each tag's strings are read once
 	for place, id := range ids {
 		for _, tag := range content.set(content.series.At(uint32(id)).set) {
 			k, seen := byTag[tag]
@@ -125,10 +127,10 @@ func build(list List, ids []SeriesID) *built {
 				byTag[tag] = k
 			}
 			k.builder.counts[k.value]++
-			k.builder.of, k.builder.places = append(k.builder.of, k.value), append(k.builder.places, uint32(place))
+			k.builder.of, k.builder.postings = append(k.builder.of, k.value), append(k.builder.postings, uint32(place))
 		}
 	}
-	b := &built{ids: ids}
+	b := &builtIndex{ids: ids}
 	for key, k := range builders {
 		b.keys = append(b.keys, k.finish(key, content.tags))
 	}
@@ -144,10 +146,10 @@ func (k *keyBuilder) finish(key string, tags StableList[metric.CheckedTag]) keyI
 	}
 	x := keyIndex{
 		key: key, tags: tags,
-		values: make([]uint32, len(order)), starts: make([]uint32, len(order)+1), places: make([]uint32, len(k.places)),
+		values: make([]uint32, len(order)), starts: make([]uint32, len(order)+1), postings: make([]uint32, len(k.postings)),
 	}
-	slices.SortFunc(order, func(a, b uint32) int { return cmp.Compare(x.text(k.values[a]), x.text(k.values[b])) })
-	next := make([]uint32, len(order)) // by number of the value: index in places of its next series
+	slices.SortFunc(order, func(a, b uint32) int { return cmp.Compare(x.tagValue(k.values[a]), x.tagValue(k.values[b])) })
+	next := make([]uint32, len(order)) // by value number: next index in postings
 	at := uint32(0)
 	for i, n := range order {
 		x.values[i], x.starts[i], next[n] = k.values[n], at, at
@@ -155,18 +157,18 @@ func (k *keyBuilder) finish(key string, tags StableList[metric.CheckedTag]) keyI
 	}
 	x.starts[len(order)] = at
 	for i, n := range k.of {
-		x.places[next[n]] = k.places[i]
+		x.postings[next[n]] = k.postings[i]
 		next[n]++
 	}
 	return x
 }
 
-// text returns the value of a tag.
-func (x *keyIndex) text(tag uint32) string { return x.tags.At(tag).Tag().Value }
+// tagValue returns the value of a tag.
+func (x *keyIndex) tagValue(tag uint32) string { return x.tags.At(tag).Tag().Value }
 
 // of returns the positions of the series with a value.
 func (x *keyIndex) of(value string) []uint32 {
-	i, ok := slices.BinarySearchFunc(x.values, value, func(tag uint32, value string) int { return cmp.Compare(x.text(tag), value) })
+	i, ok := slices.BinarySearchFunc(x.values, value, func(tag uint32, value string) int { return cmp.Compare(x.tagValue(tag), value) })
 	if !ok {
 		return nil
 	}
@@ -174,12 +176,12 @@ func (x *keyIndex) of(value string) []uint32 {
 }
 
 // at returns the positions of the series with the i-th value.
-func (x *keyIndex) at(i int) []uint32 { return x.places[x.starts[i]:x.starts[i+1]] }
+func (x *keyIndex) at(i int) []uint32 { return x.postings[x.starts[i]:x.starts[i+1]] }
 
 // noKey is the index of a key that no series has.
 var noKey = &keyIndex{}
 
-func (b *built) key(key string) *keyIndex {
+func (b *builtIndex) key(key string) *keyIndex {
 	i, ok := slices.BinarySearchFunc(b.keys, key, func(x keyIndex, key string) int { return cmp.Compare(x.key, key) })
 	if !ok {
 		return noKey
@@ -188,10 +190,10 @@ func (b *built) key(key string) *keyIndex {
 }
 
 // selectFrom returns the indexed series that list has and matchers select.
-func (b *built) selectFrom(ctx context.Context, list List, matchers metric.Matchers) ([]SeriesID, error) {
+func (b *builtIndex) selectFrom(ctx context.Context, list List, matchers metric.Matchers) ([]SeriesID, error) {
 	conditions := matchers.List()
-	few, found := b.fewest(conditions)
-	if found && len(few) <= len(b.ids)/fewShare {
+	few, found := b.mostSelective(conditions)
+	if found && len(few) <= len(b.ids)/selectiveDivisor {
 		candidates := make([]SeriesID, 0, len(few))
 		for _, place := range few {
 			if list.Has(b.ids[place]) {
@@ -225,9 +227,9 @@ func (b *built) selectFrom(ctx context.Context, list List, matchers metric.Match
 	return chosen.pick(list, b.ids), nil
 }
 
-// fewest returns the positions that the most selective condition with values selects, ascending, and whether there is
+// mostSelective returns the sorted positions that the most selective MatchAnyOf condition selects, and whether there is
 // such a condition.
-func (b *built) fewest(conditions []metric.Matcher) (places []uint32, found bool) {
+func (b *builtIndex) mostSelective(conditions []metric.Matcher) (places []uint32, found bool) {
 	least := 0
 	var best metric.Matcher
 	for _, c := range conditions {
@@ -253,14 +255,14 @@ func (b *built) fewest(conditions []metric.Matcher) (places []uint32, found bool
 }
 
 // matching returns the positions that the i-th of matchers, a pattern, selects. It tries each value once.
-func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Matchers, i int) (set, error) {
+func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Matchers, i int) (bitset, error) {
 	unset := matchers.MatchValue(i, "", false)
 	s := newSet(covers, unset)
 	for n, tag := range x.values {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		switch matches := matchers.MatchValue(i, x.text(tag), true); {
+		switch matches := matchers.MatchValue(i, x.tagValue(tag), true); {
 		case matches && !unset:
 			s.add(x.at(n))
 		case !matches && unset:
@@ -270,11 +272,11 @@ func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Mat
 	return s, nil
 }
 
-// AppendValues appends, ascending, the first most values of a tag that live series of ids have, as far as the index knows
-// them, and returns the series that it does not know. ids are all series of the metric. live is called for some series of
-// each value.
+// AppendValues appends the first most indexed values of a tag key that occur in live series, in ascending order, and
+// returns the series that the index does not cover. ids must be all series of the metric. live is called for some of
+// the series of each value.
 func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most int, live func(SeriesID) bool) (found []string, rest []SeriesID) {
-	b := x.built.Load()
+	b := x.builtIndex.Load()
 	if b.isStale(ids) {
 		x.wanted.Store(true)
 	}
@@ -284,9 +286,9 @@ func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most i
 	k := b.key(key)
 	for i := 0; i < len(k.values) && most > 0; i++ {
 		if slices.ContainsFunc(k.at(i), func(place uint32) bool { return live(b.ids[place]) }) {
-			values = append(values, k.text(k.values[i]))
+			values = append(values, k.tagValue(k.values[i]))
 			most--
 		}
 	}
-	return values, b.others(ids)
+	return values, b.unindexed(ids)
 }

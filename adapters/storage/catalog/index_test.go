@@ -115,13 +115,13 @@ func TestIndexEqualsMatching(t *testing.T) {
 	})
 }
 
-// fuse is a context that ends after a number of checks.
-type fuse struct {
+// countdownContext is a context that is canceled after a number of checks.
+type countdownContext struct {
 	context.Context
 	left int
 }
 
-func (f *fuse) Err() error {
+func (f *countdownContext) Err() error {
 	if f.left--; f.left < 0 {
 		return context.Canceled
 	}
@@ -143,7 +143,7 @@ func TestMatchingStopsBetweenValues(t *testing.T) {
 		}
 		id, ids, _ := c.Metric(name(t, "m"))
 		c.Index(id).Build(c.Series(), ids)
-		burning := &fuse{Context: context.Background(), left: 10}
+		burning := &countdownContext{Context: context.Background(), left: 10}
 		if got, err := c.Index(id).Select(burning, c.Series(), ids, m); !errors.Is(err, context.Canceled) || burning.left < -3 {
 			t.Errorf("of %d series selected %v, %v, and looked %d times at a context that had ended", series, got, err, -burning.left)
 		}
@@ -161,7 +161,7 @@ func metricName(r *rapid.T, text string) metric.Metric {
 	return n
 }
 
-// BenchmarkIndex measures building an index of 100,000 series with three tags, and asking it.
+// BenchmarkIndex measures building and querying an index of 100,000 series with three tags.
 func BenchmarkIndex(b *testing.B) {
 	c := catalog.New(0)
 	var keys []string

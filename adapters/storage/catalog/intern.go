@@ -14,13 +14,13 @@ func (c *Catalog) find(key string) (SeriesID, bool) {
 	return SeriesID(n), ok
 }
 
-// add adds a new series. It copies its texts.
+// add adds a new series. It copies its strings.
 func (c *Catalog) add(series metric.Series) {
 	id := SeriesID(c.Len())
-	m := c.metricNumber(series.Name())
-	c.content.series.Add(entry{metric: m, set: c.setPlace(series.Tags())})
+	m := c.internMetric(series.Name())
+	c.content.series.Add(entry{metric: m, set: c.internSet(series.Tags())})
 	c.ids.add(maphash.String(c.seed, series.Key()), uint32(id))
-	c.newest.Add(newest{at: notKnown})
+	c.newest.Add(newest{at: noSample})
 	c.content.stored++
 	entry := c.metric(m)
 	entry.series = append(entry.series, id)
@@ -28,8 +28,8 @@ func (c *Catalog) add(series metric.Series) {
 	c.bytes += int64(seriesBytes + seriesTagBytes*series.Tags().Len())
 }
 
-// metricNumber returns the number of a metric, and adds a new one.
-func (c *Catalog) metricNumber(name metric.Metric) MetricID {
+// internMetric returns the ID of a metric, adding the metric if it is new.
+func (c *Catalog) internMetric(name metric.Metric) MetricID {
 	if id, _, ok := c.Metric(name); ok {
 		return id
 	}
@@ -41,11 +41,11 @@ func (c *Catalog) metricNumber(name metric.Metric) MetricID {
 	return MetricID(n)
 }
 
-// setPlace returns the index of a set of tags in content.sets, and adds a new one.
-func (c *Catalog) setPlace(tags metric.Tags) uint32 {
+// internSet returns the offset of a tag set in content.sets, adding the set if it is new.
+func (c *Catalog) internSet(tags metric.Tags) uint32 {
 	run, text := append(c.scratch.run[:0], uint32(tags.Len())), c.scratch.text[:0]
 	for i := range tags.Len() {
-		n := c.tagNumber(tags.Checked(i))
+		n := c.internTag(tags.Checked(i))
 		run, text = append(run, n), binary.LittleEndian.AppendUint32(text, n)
 	}
 	c.scratch.run, c.scratch.text = run, text
@@ -59,8 +59,8 @@ func (c *Catalog) setPlace(tags metric.Tags) uint32 {
 	return at
 }
 
-// tagNumber returns the number of a tag, and adds a new one.
-func (c *Catalog) tagNumber(checked metric.CheckedTag) uint32 {
+// internTag returns the ID of a tag, adding the tag if it is new.
+func (c *Catalog) internTag(checked metric.CheckedTag) uint32 {
 	tag := checked.Tag()
 	n, hash, ok := c.findTag(tag)
 	if ok {
@@ -68,13 +68,13 @@ func (c *Catalog) tagNumber(checked metric.CheckedTag) uint32 {
 	}
 	key, known := c.tagKeys[tag.Key]
 	if !known {
-		key = &tagKey{text: c.texts.keep(tag.Key)}
+		key = &tagKey{text: c.arena.clone(tag.Key)}
 		c.tagKeys[key.text] = key
 		c.bytes += int64(len(key.text))
 	}
 	key.values++
 	n = uint32(c.content.tags.Len())
-	c.content.tags.Add(checked.Interned(key.text, c.texts.keep(tag.Value)))
+	c.content.tags.Add(checked.Interned(key.text, c.arena.clone(tag.Value)))
 	c.tags.add(hash, n)
 	c.bytes += int64(tagBytes + len(tag.Value))
 	return n

@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// List is the immutable list of a shard's series as of one moment. It can be read while the catalogue grows. The zero
+// List is the immutable list of a shard's series as of one moment. It can be read while the catalog grows. The zero
 // List is empty.
 //
 // At allocates a new metric.Series. To visit very many series use MetricOf, Name, Tags, AppendKey and CompareKeys,
@@ -16,7 +16,7 @@ type List struct{ content *content }
 // Parts is scratch memory for the tags of one series. The zero value is ready to use, by one goroutine.
 type Parts struct{ tags []metric.CheckedTag }
 
-// Len returns the number of the next new series: all ids are below it.
+// Len returns the ID that the next new series will get. All IDs in the list are lower.
 func (l List) Len() int {
 	if l.content == nil {
 		return 0
@@ -75,13 +75,13 @@ func (l List) MetricOf(id SeriesID) MetricID { return l.content.series.At(uint32
 // Name returns the name of a metric that has a series in the list.
 func (l List) Name(id MetricID) metric.Metric { return l.content.name(id) }
 
-// Tags returns a series' tags. They are valid until the next use of parts; their texts stay valid.
+// Tags returns a series' tags. They are valid until the next use of parts; their strings stay valid.
 func (l List) Tags(id SeriesID, parts *Parts) metric.Tags {
 	parts.tags = l.content.appendTags(parts.tags[:0], l.content.series.At(uint32(id)).set)
 	return metric.UncheckedTags(parts.tags)
 }
 
-// AppendMatching appends those of ids that matchers select to matched. It returns the cause of ctx when that ends.
+// AppendMatching appends the ids that match to matched. If ctx is canceled, it returns the cause.
 func (l List) AppendMatching(ctx context.Context, matched, ids []SeriesID, matchers metric.Matchers) ([]SeriesID, error) {
 	var set uint32
 	valueOf := func(key string) (string, bool) { return l.content.value(set, key) }
@@ -104,9 +104,9 @@ func (l List) AppendKey(b []byte, id SeriesID) []byte {
 // CompareKeys compares the keys of two series.
 func (l List) CompareKeys(a, b SeriesID) int { return l.content.compareKeys(a, b) }
 
-// VisitedTags remembers which combinations of tags were visited. Many series share one: what is listed of their tags
-// needs a visit of one of them. The zero value remembers none; it is for the lists of one catalogue and one goroutine.
-type VisitedTags struct{ sets set }
+// VisitedTags records which tag sets have been visited. Many series share a tag set, so a listing of tags needs to
+// visit only one of them. The zero value is empty. A VisitedTags must be used with one catalog and by one goroutine.
+type VisitedTags struct{ sets bitset }
 
 // Visit remembers the tags of a series.
 func (v *VisitedTags) Visit(list List, id SeriesID) {
@@ -117,7 +117,7 @@ func (v *VisitedTags) Visit(list List, id SeriesID) {
 	v.sets.addOne(at)
 }
 
-// Others returns those of ids whose tags were not visited, in memory of its own.
+// Others returns, in a new slice, the ids whose tag sets have not been visited.
 func (v *VisitedTags) Others(list List, ids []SeriesID) []SeriesID {
 	others := make([]SeriesID, 0, len(ids))
 	for _, id := range ids {
@@ -128,19 +128,19 @@ func (v *VisitedTags) Others(list List, ids []SeriesID) []SeriesID {
 	return others
 }
 
-// MatchingTags remembers which combinations of tags match, since many series share one. It is for the lists of one catalogue
-// and one goroutine.
+// MatchingTags caches the match result per tag set, since many series share one. It must be used with one catalog and
+// by one goroutine.
 type MatchingTags struct {
 	matchers      metric.Matchers
-	known, passed set
+	known, passed bitset
 }
 
-// NewMatchingTags returns what knows nothing yet about the tags that matchers select.
+// NewMatchingTags returns an empty cache for matchers.
 func NewMatchingTags(matchers metric.Matchers) *MatchingTags {
 	return &MatchingTags{matchers: matchers}
 }
 
-// Append appends those of ids that match. It returns the cause of ctx when that ends.
+// Append appends the ids that match. If ctx is canceled, it returns the cause.
 func (m *MatchingTags) Append(ctx context.Context, matched []SeriesID, list List, ids []SeriesID) ([]SeriesID, error) {
 	if m.matchers.IsZero() {
 		return append(matched, ids...), nil

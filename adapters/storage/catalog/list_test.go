@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// anySeries draws series that share names, tags and sets of tags, with texts that keys must escape.
+// anySeries draws series that share names, tags and tag sets, with strings that keys must escape.
 var anySeries = rapid.Custom(func(r *rapid.T) metric.Series {
 	text := rapid.SampledFrom([]string{"a", "a!", `a"b`, `{`, "b", strings.Repeat("long", 500)})
 	var list []metric.Tag
@@ -34,8 +34,8 @@ var anySeries = rapid.Custom(func(r *rapid.T) metric.Series {
 	return series
 })
 
-// TestListHasWhatWasDefined reads series in every possible way, also from old lists.
-func TestListHasWhatWasDefined(t *testing.T) {
+// TestListContainsDefinedSeries reads series in every possible way, also from old lists.
+func TestListContainsDefinedSeries(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := catalog.New(0)
 		var want []metric.Series
@@ -95,8 +95,8 @@ func checkList(r *rapid.T, list catalog.List, want []metric.Series) {
 	}
 }
 
-// TestListsStayWhileSeriesCome reads lists on other goroutines while series are added. It is for the race detector.
-func TestListsStayWhileSeriesCome(t *testing.T) {
+// TestListsAreStableDuringInserts reads lists on other goroutines while series are added. It is for the race detector.
+func TestListsAreStableDuringInserts(t *testing.T) {
 	c := catalog.New(0)
 	var readers sync.WaitGroup
 	for batch := range 40 {
@@ -169,10 +169,10 @@ func BenchmarkVisit(b *testing.B) {
 
 // shapes are keys of the i-th series.
 var shapes = map[string]func(i int) string{
-	"hosts": func(i int) string { // 10 metrics of each host, as servers are watched
+	"hosts": func(i int) string { // 10 metrics per host, as in server monitoring
 		return fmt.Sprintf(`cpu_usage_%d{host="host-%07d",rack="rack-%03d",region="eu-west-%d"}`, i%10, i/10, i/10%500, i/10%3)
 	},
-	"unique": func(i int) string { // no two series share a set of tags
+	"unique": func(i int) string { // no two series share a tag set
 		return fmt.Sprintf(`http_requests_total{host="host-%07d",method="GET",region="eu-west-1"}`, i)
 	},
 	"metrics": func(i int) string { return fmt.Sprintf(`metric_with_a_name_of_its_own_%07d`, i) },
@@ -196,7 +196,7 @@ func defineAll(tb testing.TB, c *catalog.Catalog, key func(i int) string, n int)
 }
 
 // BenchmarkBytes compares the heap of a series, with and without an index, with the estimate: a million series in 8
-// catalogues.
+// catalogs.
 func BenchmarkBytes(b *testing.B) {
 	const shards, n = 8, 125_000
 	host := selection(b, metric.Matcher{Key: "host", Op: metric.MatchAnyOf, Values: []string{"host-0000007"}})

@@ -9,17 +9,17 @@ type Removal struct {
 	removed  int
 	series   StableList[entry]
 	newest   StableList[newest]
-	ids      numbers
+	ids      idTable
 	byMetric StableList[metricEntry]
 	changed  []changedMetric
 	names    StableList[metric.Metric]
-	metrics  numbers
+	metrics  idTable
 	largest  largest
 	bytes    int64
-	tags     *pushdown // nil: they are swept later
+	tags     *liveTags // nil if tags are collected later
 }
 
-// changedMetric has the series that a metric keeps.
+// changedMetric holds the series that remain in a metric.
 type changedMetric struct {
 	id     uint32
 	series []SeriesID
@@ -29,15 +29,15 @@ type changedMetric struct {
 func (r *Removal) Removed() int { return r.removed }
 
 // WithoutEmpty plans to remove the series without samples, and the metrics that have no others. It changes nothing, and
-// needs no lock if nothing else changes the catalogue until Replace. It returns nil if there are none.
+// needs no lock if nothing else changes the catalog until Replace. It returns nil if there are none.
 //
-// It takes some 50 ns of processor time for each series that stays.
+// It takes some 50 ns of CPU time for each series that stays.
 func (c *Catalog) WithoutEmpty() *Removal {
 	if c.live == c.content.stored {
 		return nil
 	}
 	r := &Removal{removed: c.content.stored - c.live, bytes: c.bytes}
-	live := func(id uint32) bool { return c.newest.Has(id) && c.newest.At(id).known() }
+	live := func(id uint32) bool { return c.newest.Has(id) && c.newest.At(id).isSet() }
 	r.series = c.content.series.without(func(id uint32, e *entry) bool {
 		if live(id) {
 			return true
@@ -45,18 +45,18 @@ func (c *Catalog) WithoutEmpty() *Removal {
 		r.bytes -= int64(seriesBytes + seriesTagBytes*len(c.content.set(e.set)))
 		return false
 	}, func(*entry) {})
-	r.newest = c.newest.without(func(_ uint32, n *newest) bool { return n.known() }, func(*newest) {})
+	r.newest = c.newest.without(func(_ uint32, n *newest) bool { return n.isSet() }, func(*newest) {})
 	r.ids = c.ids.without(c.live, live)
 	c.removeMetrics(r, live)
-	if c.unswept+r.removed > c.live/pushdownShare {
-		r.tags = c.pushdown(r)
+	if c.removedSinceGC+r.removed > c.live/tagGCDivisor {
+		r.tags = c.collectTags(r)
 	}
 	return r
 }
 
-// pushdownShare: tags and sets without series are removed when the series removed since the last time are more than
-// 1/pushdownShare of those left.
-const pushdownShare = 8
+// Unused tags and sets are collected once the series removed since the last collection exceed 1/tagGCDivisor of those
+// that remain.
+const tagGCDivisor = 8
 
 // removeMetrics plans the lists of metrics.
 func (c *Catalog) removeMetrics(r *Removal, live func(uint32) bool) {
@@ -87,18 +87,18 @@ func (c *Catalog) removeMetrics(r *Removal, live func(uint32) bool) {
 	})
 }
 
-// pushdown has the tags and sets of tags that series still use.
-type pushdown struct {
-	tags       StableList[metric.CheckedTag]
-	sets       StableList[uint32]
-	tagNumbers numbers
-	setNumbers numbers
-	keys       map[string]*tagKey
-	texts      texts
+// liveTags holds the tags and tag sets that are still in use.
+type liveTags struct {
+	tags        StableList[metric.CheckedTag]
+	sets        StableList[uint32]
+	tagNumbers  idTable
+	setNumbers  idTable
+	keys        map[string]*tagKey
+	stringArena stringArena
 }
 
-// pushdown finds the tags and sets of tags that the series of r use, and counts the bytes of r anew.
-func (c *Catalog) pushdown(r *Removal) *pushdown {
+// collectTags finds the tags and tag sets that the series of r use, and recomputes r.bytes.
+func (c *Catalog) collectTags(r *Removal) *liveTags {
 	usedSets, usedTags := newSet(c.content.sets.Len(), false), newSet(c.content.tags.Len(), false)
 	sets, tags := 0, 0
 	r.bytes = 0
@@ -119,10 +119,10 @@ func (c *Catalog) pushdown(r *Removal) *pushdown {
 		}
 	})
 	r.names.All(func(name *metric.Metric) { r.bytes += int64(metricBytes + len(name.String())) })
-	s := &pushdown{
+	s := &liveTags{
 		keys: map[string]*tagKey{}, setNumbers: c.sets.without(sets, usedSets.has), tagNumbers: c.tags.without(tags, usedTags.has),
 	}
-	end := uint32(0) // of the latest used set
+	end := uint32(0) // end of the last used set
 	s.sets = c.content.sets.without(func(at uint32, count *uint32) bool {
 		if at >= end && usedSets.has(at) {
 			end = at + 1 + *count
@@ -144,13 +144,13 @@ func (c *Catalog) pushdown(r *Removal) *pushdown {
 		r.bytes += int64(tagBytes + len(tag.Value))
 		return true
 	}, func(t *metric.CheckedTag) {
-		tag := t.Tag() // Its text would keep those around it in memory.
-		*t = t.Interned(s.keys[tag.Key].text, s.texts.keep(tag.Value))
+		tag := t.Tag() // The old string would pin its whole arena block.
+		*t = t.Interned(s.keys[tag.Key].text, s.stringArena.clone(tag.Value))
 	})
 	return s
 }
 
-// Replace removes what r has planned. The catalogue must not have changed since WithoutEmpty.
+// Replace removes what r has planned. The catalog must not have changed since WithoutEmpty.
 func (c *Catalog) Replace(r *Removal) {
 	c.content.series, c.newest, c.ids = r.series, r.newest, r.ids
 	c.byMetric, c.content.names, c.metrics, c.largest = r.byMetric, r.names, r.metrics, r.largest
@@ -158,11 +158,11 @@ func (c *Catalog) Replace(r *Removal) {
 		c.byMetric.At(m.id).series = m.series
 	}
 	c.content.stored -= r.removed
-	c.unswept += r.removed
+	c.removedSinceGC += r.removed
 	c.bytes = r.bytes
 	if t := r.tags; t != nil {
 		c.content.tags, c.content.sets, c.tags, c.sets = t.tags, t.sets, t.tagNumbers, t.setNumbers
-		c.tagKeys, c.texts, c.unswept = t.keys, t.texts, 0
+		c.tagKeys, c.arena, c.removedSinceGC = t.keys, t.stringArena, 0
 	}
 	c.refreshList()
 }

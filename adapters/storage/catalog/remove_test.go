@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestRemovedSeries adds and removes series at random, restores the catalogue in between, and compares it with a map.
+// TestRemovedSeries adds and removes series at random, restores the catalog in between, and compares it with a map.
 // Lists that were taken before must not change.
 func TestRemovedSeries(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
@@ -78,7 +78,7 @@ func TestRemovedSeries(t *testing.T) {
 	})
 }
 
-// restored returns a catalogue with the content of list.
+// restored returns a catalog with the content of list.
 func restored(r *rapid.T, list catalog.List) *catalog.Catalog {
 	c := catalog.New(0)
 	for id := range catalog.MetricID(1 << 10) {
@@ -119,7 +119,7 @@ func checkNumbers(r *rapid.T, c *catalog.Catalog, stored map[catalog.SeriesID]st
 	}
 }
 
-// TestMemoryOfRemovedSeries replaces all series again and again: the memory must not grow.
+// TestMemoryOfRemovedSeries replaces all series repeatedly: the memory must not grow.
 func TestMemoryOfRemovedSeries(t *testing.T) {
 	c := catalog.New(0)
 	var first int64
@@ -158,7 +158,7 @@ func TestSeriesLimits(t *testing.T) {
 		_, err := c.Prepare(f.keys, nil, limits, nil)
 		var rejected *outbound.RejectedSeriesError
 		if errors.As(err, &rejected); (err == nil) != (f.rejected == nil) || err != nil && !slices.Equal(rejected.Keys, f.rejected) {
-			t.Errorf("of %q are refused %v, want %v", f.keys, err, f.rejected)
+			t.Errorf("of %q are rejected %v, want %v", f.keys, err, f.rejected)
 		}
 	}
 }

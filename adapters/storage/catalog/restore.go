@@ -12,7 +12,7 @@ func (c *Catalog) RestoreMetric(id MetricID, name metric.Metric) error {
 		return fmt.Errorf("metric %d is defined twice", id)
 	}
 	c.skipMetrics(id)
-	c.metricNumber(name)
+	c.internMetric(name)
 	return nil
 }
 
@@ -31,7 +31,7 @@ func (c *Catalog) RestoreSeries(id SeriesID, key string) error {
 	return nil
 }
 
-// Restored ends the restoration. Numbers of new series and metrics continue at the given ones.
+// Restored completes the restore. New series and metrics are numbered from the given IDs.
 func (c *Catalog) Restored(series SeriesID, metrics MetricID) {
 	c.skipSeries(series)
 	c.skipMetrics(metrics)

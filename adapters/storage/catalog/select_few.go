@@ -5,19 +5,19 @@ import "github.com/raftmetrics/raftmetrics/domain/metric"
 // fewMax bounds the series that SelectFew selects from, so that it takes about a microsecond.
 const fewMax = 256
 
-// SelectFew is Index.Select for the usual question, and much faster: few series, and matchers that are tags. It compares
-// numbers instead of texts. ok is false for other questions.
+// SelectFew is a fast path of Index.Select for the common query: few series, and only equality matchers. It compares
+// IDs instead of strings. ok is false for other queries.
 func (c *Catalog) SelectFew(ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, ok bool) {
 	if len(ids) > fewMax {
 		return nil, false
 	}
-	var roomTags [partsUsual]metric.Tag
-	tags, all := matchers.AppendTags(roomTags[:0])
+	var bufTags [stackTags]metric.Tag
+	tags, all := matchers.AppendTags(bufTags[:0])
 	if !all {
 		return nil, false
 	}
-	var room [partsUsual]uint32
-	wanted := room[:0]
+	var buf [stackTags]uint32
+	wanted := buf[:0]
 	for _, tag := range tags {
 		n, _, known := c.findTag(tag)
 		if !known {

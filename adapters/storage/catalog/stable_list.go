@@ -2,35 +2,36 @@ package catalog
 
 import "math/bits"
 
-// pieceLen is how many items one piece of memory holds. With an item of a cache line a piece has 32 KiB, the
-// smallest size that Go's allocator does not round up for items with pointers.
-const pieceLen = 512
+// pageLen is the number of items per page. With items of one cache line a page takes 32 KiB, the smallest size that
+// Go's allocator does not round up for items with pointers.
+const pageLen = 512
 
-// StableList is a list of numbered items that only grows. Growing copies no items and wastes less than one piece of
-// memory. A copy of the list stays as it was and may be read while the original grows; only changes to an item itself
-// show in both. Removing items (see without) releases their memory, but not their numbers. The zero StableList is empty.
+// StableList is an append-only list of numbered items. Growing it moves no items and wastes less than one page. A copy
+// of the list is a snapshot that may be read while the original grows; only changes to an item itself are visible in
+// both. Removing items (see without) frees their memory, but their numbers are not reused. The zero StableList is
+// empty.
 type StableList[T any] struct {
-	pieces []piece[T]
-	len    int
+	pages []page[T]
+	len   int
 }
 
-// piece holds the items of pieceLen numbers.
-type piece[T any] struct {
-	all  *[pieceLen]T // nil if the piece is packed
-	some *some[T]     // nil if no item was removed
+// page holds the items of pageLen consecutive numbers.
+type page[T any] struct {
+	dense  *[pageLen]T    // nil if the page is compacted
+	sparse *sparsePage[T] // nil if no item was removed
 }
 
-// some says which items of a piece are left. It is immutable, except while a list is restored.
-type some[T any] struct {
-	left   [pieceLen / 64]uint64 // a bit for each item
-	before [pieceLen / 64]uint16 // number of items left before each word of left, if the piece is packed
-	items  []T                   // those left, if the piece is packed
+// sparsePage records which items of a page remain. It is immutable, except while a list is being restored.
+type sparsePage[T any] struct {
+	left   [pageLen / 64]uint64 // a bit for each item
+	before [pageLen / 64]uint16 // remaining items before each word of left, if compacted
+	items  []T                  // the remaining items, if compacted
 }
 
-func (s *some[T]) has(i uint32) bool { return s.left[i/64]&(1<<(i%64)) != 0 }
+func (s *sparsePage[T]) has(i uint32) bool { return s.left[i/64]&(1<<(i%64)) != 0 }
 
-// place returns the index of an item in a packed piece.
-func (s *some[T]) place(i uint32) int {
+// rank returns the index of an item in a compacted page.
+func (s *sparsePage[T]) rank(i uint32) int {
 	return int(s.before[i/64]) + bits.OnesCount64(s.left[i/64]&(1<<(i%64)-1))
 }
 
@@ -42,33 +43,33 @@ func (l *StableList[T]) Has(i uint32) bool {
 	if int64(i) >= int64(l.len) {
 		return false
 	}
-	s := l.pieces[i/pieceLen].some
-	return s == nil || s.has(i%pieceLen)
+	s := l.pages[i/pageLen].sparse
+	return s == nil || s.has(i%pageLen)
 }
 
 // At returns the address of item i, which must exist. It does not change until items are removed.
 func (l *StableList[T]) At(i uint32) *T {
-	p := &l.pieces[i/pieceLen]
-	if p.all != nil {
-		return &p.all[i%pieceLen]
+	p := &l.pages[i/pageLen]
+	if p.dense != nil {
+		return &p.dense[i%pageLen]
 	}
-	return &p.some.items[p.some.place(i%pieceLen)]
+	return &p.sparse.items[p.sparse.rank(i%pageLen)]
 }
 
 // Add appends an item.
 func (l *StableList[T]) Add(item T) {
-	if l.len%pieceLen == 0 {
-		l.pieces = append(l.pieces, piece[T]{all: new([pieceLen]T)})
+	if l.len%pageLen == 0 {
+		l.pages = append(l.pages, page[T]{dense: new([pageLen]T)})
 	}
-	l.pieces[l.len/pieceLen].all[l.len%pieceLen] = item
+	l.pages[l.len/pageLen].dense[l.len%pageLen] = item
 	l.len++
 }
 
-// addSlice appends up to pieceLen items to one piece, so that slice returns them, and returns the index of the
-// first. Zero items pad a piece that has too little room left.
+// addSlice appends up to pageLen items to a single page, so that slice can return them, and returns the index of the
+// first. A page with too little space left is padded with zero items.
 func (l *StableList[T]) addSlice(items []T) (first uint32) {
-	if used := l.len % pieceLen; used+len(items) > pieceLen {
-		l.len += pieceLen - used
+	if used := l.len % pageLen; used+len(items) > pageLen {
+		l.len += pageLen - used
 	}
 	first = uint32(l.len)
 	for _, item := range items {
@@ -79,13 +80,13 @@ func (l *StableList[T]) addSlice(items []T) (first uint32) {
 
 // slice returns count items from first on, which one addSlice or Add has added. Callers must not change them.
 func (l *StableList[T]) slice(first uint32, count int) []T {
-	i := int(first % pieceLen)
-	p := &l.pieces[first/pieceLen]
-	if p.all != nil {
-		return p.all[i : i+count : i+count]
+	i := int(first % pageLen)
+	p := &l.pages[first/pageLen]
+	if p.dense != nil {
+		return p.dense[i : i+count : i+count]
 	}
-	i = p.some.place(uint32(i))
-	return p.some.items[i : i+count : i+count]
+	i = p.sparse.rank(uint32(i))
+	return p.sparse.items[i : i+count : i+count]
 }
 
 // All calls use with the address of every item, in order.
@@ -95,10 +96,10 @@ func (l *StableList[T]) All(use func(*T)) {
 
 // Each calls use with the number and address of every item, in order.
 func (l *StableList[T]) Each(use func(i uint32, item *T)) {
-	for n := range l.pieces {
-		p, first := &l.pieces[n], n*pieceLen
-		for i := range uint32(min(pieceLen, l.len-first)) {
-			if p.some == nil || p.some.has(i) {
+	for n := range l.pages {
+		p, first := &l.pages[n], n*pageLen
+		for i := range uint32(min(pageLen, l.len-first)) {
+			if p.sparse == nil || p.sparse.has(i) {
 				use(uint32(first)+i, l.At(uint32(first)+i))
 			}
 		}
@@ -108,78 +109,78 @@ func (l *StableList[T]) Each(use func(i uint32, item *T)) {
 // without returns the list without the items that keep rejects. Other numbers and copies of the list do not change.
 // moved is called for each item that got another address; it may change the item.
 func (l *StableList[T]) without(keep func(i uint32, item *T) bool, moved func(*T)) StableList[T] {
-	kept := StableList[T]{pieces: make([]piece[T], len(l.pieces)), len: l.len}
-	for n := range l.pieces {
-		first := uint32(n * pieceLen)
-		p := l.pieces[n]
-		next, removed := &some[T]{}, false
-		for i := range uint32(pieceLen) {
+	kept := StableList[T]{pages: make([]page[T], len(l.pages)), len: l.len}
+	for n := range l.pages {
+		first := uint32(n * pageLen)
+		p := l.pages[n]
+		next, removed := &sparsePage[T]{}, false
+		for i := range uint32(pageLen) {
 			switch {
 			case int(first+i) >= l.len:
-				next.left[i/64] |= 1 << (i % 64) // For items to come.
-			case p.some != nil && !p.some.has(i):
+				next.left[i/64] |= 1 << (i % 64) // Reserved for future items.
+			case p.sparse != nil && !p.sparse.has(i):
 			case keep(first+i, l.At(first+i)):
 				next.left[i/64] |= 1 << (i % 64)
 			default:
 				removed = true
 			}
 		}
-		switch last := int(first)+pieceLen > l.len; {
+		switch last := int(first)+pageLen > l.len; {
 		case removed && last:
-			p.some = next
-		case removed || p.some != nil && p.all != nil && !last:
-			p = next.pack(&p)
-			for i := range p.some.items {
-				moved(&p.some.items[i])
+			p.sparse = next
+		case removed || p.sparse != nil && p.dense != nil && !last:
+			p = next.compact(&p)
+			for i := range p.sparse.items {
+				moved(&p.sparse.items[i])
 			}
 		}
-		kept.pieces[n] = p
+		kept.pages[n] = p
 	}
 	return kept
 }
 
-// pack returns a piece with only the items of from that are left.
-func (s *some[T]) pack(from *piece[T]) piece[T] {
+// compact returns a page with only the remaining items of from.
+func (s *sparsePage[T]) compact(from *page[T]) page[T] {
 	count := 0
 	for w, word := range s.left {
 		s.before[w] = uint16(count)
 		count += bits.OnesCount64(word)
 	}
 	s.items = make([]T, 0, count)
-	for i := range uint32(pieceLen) {
+	for i := range uint32(pageLen) {
 		switch {
 		case !s.has(i):
-		case from.all != nil:
-			s.items = append(s.items, from.all[i])
+		case from.dense != nil:
+			s.items = append(s.items, from.dense[i])
 		default:
-			s.items = append(s.items, from.some.items[from.some.place(i)])
+			s.items = append(s.items, from.sparse.items[from.sparse.rank(i)])
 		}
 	}
-	return piece[T]{some: s}
+	return page[T]{sparse: s}
 }
 
 // skip makes next the next item's number, as if the items before it had been removed. The list must have no copies in
 // use.
 func (l *StableList[T]) skip(next int) {
 	for l.len < next {
-		if l.len%pieceLen == 0 {
-			if next-l.len >= pieceLen {
-				l.pieces = append(l.pieces, piece[T]{some: &some[T]{}})
-				l.len += pieceLen
+		if l.len%pageLen == 0 {
+			if next-l.len >= pageLen {
+				l.pages = append(l.pages, page[T]{sparse: &sparsePage[T]{}})
+				l.len += pageLen
 				continue
 			}
-			l.pieces = append(l.pieces, piece[T]{all: new([pieceLen]T)})
+			l.pages = append(l.pages, page[T]{dense: new([pageLen]T)})
 		}
-		p, i := &l.pieces[l.len/pieceLen], l.len%pieceLen
-		if p.some == nil {
-			p.some = &some[T]{}
-			for w := range p.some.left {
-				p.some.left[w] = ^uint64(0)
+		p, i := &l.pages[l.len/pageLen], l.len%pageLen
+		if p.sparse == nil {
+			p.sparse = &sparsePage[T]{}
+			for w := range p.sparse.left {
+				p.sparse.left[w] = ^uint64(0)
 			}
 		}
-		p.some.left[i/64] &^= 1 << (i % 64)
-		if l.len++; l.len%pieceLen == 0 {
-			*p = p.some.pack(p)
+		p.sparse.left[i/64] &^= 1 << (i % 64)
+		if l.len++; l.len%pageLen == 0 {
+			*p = p.sparse.compact(p)
 		}
 	}
 }

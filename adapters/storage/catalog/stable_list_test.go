@@ -23,7 +23,7 @@ func TestStableListCopies(t *testing.T) {
 		var copies []copied
 		next := 0
 		for range rapid.IntRange(1, 20).Draw(r, "runs") {
-			items := make([]int, rapid.SampledFrom([]int{1, 2, 33, 100, pieceLen - 1, pieceLen}).Draw(r, "length"))
+			items := make([]int, rapid.SampledFrom([]int{1, 2, 33, 100, pageLen - 1, pageLen}).Draw(r, "length"))
 			for i := range items {
 				next++
 				items[i] = next

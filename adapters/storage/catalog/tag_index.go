@@ -7,29 +7,29 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TagIndex finds the series of all metrics that have some tags, for questions that name no metric. A question extends it by
-// the series that are newer, so it costs nothing until one asks, and never waits for anything. It belongs to one catalogue
-// up to the next removal of series. The zero value is ready to use, by several goroutines.
+// TagIndex finds series by tags across all metrics, for queries without a metric name. Each query extends it with the
+// series added since the last one, so it costs nothing until it is used and never waits for a background build. It is
+// valid for one catalog until series are next removed. The zero value is ready for concurrent use.
 //
-// It is linked lists in arrays: the series with equal tags, and the sets of tags with one tag. So it takes 4 bytes for each
-// series, and for each tag of a set.
+// It consists of linked lists stored in arrays: the series with the same tag set, and the tag sets that contain a tag.
+// It therefore takes 4 bytes per series and per tag of a set.
 type TagIndex struct {
 	mu     sync.Mutex
-	of     *content    // the newest that a question had
+	of     *content    // the newest content seen by a query
 	next   uint32      // the first series that is not in the index
 	tags   []linkedTag // by number
-	links  []uint32    // by place in content.sets: of a set's begin, the last series with it plus 1; of a tag, the set before with that tag plus 1
-	before []uint32    // by series: the one before with equal tags plus 1
+	links  []uint32    // by offset in content.sets: at a set's start, its last series plus 1; at a tag, the previous set with it plus 1
+	before []uint32    // by series: the previous series with the same tags, plus 1
 }
 
-// linkedTag is the begin of a tag's list.
+// linkedTag is the head of a tag's list.
 type linkedTag struct {
 	last  uint32 // set, plus 1
 	count uint32 // of sets
 }
 
-// TagNumbers returns the numbers of the tags that matchers ask for. known is false if no series has one of them, all if there
-// are no other conditions.
+// TagNumbers returns the IDs of the tags that matchers require. known is false if one of the tags occurs in no series.
+// all is true if the matchers have no other conditions.
 func (c *Catalog) TagNumbers(matchers metric.Matchers) (numbers []uint32, known, all bool) {
 	tags, all := matchers.AppendTags(nil)
 	for _, tag := range tags {
@@ -42,8 +42,8 @@ func (c *Catalog) TagNumbers(matchers metric.Matchers) (numbers []uint32, known,
 	return numbers, true, all
 }
 
-// Select returns the series of list that have all of some tags, at least one, ascending. ok is false if they are more than
-// most.
+// Select returns the series of list that have all the given tags, in ascending order. tags must not be empty. ok is
+// false if more than most series match.
 func (x *TagIndex) Select(list List, tags []uint32, most int) (ids []SeriesID, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -53,7 +53,7 @@ func (x *TagIndex) Select(list List, tags []uint32, most int) (ids []SeriesID, o
 	}
 	c := x.of
 	if int64(slices.Max(tags)) >= int64(len(x.tags)) {
-		return nil, true // of newer series
+		return nil, true // only newer series have that tag
 	}
 	rarest := slices.MinFunc(tags, func(a, b uint32) int { return int(x.tags[a].count) - int(x.tags[b].count) })
 	for at := x.tags[rarest].last; at > 0; {
@@ -77,7 +77,7 @@ func (x *TagIndex) Select(list List, tags []uint32, most int) (ids []SeriesID, o
 
 // extend adds the series of c that are not in the index yet.
 func (x *TagIndex) extend(c *content) {
-	x.tags, x.links, x.before = lengthened(x.tags, c.tags.Len()), lengthened(x.links, c.sets.Len()), lengthened(x.before, c.series.Len())
+	x.tags, x.links, x.before = growTo(x.tags, c.tags.Len()), growTo(x.links, c.sets.Len()), growTo(x.before, c.series.Len())
 	for ; int64(x.next) < int64(c.series.Len()); x.next++ {
 		if !c.series.Has(x.next) {
 			continue
@@ -94,8 +94,8 @@ func (x *TagIndex) extend(c *content) {
 	}
 }
 
-// lengthened returns all with at least so many items.
-func lengthened[T any](all []T, length int) []T {
+// growTo returns all, extended to at least length items.
+func growTo[T any](all []T, length int) []T {
 	if length <= len(all) {
 		return all
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestTagIndex compares the index with matching one series after the other, while series are added, and for lists of before.
+// TestTagIndex compares the index with a linear scan while series are added, and for older lists.
 func TestTagIndex(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -34,7 +34,7 @@ func TestTagIndex(t *testing.T) {
 				c.Observe(id, 1, 1)
 			}
 		}
-		if round%7 == 6 { // ends the index
+		if round%7 == 6 { // invalidates the index
 			if removal := c.WithoutEmpty(); removal != nil {
 				c.Replace(removal)
 				index, lists = &catalog.TagIndex{}, nil

@@ -1,7 +1,8 @@
-// Package chunk compresses samples of one series into packs of some 256 bytes, each of which can be read by itself. Every time
-// and every float64 comes back bit by bit. Files of shards and memtables keep their samples so.
+// Package chunk compresses the samples of one series into independently decodable chunks of about 256 bytes. Every
+// timestamp and float64 round-trips bit for bit. Shard files and memtables both store samples in this format.
 //
-// Times and values are two sequences of whole numbers (sequence.go); values become such by a power of ten (numbers.go):
+// Timestamps and values are two integer sequences (sequence.go); values are scaled to integers by a power of ten
+// (numbers.go):
 //
 //	count                      uvarint, 1 to SamplesMax
 //	first time                 duration
@@ -10,10 +11,10 @@
 //	digits                     1 byte: value = number / 10^digits; 255: the number is the value's bits
 //	first number               varint
 //	step, factor of numbers    varints; both only if count > 1
-//	groups                     for each 32 further samples one of times, then one of numbers; none where the factor is 0
-//	exceptions                 up to the end: uvarint 2 × index, then 8 bytes of a value; or 2 × index + 1 for that value again
+//	groups                     per 32 further samples, one of times, then one of numbers; omitted if the factor is 0
+//	exceptions                 to the end: uvarint 2 × index, then an 8-byte value; or 2 × index + 1 to repeat that value
 //
-// A duration is a varint of 4 × n + e, and means n × 1000^e microseconds. testdata/packs.golden pins the format.
+// A duration is a varint of 4 × n + e, and means n × 1000^e microseconds. testdata/chunks.golden pins the format.
 package chunk
 
 import (
@@ -24,31 +25,32 @@ import (
 )
 
 const (
-	// SamplesMax bounds the samples of a pack.
+	// SamplesMax bounds the samples of a chunk.
 	SamplesMax = 1024
-	// fullBytes is the size of groups and exceptions at which a pack ends. DuckDB reads 2,048 neighbouring packs to return one, so
-	// they must be small, and each takes some 24 bytes besides.
+	// fullBytes is the size of groups and exceptions at which a chunk is cut. DuckDB reads 2,048 adjacent chunks to
+	// return one, so chunks must be small, but each has about 24 bytes of overhead.
 	fullBytes = 224
 )
 
-// ErrMalformed is the error for bytes that no Encoder has written.
-var ErrMalformed = errors.New("malformed pack of samples")
+// ErrMalformed is returned for bytes that are not a valid chunk.
+var ErrMalformed = errors.New("malformed chunk of samples")
 
-// Head is what is known of a pack without reading its samples.
+// Head describes a chunk. It can be read without decoding the samples.
 type Head struct {
 	Count       int
 	First, Last int64 // times of the first and the last sample
 }
 
-// Encoder makes packs. It keeps memory from call to call.
+// Encoder encodes chunks. It reuses its buffers between calls.
 type Encoder struct {
-	numbers                 numbers
-	times, values           sequence
-	timeRests, valueRests   []int64
-	groups, exceptions, out []byte
+	numbers                       numbers
+	times, values                 sequence
+	timeResiduals, valueResiduals []int64
+	groups, exceptions, out       []byte
 }
 
-// Chunks returns packs with samples in the given order. Each is valid until the next one. Times are metric.Timestamps.
+// Chunks encodes the samples in the given order. Each chunk is valid until the next is yielded. Times are
+// metric.Timestamps.
 func (e *Encoder) Chunks(times []int64, values []float64) iter.Seq2[Head, []byte] {
 	return func(yield func(Head, []byte) bool) {
 		for from := 0; from < len(times); from += SamplesMax {
@@ -60,11 +62,11 @@ func (e *Encoder) Chunks(times []int64, values []float64) iter.Seq2[Head, []byte
 	}
 }
 
-// encode yields packs that have the same digits, steps and factors.
+// encode yields chunks that have the same digits, steps and factors.
 func (e *Encoder) encode(times []int64, values []float64, yield func(Head, []byte) bool) bool {
 	e.numbers.set(values)
-	e.times, e.timeRests = sequenceOf(times, e.timeRests)
-	e.values, e.valueRests = sequenceOf(e.numbers.all, e.valueRests)
+	e.times, e.timeResiduals = sequenceOf(times, e.timeResiduals)
+	e.values, e.valueResiduals = sequenceOf(e.numbers.all, e.valueResiduals)
 	for from := 0; from < len(times); {
 		to := e.fill(from, values)
 		h := Head{Count: to - from, First: times[from], Last: times[to-1]}
@@ -77,8 +79,8 @@ func (e *Encoder) encode(times []int64, values []float64, yield func(Head, []byt
 	return true
 }
 
-// fill makes the groups and exceptions of the pack that begins with sample from, and returns where it ends. A last group is
-// not worth a pack of its own.
+// fill encodes the groups and exceptions of the chunk that starts at sample from, and returns its end. A single
+// trailing group is not worth a separate chunk.
 func (e *Encoder) fill(from int, values []float64) (to int) {
 	e.groups, e.exceptions = e.groups[:0], e.exceptions[:0]
 	for to = from + 1; ; {
@@ -88,10 +90,10 @@ func (e *Encoder) fill(from int, values []float64) (to int) {
 			return to
 		}
 		if e.times.factor != 0 {
-			e.groups = appendGroup(e.groups, e.timeRests[to-1:next-1])
+			e.groups = appendGroup(e.groups, e.timeResiduals[to-1:next-1])
 		}
 		if e.values.factor != 0 {
-			e.groups = appendGroup(e.groups, e.valueRests[to-1:next-1])
+			e.groups = appendGroup(e.groups, e.valueResiduals[to-1:next-1])
 		}
 		to = next
 	}
@@ -111,18 +113,18 @@ func (e *Encoder) appendHead(b []byte, h Head, number int64) []byte {
 	return b
 }
 
-// AppendTo appends a pack to a list of packs in memory.
+// AppendTo appends a chunk to a list of chunks in memory.
 func AppendTo(list, data []byte) []byte {
 	return append(binary.LittleEndian.AppendUint16(list, uint16(len(data))), data...)
 }
 
-// Cut returns the first pack of such a list, and what follows it.
+// Cut returns the first chunk of such a list, and what follows it.
 func Cut(list []byte) (data, rest []byte) {
 	end := 2 + int(binary.LittleEndian.Uint16(list))
 	return list[2:end], list[end:]
 }
 
-// HeadOf returns the head of a pack.
+// HeadOf returns the head of a chunk.
 func HeadOf(data []byte) (Head, error) {
 	r := reader{rest: data}
 	h, _ := r.head()

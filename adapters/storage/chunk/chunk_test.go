@@ -19,7 +19,7 @@ import (
 
 var (
 	seed    = flag.Uint64("seed", uint64(time.Now().UnixNano()), "seed of the random tests")
-	rewrite = flag.Bool("rewrite", false, "write the golden file anew")
+	rewrite = flag.Bool("rewrite", false, "write the golden file again")
 )
 
 const begin, interval = 1_760_000_000_123_000, 15_000_000
@@ -35,7 +35,7 @@ var clocks = []func(r *rand.Rand, i int64) int64{
 	},
 }
 
-// kinds are values as users have them, and the bytes that a sample may take at regular times.
+// kinds lists realistic kinds of values, and the bytes a sample may take with regular timestamps.
 var kinds = []struct {
 	name     string
 	bytesMax float64
@@ -79,7 +79,7 @@ func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 	t.Helper()
 	var got, part chunk.Samples
 	for _, data := range chunks {
-		if err := part.Unpack(data); err != nil {
+		if err := part.Decode(data); err != nil {
 			t.Fatalf("%x: %v", data, err)
 		}
 		if h, err := chunk.HeadOf(data); err != nil || h != (chunk.Head{Count: part.Len(), First: part.Times[0], Last: part.Times[part.Len()-1]}) {
@@ -93,8 +93,8 @@ func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 	}
 }
 
-// TestAnySamplesComeBack packs series that change their kind, and reads damaged packs, which must not panic.
-func TestAnySamplesComeBack(t *testing.T) {
+// TestRoundTrip encodes series whose kind of values changes, and checks that corrupt chunks cause no panic.
+func TestRoundTrip(t *testing.T) {
 	t.Logf("-seed %d", *seed)
 	r := rand.New(rand.NewPCG(*seed, 0))
 	var e chunk.Encoder
@@ -107,7 +107,7 @@ func TestAnySamplesComeBack(t *testing.T) {
 		check(t, chunks, s)
 		damaged := chunks[0][:1+r.IntN(len(chunks[0]))]
 		damaged[r.IntN(len(damaged))] ^= 1 << r.IntN(8)
-		_ = s.Unpack(damaged)
+		_ = s.Decode(damaged)
 	}
 }
 
@@ -121,9 +121,9 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestGolden reads packs as files have them.
+// TestGolden decodes chunks as they are stored in files.
 func TestGolden(t *testing.T) {
-	const file = "testdata/packs.golden"
+	const file = "testdata/chunks.golden"
 	var want chunk.Samples
 	var text strings.Builder
 	for i := range kinds {
@@ -153,9 +153,8 @@ func TestGolden(t *testing.T) {
 	check(t, chunks, want)
 }
 
-// FuzzUnpack reads any bytes. Their values, if they have some, must come back from a pack.
-// TestWindowsKeepTheirSamples decodes packs with random windows. Every sample in a window must come back, and whatever
-// else does must be right, too.
+// TestWindowsKeepTheirSamples decodes chunks with random windows. Every sample in a window must be returned, and any
+// other returned sample must be correct.
 func TestWindowsKeepTheirSamples(t *testing.T) {
 	t.Logf("-seed %d", *seed)
 	r := rand.New(rand.NewPCG(*seed, 1))
@@ -186,17 +185,17 @@ func TestWindowsKeepTheirSamples(t *testing.T) {
 		decoded, all = decoded+got.Len(), all+s.Len()
 	}
 	if 4*decoded > 3*all {
-		t.Errorf("%d of %d samples were decoded, want those between the windows left out", decoded, all)
+		t.Errorf("%d of %d samples were decoded, want those between the windows skipped", decoded, all)
 	}
 }
 
-func FuzzUnpack(f *testing.F) {
+func FuzzDecode(f *testing.F) {
 	for i := range kinds {
 		f.Add(chunksOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0])
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var s chunk.Samples
-		if s.Unpack(data) != nil {
+		if s.Decode(data) != nil {
 			return
 		}
 		for i, at := range s.Times {
@@ -222,7 +221,7 @@ func BenchmarkChunks(b *testing.B) {
 			var into chunk.Samples
 			for b.Loop() {
 				for _, data := range chunks {
-					_ = into.Unpack(data)
+					_ = into.Decode(data)
 				}
 			}
 		})

@@ -7,21 +7,21 @@ import (
 )
 
 const (
-	// digitsMax bounds the digits behind the point. asBits stands for them where numbers are the bits of values.
+	// digitsMax bounds the decimal places. asBits replaces the digit count when the numbers are raw float bits.
 	digitsMax = 15
 	asBits    = math.MaxUint8
 	// numberMax bounds a number, so that it is exact as a float64.
 	numberMax = 1 << 53
-	// probes is about how many values decide on the digits.
+	// probes is roughly how many values are examined to choose the digit count.
 	probes = 16
-	// digitBits is about what a further digit takes for each value, exceptionBits what an exception does.
+	// digitBits is the approximate cost per value of one more digit; exceptionBits is the cost of an exception.
 	digitBits, exceptionBits = 3, 72
 )
 
 var tens = [digitsMax + 1]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15}
 
-// numbers are values as whole numbers. Nearly all values are decimals with few digits. Others among these, such as a stale
-// marker, are exceptions, and repeat the number before.
+// numbers holds values scaled to integers. Nearly all values are decimals with few digits. The others, such as stale
+// markers, are stored as exceptions and repeat the previous number.
 type numbers struct {
 	digits     uint8
 	all        []int64
@@ -59,14 +59,14 @@ func (n *numbers) convert(values []float64, digits uint8) {
 	}
 }
 
-// numberOf returns the number that is v again, bit by bit, when it is divided by scale.
+// numberOf returns the integer that yields exactly v when divided by scale.
 func numberOf(v, scale float64) (number int64, ok bool) {
 	whole := math.RoundToEven(v * scale)
 	number = int64(whole)
 	return number, math.Abs(whole) <= numberMax && math.Float64bits(float64(number)/scale) == math.Float64bits(v)
 }
 
-// digitsOf returns the digits with which values take least, judged by one in every so many.
+// digitsOf returns the digit count with the smallest encoding, estimated from values sampled at a stride of every.
 func digitsOf(values []float64, every int) uint8 {
 	var needing [digitsMax + 1]int
 	count := 0
@@ -92,7 +92,7 @@ func digitsOf(values []float64, every int) uint8 {
 	return best
 }
 
-// appendExceptions appends the exceptions before index to that are not written yet, for a pack that begins at from.
+// appendExceptions appends the exceptions before index to that are not written yet, for a chunk that begins at from.
 func (n *numbers) appendExceptions(b []byte, values []float64, from, to int) []byte {
 	for ; n.written < len(n.exceptions) && n.exceptions[n.written] < to; n.written++ {
 		i := n.exceptions[n.written]
@@ -106,7 +106,7 @@ func (n *numbers) appendExceptions(b []byte, values []float64, from, to int) []b
 	return b
 }
 
-// exceptions sets those values of a pack of count samples that are exceptions.
+// exceptions sets those values of a chunk of count samples that are exceptions.
 func (r *reader) exceptions(values []float64, count int, placed *placement) {
 	for value := uint64(0); len(r.rest) > 0; {
 		place := r.uvarint()
@@ -123,7 +123,7 @@ func (r *reader) exceptions(values []float64, count int, placed *placement) {
 	}
 }
 
-// setValues sets the values of as many numbers.
+// setValues converts numbers to values.
 func setValues(values []float64, numbers []int64, digits uint8) {
 	values = values[:len(numbers)]
 	switch digits {

@@ -2,7 +2,7 @@ package chunk
 
 import "encoding/binary"
 
-// reader takes the parts of a pack from its front. After an error it returns zeros.
+// reader consumes the fields of a chunk. After an error it returns zeros.
 type reader struct {
 	rest []byte
 	err  error
@@ -44,7 +44,7 @@ func (r *reader) duration() int64 {
 	return v >> 2 * thousands[v&3]
 }
 
-// appendDuration appends microseconds below 2^61, seven times those of all metric.Timestamps.
+// appendDuration appends a duration below 2^61 microseconds, which is seven times the range of metric.Timestamp.
 func appendDuration(b []byte, micros int64) []byte {
 	e := int64(0)
 	for ; e < 3 && micros%1000 == 0; e++ {

@@ -7,13 +7,14 @@ import (
 	"slices"
 )
 
-// sequence describes whole numbers each of which is the one before + step + factor × its rest. All arithmetic wraps around.
-// Regular times and constant values have the factor 0, and no rests. The others are stored in groups:
+// sequence describes integers, each of which is its predecessor + step + factor × its residual. All arithmetic wraps
+// around. Regular timestamps and constant values have factor 0 and no residuals. Otherwise the residuals are stored in
+// groups:
 //
-//	form    1 byte: the width of a rest in bits, + hasMask, + hasBase
-//	mask    4 bytes: which rests are stored; the others are 0
-//	base    varint that is added to each stored rest
-//	rests   lowest bits first
+//	form        1 byte: the width of a residual in bits, + hasMask, + hasBase
+//	mask        4 bytes: which residuals are stored; the others are 0
+//	base        varint that is added to each stored residual
+//	residuals   lowest bits first
 type sequence struct{ step, factor int64 }
 
 const (
@@ -21,55 +22,56 @@ const (
 
 	hasBase = 0x80
 	hasMask = 0x40
-	// widthMax is the greatest width that 8 bytes have at any offset. The next one stands for 64.
+	// widthMax is the largest width that fits into 8 bytes at any bit offset. widthMax+1 encodes a width of 64.
 	widthMax = 56
 )
 
-// sequenceOf returns the sequence of numbers, at least one, and the rests of all but the first, in the memory of rests.
-func sequenceOf(numbers, rests []int64) (sequence, []int64) {
-	rests = slices.Grow(rests[:0], len(numbers))[:len(numbers)-1]
-	if len(rests) == 0 {
-		return sequence{}, rests
+// sequenceOf returns the sequence for numbers, which must not be empty, and the residuals of all but the first. It
+// reuses the given buffer.
+func sequenceOf(numbers, residuals []int64) (sequence, []int64) {
+	residuals = slices.Grow(residuals[:0], len(numbers))[:len(numbers)-1]
+	if len(residuals) == 0 {
+		return sequence{}, residuals
 	}
 	// Where most differences are equal, the median of three is likely one of them.
 	difference := func(i int) int64 { return numbers[i+1] - numbers[i] }
-	a, b, c := difference(0), difference(len(rests)/2), difference(len(rests)-1)
+	a, b, c := difference(0), difference(len(residuals)/2), difference(len(residuals)-1)
 	s := sequence{step: max(min(a, b), min(max(a, b), c))}
 	factor := uint64(0)
-	for i := range rests {
+	for i := range residuals {
 		rest := numbers[i+1] - numbers[i] - s.step
-		if rests[i] = rest; factor != 1 && rest != 0 {
-			factor = divisor(uint64(max(rest, -rest)), factor)
+		if residuals[i] = rest; factor != 1 && rest != 0 {
+			factor = gcd(uint64(max(rest, -rest)), factor)
 		}
 	}
 	if s.factor = int64(factor); factor > 1 {
-		for i := range rests {
-			rests[i] /= s.factor
+		for i := range residuals {
+			residuals[i] /= s.factor
 		}
 	}
-	return s, rests
+	return s, residuals
 }
 
-// divisor returns the greatest common divisor (Euclid).
-func divisor(a, b uint64) uint64 {
+// gcd returns the greatest common divisor.
+func gcd(a, b uint64) uint64 {
 	for b != 0 {
 		a, b = b, a%b
 	}
 	return a
 }
 
-// appendGroup appends 1 to groupSize rests.
-func appendGroup(b []byte, rests []int64) []byte {
+// appendGroup appends 1 to groupSize residuals.
+func appendGroup(b []byte, residuals []int64) []byte {
 	least, most, mask := int64(math.MaxInt64), int64(math.MinInt64), uint32(0)
-	for i, rest := range rests {
+	for i, rest := range residuals {
 		least, most = min(least, rest), max(most, rest)
 		mask |= uint32(uint64(rest|-rest)>>63) << (i % groupSize)
 	}
 	width, form := min(bits.Len64(uint64(most-least)), widthMax+1), len(b)
 	b = append(b, byte(width))
-	if zeros := len(rests) - bits.OnesCount32(mask); zeros*width > 2*groupSize { // A mask saves at least what it takes.
+	if zeros := len(residuals) - bits.OnesCount32(mask); zeros*width > 2*groupSize { // The mask pays for itself.
 		var stored [groupSize]int64
-		rests = slices.DeleteFunc(stored[:copy(stored[:], rests)], func(rest int64) bool { return rest == 0 })
+		residuals = slices.DeleteFunc(stored[:copy(stored[:], residuals)], func(rest int64) bool { return rest == 0 })
 		b[form] |= hasMask
 		b = binary.LittleEndian.AppendUint32(b, mask)
 	}
@@ -77,21 +79,21 @@ func appendGroup(b []byte, rests []int64) []byte {
 		b[form] |= hasBase
 		b = binary.AppendVarint(b, least)
 	}
-	return appendBits(b, rests, least, uint(width))
+	return appendBits(b, residuals, least, uint(width))
 }
 
-// appendBits appends the distances of rests from base.
-func appendBits(b []byte, rests []int64, base int64, width uint) []byte {
+// appendBits bit-packs the residuals relative to base.
+func appendBits(b []byte, residuals []int64, base int64, width uint) []byte {
 	if width > widthMax {
-		for _, rest := range rests {
+		for _, rest := range residuals {
 			b = binary.LittleEndian.AppendUint64(b, uint64(rest-base))
 		}
 		return b
 	}
-	at, end := uint(len(b)), len(b)+(len(rests)*int(width)+7)/8
+	at, end := uint(len(b)), len(b)+(len(residuals)*int(width)+7)/8
 	b = slices.Grow(b, end+8-len(b))[:end+8]
 	word, used := uint64(0), uint(0)
-	for _, rest := range rests {
+	for _, rest := range residuals {
 		word |= uint64(rest-base) << (used & 7)
 		used = used&7 + width
 		binary.LittleEndian.PutUint64(b[at:], word)
@@ -128,12 +130,12 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 			values[i] = values[0]
 		}
 		return last
-	case s.factor == 0 || digits == asBits || !r.atUsualGroup():
+	case s.factor == 0 || digits == asBits || !r.hasFastGroup():
 		last = s.read(r, last, scratch)
 		setValues(values, scratch, digits)
 		return last
 	}
-	// The usual group takes one loop, in which the processor unpacks the next number while it divides the last.
+	// The common case is a single loop, in which the CPU decodes the next number while it divides the previous one.
 	base, width := r.layout(r.byte())
 	data, mask, at := r.rest, uint64(1)<<width-1, uint(0)
 	step, scale := s.step+s.factor*base, tens[digits]
@@ -150,8 +152,8 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 	return last
 }
 
-// atUsualGroup reports whether the next group has no mask, and enough bytes behind it to be read 8 at a time.
-func (r *reader) atUsualGroup() bool {
+// hasFastGroup reports whether the next group has no mask and is followed by enough bytes to be read 8 at a time.
+func (r *reader) hasFastGroup() bool {
 	if len(r.rest) == 0 {
 		return false
 	}
@@ -161,17 +163,17 @@ func (r *reader) atUsualGroup() bool {
 
 // advance is read for a group whose numbers are not needed. It overwrites scratch, which has the size of the group.
 func (s sequence) advance(r *reader, last int64, scratch []int64) int64 {
-	rests := int64(0)
+	residuals := int64(0)
 	if s.factor != 0 {
 		r.group(scratch)
 		for _, rest := range scratch {
-			rests += rest
+			residuals += rest
 		}
 	}
-	return last + s.step*int64(len(scratch)) + s.factor*rests
+	return last + s.step*int64(len(scratch)) + s.factor*residuals
 }
 
-// skip moves past the next group, of so many numbers, without decoding it.
+// skip moves past the next group of size numbers without decoding it.
 func (s sequence) skip(r *reader, size int) {
 	if s.factor == 0 {
 		return
@@ -184,27 +186,27 @@ func (s sequence) skip(r *reader, size int) {
 	r.bytes((size*int(width) + 7) / 8)
 }
 
-// group sets the rests of a group.
-func (r *reader) group(rests []int64) {
+// group decodes the residuals of a group.
+func (r *reader) group(residuals []int64) {
 	form := r.byte()
 	if form&hasMask == 0 {
-		r.bits(form, rests)
+		r.bits(form, residuals)
 		return
 	}
 	mask := binary.LittleEndian.Uint32(r.bytes(4))
-	if bits.Len32(mask) > len(rests) {
+	if bits.Len32(mask) > len(residuals) {
 		r.fail()
 		return
 	}
 	var stored [groupSize]int64
 	r.bits(form, stored[:bits.OnesCount32(mask)])
-	clear(rests)
+	clear(residuals)
 	for i := 0; mask != 0; i, mask = i+1, mask&(mask-1) {
-		rests[bits.TrailingZeros32(mask)] = stored[i]
+		residuals[bits.TrailingZeros32(mask)] = stored[i]
 	}
 }
 
-// layout returns the base and the width of the rests that a group stores.
+// layout returns the base and the width of a group's stored residuals.
 func (r *reader) layout(form byte) (base int64, width uint) {
 	if form&hasBase != 0 {
 		base = r.varint()
@@ -216,18 +218,18 @@ func (r *reader) layout(form byte) (base int64, width uint) {
 	return base, width
 }
 
-// bits sets the rests that a group stores.
-func (r *reader) bits(form byte, rests []int64) {
+// bits decodes a group's stored residuals.
+func (r *reader) bits(form byte, residuals []int64) {
 	base, width := r.layout(form)
 	data := r.rest
-	if own := r.bytes((len(rests)*int(width) + 7) / 8); len(r.rest) < 8 { // Reading takes 8 bytes at a time.
+	if own := r.bytes((len(residuals)*int(width) + 7) / 8); len(r.rest) < 8 { // Reading takes 8 bytes at a time.
 		var padded [8*groupSize + 8]byte
 		copy(padded[:], own)
 		data = padded[:]
 	}
 	mask, at := uint64(1)<<width-1, uint(0)
-	for i := range rests {
-		rests[i] = base + int64(binary.LittleEndian.Uint64(data[at/8:at/8+8])>>(at%8)&mask)
+	for i := range residuals {
+		residuals[i] = base + int64(binary.LittleEndian.Uint64(data[at/8:at/8+8])>>(at%8)&mask)
 		at += width
 	}
 }

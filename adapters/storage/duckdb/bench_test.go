@@ -76,7 +76,7 @@ func (l *loader) batch(id shard.ID, tick int) outbound.Columns {
 	return c
 }
 
-// cpu returns the processor time of this process.
+// cpu returns the CPU time of this process.
 func cpu(b *testing.B) time.Duration {
 	b.Helper()
 	var usage syscall.Rusage
@@ -129,7 +129,7 @@ func loadSteps(b *testing.B, s *duckdb.Store, step int64) {
 	b.ReportMetric(flushing.Seconds()/millions, "flush-cpu-s/million")
 }
 
-// BenchmarkLoad loads 10 million samples and reports the costs.
+// BenchmarkLoad loads 10 million samples and reports the cost.
 func BenchmarkLoad(b *testing.B) {
 	for b.Loop() {
 		n := newNode(b, duckdb.Options{})
@@ -161,7 +161,7 @@ func bytesPerSample(b *testing.B, n *node) float64 {
 	return float64(bytes) / (benchTicks * benchHosts * benchMetrics)
 }
 
-// residentMiB returns the greatest memory of the process so far.
+// residentMiB returns the peak resident memory of the process.
 func residentMiB(b *testing.B) float64 {
 	b.Helper()
 	if runtime.GOOS != "linux" {
@@ -215,7 +215,7 @@ func BenchmarkStored(b *testing.B) {
 		{"one metric, hourly by host", nil, "1h", []string{"host"}},
 	} {
 		q := benchQuery(b, c.match, c.window, c.group)
-		b.Run(c.name, func(b *testing.B) { ask(b, n.store, q) })
+		b.Run(c.name, func(b *testing.B) { runQuery(b, n.store, q) })
 	}
 }
 
@@ -256,7 +256,7 @@ func benchQuery(b *testing.B, match []metric.Tag, window string, group []string)
 	return q
 }
 
-func ask(b *testing.B, s *duckdb.Store, q aggregate.Query) {
+func runQuery(b *testing.B, s *duckdb.Store, q aggregate.Query) {
 	b.Helper()
 	var all []shard.ID
 	for id := range shard.ID(benchShards) {

@@ -15,16 +15,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestCacheAnswersAlike applies the same random operations to stores with and without a cache, and compares every
-// answer: new, late and repeated samples, flushes, deletions and merges must all affect cached data.
-func TestCacheAnswersAlike(t *testing.T) {
+// TestCachedResultsMatchUncached applies the same random operations to stores with and without a cache and compares
+// every result. New, late and duplicate samples, flushes, deletions and compactions must all be reflected in cached
+// data.
+func TestCachedResultsMatchUncached(t *testing.T) {
 	for seed, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
 		dense := seed > 2
 		t.Run(fmt.Sprintf("seed %d, %d KiB, dense %t", seed, kibibytes, dense), func(t *testing.T) {
 			p := newTwins(t, uint64(seed), kibibytes<<10)
 			p.dense = dense
 			for range 400 {
-				if p.step(t); seed%3 == 2 { // so that decoded samples answer
+				if p.step(t); seed%3 == 2 { // so that decoded samples serve the queries
 					p.stores[0].ForgetRecent()
 				}
 			}
@@ -37,7 +38,7 @@ func TestCacheAnswersAlike(t *testing.T) {
 	}
 }
 
-// TestRefill: after a start the newest samples come back into the cache, and questions about them need no file.
+// TestRefill checks that the newest samples are cached after a restart, so that queries for them do not read the file.
 func TestRefill(t *testing.T) {
 	const last = 40 * hour
 	t.Run("past", func(t *testing.T) { refills(t, last+365*24*hour) })
@@ -45,7 +46,7 @@ func TestRefill(t *testing.T) {
 	t.Run("clock behind", func(t *testing.T) { refills(t, -365*24*hour) })
 }
 
-// refills refills the cache when the clock shows now, from 40 hours of samples and one at each time of others.
+// refills warms the cache at time now, from 40 hours of samples plus one sample at each time in others.
 func refills(t *testing.T, now int64, others ...int64) {
 	t.Helper()
 	n := newNode(t, duckdb.Options{CacheBytesMax: 16 << 10}) // for some hours
@@ -107,7 +108,7 @@ type twins struct {
 	stores [2]*duckdb.Store
 	index  uint64
 	specs  []aggregate.QuerySpec
-	dense  bool // samples lie so close that files hold their minutes
+	dense  bool // samples are dense enough for minute rollups
 }
 
 func newTwins(t *testing.T, seed uint64, bytes int64) *twins {
@@ -206,7 +207,7 @@ func (p *twins) step(t *testing.T) {
 	}
 }
 
-// compareSamples reads the samples of some of the questions' selections at once.
+// compareSamples reads the samples of several queries' selections at once.
 func (p *twins) compareSamples(t *testing.T) {
 	t.Helper()
 	selectors := make([]rawdata.Selector, 1+p.random.IntN(4))
@@ -344,15 +345,15 @@ func sameResults(t *testing.T, spec aggregate.QuerySpec, a, b aggregate.Table) {
 			t.Fatalf("%+v: %d cells, want %d", spec, len(a.Groups[i].Cells), len(b.Groups[i].Cells))
 		}
 		for j, c := range a.Groups[i].Cells {
-			if want := b.Groups[i].Cells[j]; c.Start != want.Start || !alike(c.Partial, want.Partial) {
+			if want := b.Groups[i].Cells[j]; c.Start != want.Start || !equalPartials(c.Partial, want.Partial) {
 				t.Fatalf("%+v: %+v, want %+v", spec, c, want)
 			}
 		}
 	}
 }
 
-// alike compares partials. Their sums are exact, since all values are integers.
-func alike(a, b aggregate.Partial) bool {
+// equalPartials compares partials. Their sums are exact, since all values are integers.
+func equalPartials(a, b aggregate.Partial) bool {
 	x, y := a.Parts(), b.Parts()
 	if x != y {
 		return false

@@ -72,7 +72,7 @@ func TestCanceledQuery(t *testing.T) {
 	}
 }
 
-// TestTooManyCells runs a query with more cells than an answer may have.
+// TestTooManyCells runs a query whose result exceeds the cell limit.
 func TestTooManyCells(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)

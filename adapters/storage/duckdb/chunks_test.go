@@ -17,8 +17,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestLongSeriesInBothForms has series of many packs, whose equal times reach from one into the next, in a file that has runs of
-// both forms for long. Digests and samples must be those of the memory adapter, from the cache and from the file.
+// TestLongSeriesInBothForms writes series of many chunks, with equal timestamps that span chunk boundaries, to a file
+// that holds runs of both forms. Digests and samples must match the memory adapter's, both from the cache and from the
+// file.
 func TestLongSeriesInBothForms(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 2))
@@ -42,7 +43,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 			p.flush()
 		}
 		if round > 20 {
-			mergeFully(t, p.duck, r.IntN(2) == 0)
+			compactFully(t, p.duck, r.IntN(2) == 0)
 		}
 		if r.IntN(4) == 0 {
 			p.duck.ForgetRecent()
@@ -52,7 +53,8 @@ func TestLongSeriesInBothForms(t *testing.T) {
 	checkRollups(t, p.duck, 0)
 }
 
-// TestSeriesLargerThanAPart merges, replaces and sums up a series that is read window by window, between two small ones.
+// TestSeriesLargerThanAPart compacts, replaces and digests a series that is read window by window, between two small
+// ones.
 func TestSeriesLargerThanAPart(t *testing.T) {
 	const half = 1_100_000
 	p := newPair(t)
@@ -66,7 +68,7 @@ func TestSeriesLargerThanAPart(t *testing.T) {
 	}
 	p.append(outbound.Columns{Replace: true, Keys: []string{`m0{a="2"}`}, Series: []uint32{0, 0}, Timestamps: []int64{40_000, day}, Values: []float64{-1, -2}})
 	p.flush()
-	mergeFully(t, p.duck, true)
+	compactFully(t, p.duck, true)
 	p.compare(day - 1_000_000)
 }
 

@@ -76,7 +76,7 @@ func (c *churner) write(count, samples int, at time.Time) {
 	}
 }
 
-// settle removes empty series, flushes and merges.
+// settle removes empty series, flushes and compacts.
 func (c *churner) settle() {
 	c.Helper()
 	_, err := c.store.RemoveEmptySeries(c.Context(), 0)
@@ -121,7 +121,7 @@ func residentNow(t *testing.T) int {
 	return pages * os.Getpagesize() >> 20
 }
 
-// TestReplacedSeries writes a million series, deletes them and writes others, again and again, with restarts.
+// TestReplacedSeries writes a million series, deletes them and writes others, repeatedly, with restarts.
 func TestReplacedSeries(t *testing.T) {
 	c := newChurner(t)
 	name, err := metric.New("requests")
@@ -139,7 +139,7 @@ func TestReplacedSeries(t *testing.T) {
 	c.report("at the end")
 }
 
-// TestChurn lives through 30 days with 100,000 new series a day, which are kept for 3 days.
+// TestChurn simulates 30 days with 100,000 new series a day and a retention of 3 days.
 func TestChurn(t *testing.T) {
 	c := newChurner(t)
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

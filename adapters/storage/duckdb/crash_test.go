@@ -21,12 +21,12 @@ import (
 const (
 	writerDirectory    = "RAFTMETRICS_TEST_WRITER_DIRECTORY"
 	installerDirectory = "RAFTMETRICS_TEST_INSTALLER_DIRECTORY"
-	mergerDirectory    = "RAFTMETRICS_TEST_MERGER_DIRECTORY" // into new files where that pays
-	tidierDirectory    = "RAFTMETRICS_TEST_TIDIER_DIRECTORY" // inside the file
+	compactorDirectory = "RAFTMETRICS_TEST_COMPACTOR_DIRECTORY" // compacts into new files where worthwhile
+	inPlaceDirectory   = "RAFTMETRICS_TEST_IN_PLACE_DIRECTORY"  // compacts in place
 )
 
 func TestMain(m *testing.M) {
-	for variable, run := range map[string]func(string) error{writerDirectory: write, installerDirectory: installs, mergerDirectory: writeAndMerge, tidierDirectory: writeAndTidy} {
+	for variable, run := range map[string]func(string) error{writerDirectory: write, installerDirectory: installs, compactorDirectory: writeAndCompact, inPlaceDirectory: writeAndCompactInPlace} {
 		if directory := os.Getenv(variable); directory != "" {
 			fmt.Fprintln(os.Stderr, run(directory))
 			os.Exit(1)
@@ -64,7 +64,7 @@ func write(directory string) error {
 	}
 }
 
-// TestKilled kills a writing process at random moments, again and again on one directory: what it reported as durable
+// TestKilled kills a writing process at random moments, repeatedly on one directory: what it reported as durable
 // is stored, and any other flush is stored completely or not at all.
 func TestKilled(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
@@ -72,11 +72,11 @@ func TestKilled(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 12 {
-		told := killed(t, writerDirectory, n.options.Directory, 1+random.IntN(4), time.Duration(random.IntN(60_000))*time.Microsecond)
+		reported := killed(t, writerDirectory, n.options.Directory, 1+random.IntN(4), time.Duration(random.IntN(60_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
-		if state.Index < told || string(state.Machine) != machineOf(state.Index) {
-			t.Fatalf("state %d with %q, want at least %d", state.Index, state.Machine, told)
+		if state.Index < reported || string(state.Machine) != machineOf(state.Index) {
+			t.Fatalf("state %d with %q, want at least %d", state.Index, state.Machine, reported)
 		}
 		count, sum, err := totals(t, s, 0)
 		i := state.Index
@@ -96,7 +96,7 @@ func machineOf(index uint64) string {
 
 // killed runs the process that variable selects until it has printed lines indexes, and a random time longer. It
 // returns the last index that the process has printed.
-func killed(t *testing.T, variable, directory string, lines int, later time.Duration) (told uint64) {
+func killed(t *testing.T, variable, directory string, lines int, later time.Duration) (reported uint64) {
 	t.Helper()
 	child := exec.CommandContext(t.Context(), os.Args[0])
 	child.Env = append(os.Environ(), variable+"="+directory)
@@ -110,16 +110,16 @@ func killed(t *testing.T, variable, directory string, lines int, later time.Dura
 	}
 	seen := 0
 	for scanner := bufio.NewScanner(out); scanner.Scan(); {
-		if told, err = strconv.ParseUint(scanner.Text(), 10, 64); err != nil {
+		if reported, err = strconv.ParseUint(scanner.Text(), 10, 64); err != nil {
 			t.Fatal(err)
 		}
 		if seen++; seen == lines {
 			time.AfterFunc(later, func() { _ = child.Process.Kill() })
 		}
 	}
-	_ = child.Wait() // It was killed, and says so.
+	_ = child.Wait() // The error only reports the kill.
 	if seen < lines {
 		t.Fatalf("the writer printed %d lines, want at least %d", seen, lines)
 	}
-	return told
+	return reported
 }

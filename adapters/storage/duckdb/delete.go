@@ -32,17 +32,17 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 	return plan.Existed(), nil
 }
 
-// planRemoval prepares a deletion. Series that lose their newest sample get the next older one from the file.
+// planRemoval prepares a deletion. For a series that loses its newest sample, the next older one is read from the file.
 func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion) (plan *memtable.Removal, err error) {
 	err = r.readUnchanged(func() error {
 		plan = r.table.PlanRemoval(d)
-		return s.lookUpLeft(ctx, r, plan)
+		return s.lookUpRemaining(ctx, r, plan)
 	})
 	return plan, err
 }
 
-// lookUpLeft passes the newest remaining rows of the unsettled series to plan.
-func (s *Store) lookUpLeft(ctx context.Context, r *replica, plan *memtable.Removal) error {
+// lookUpRemaining passes the newest remaining rows of the unsettled series to plan.
+func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.Removal) error {
 	unsettled := plan.Unsettled()
 	if len(unsettled) == 0 {
 		return nil
@@ -65,7 +65,7 @@ func (s *Store) lookUpLeft(ctx context.Context, r *replica, plan *memtable.Remov
 	return err
 }
 
-// Retain implements outbound.ShardWriter. Merge removes the rows from the file once whole windows have expired.
+// Retain implements outbound.ShardWriter. Compaction removes the rows from the file once whole windows have expired.
 func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
 	r, err := s.replica(id)
 	if err != nil {

@@ -18,11 +18,11 @@ func (s *Store) retire(r *replica) {
 	r.retired = true
 	r.end(errReplaced)
 	r.file.Lock()
-	r.gone = true
+	r.detached = true
 	r.file.Unlock()
 	r.accounted.Lock()
 	r.accounted.over = true
-	s.count(r, memtable.Usage{})
+	s.setUsage(r, memtable.Usage{})
 	r.accounted.Unlock()
 	s.wake()
 }
@@ -44,8 +44,8 @@ func (s *Store) Destroy(ctx context.Context, id shard.ID) error {
 	return nil
 }
 
-// Quarantine implements outbound.ShardKeeper. The corrupt file keeps its disk space until the next Quarantine or the
-// end of the shard.
+// Quarantine implements outbound.ShardKeeper. The corrupt file stays on disk until the next Quarantine or until the
+// shard is destroyed.
 func (s *Store) Quarantine(ctx context.Context, id shard.ID) error {
 	if err := s.remove(ctx, id, folder.Dir.Quarantine); err != nil {
 		return fmt.Errorf("quarantine shard %d: %w", id, err)
@@ -53,8 +53,8 @@ func (s *Store) Quarantine(ctx context.Context, id shard.ID) error {
 	return nil
 }
 
-// remove closes the shard, if it is open, and then calls takeAway with its directory.
-func (s *Store) remove(ctx context.Context, id shard.ID, takeAway func(folder.Dir) error) error {
+// remove closes the shard if it is open, and then calls dispose with its directory.
+func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir) error) error {
 	_, end, err := s.begin(ctx)
 	if err != nil {
 		return err
@@ -78,12 +78,12 @@ func (s *Store) remove(ctx context.Context, id shard.ID, takeAway func(folder.Di
 		defer s.mu.Unlock()
 		delete(s.mu.shards, id)
 	}()
-	s.kept.ReleaseAll(id)
+	s.snapshots.ReleaseAll(id)
 	if r != nil {
 		s.retire(r)
 		if err := s.detachFile(r); err != nil {
 			return fmt.Errorf("detach: %w", err)
 		}
 	}
-	return takeAway(s.folder(id))
+	return dispose(s.folder(id))
 }

@@ -116,7 +116,7 @@ func TestDigestsAreEqualHoweverContentIsStored(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 0))
 	p := newPair(t)
-	var held []func() []byte // digests of the past, of the one adapter and the other
+	var held []func() []byte // earlier digests, from each adapter
 	for range 40 {
 		p.append(randomColumns(r, 1+r.IntN(200)))
 		if r.IntN(4) == 0 {
@@ -163,9 +163,9 @@ func TestDigestOfALongSeriesIsReadInParts(t *testing.T) {
 	}
 }
 
-// TestRangesEndAmidMetrics digests and merges more series than one statement reads, so that a range of them ends between two
-// series of a metric.
-func TestRangesEndAmidMetrics(t *testing.T) {
+// TestRangesEndWithinMetrics digests and compacts more series than one statement reads, so that a range ends between
+// two series of one metric.
+func TestRangesEndWithinMetrics(t *testing.T) {
 	p := newPair(t)
 	const metrics, seriesOfMetric, batch = 3, 5, 14_000
 	c := outbound.Columns{}
@@ -195,7 +195,7 @@ func TestRangesEndAmidMetrics(t *testing.T) {
 		}
 	}
 	if got := p.pin(p.duck)(); !bytes.Equal(got, want) {
-		t.Errorf("digest %x after merging, in memory %x", got, want)
+		t.Errorf("digest %x after compaction, in memory %x", got, want)
 	}
 }
 

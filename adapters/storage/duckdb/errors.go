@@ -18,7 +18,8 @@ func corrupt(id shard.ID, cause error) error {
 		WithDetail("shard", uint32(id))
 }
 
-// classify gives an error of DuckDB its kind. Once ctx has ended it returns the cause of that. Faults stay as they are.
+// classify assigns a fault kind to a DuckDB error. If ctx is canceled it returns the cause instead. Faults are returned
+// unchanged.
 func classify(ctx context.Context, err error) error {
 	var known *fault.Error
 	var e *engine.Error
@@ -30,20 +31,20 @@ func classify(ctx context.Context, err error) error {
 	case !errors.As(err, &e):
 		return err
 	case e.IsFatal():
-		return fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; it must be started again")
+		return fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; restart the node")
 	case strings.Contains(e.Error(), "No space left"):
 		return errDiskFull.WithCause(err)
 	case e.IsOutOfMemory():
 		return fault.Wrap(err, fault.Unprocessable, "query_memory",
-			"the query needs more memory than DUCKDB_MEMORY_LIMIT; ask for fewer groups, wider windows or a shorter range")
+			"the query needs more memory than DUCKDB_MEMORY_LIMIT; use fewer groups, wider windows or a shorter range")
 	}
 	return err
 }
 
-// errDiskFull is for writes that fail because the disk is full. The gate should have refused them.
+// errDiskFull is returned by writes that fail on a full disk. Admission control should have rejected them earlier.
 var errDiskFull = fault.New(fault.DiskFull, "disk_full", "the disk is full; free some space")
 
-// diskError returns err, as errDiskFull if the file system reports that.
+// diskError wraps err in errDiskFull if it reports a full disk or an exceeded quota.
 func diskError(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return errDiskFull.WithCause(err)
@@ -79,8 +80,8 @@ func isCorruption(err error) bool {
 	return false
 }
 
-// isEnvironment reports whether a file could not be opened for another reason than its content.
-func isEnvironment(err error) bool {
+// isEnvironmentError reports whether a file failed to open for a reason other than its content.
+func isEnvironmentError(err error) bool {
 	var e *engine.Error
 	if !errors.As(err, &e) {
 		return true
@@ -100,7 +101,7 @@ func (s *Store) checkCorrupt(r *replica, err error) {
 	}
 }
 
-// markCorrupt makes r refuse everything from now on, and calls Options.OnCorrupt if r is an open shard.
+// markCorrupt makes r reject all further operations, and calls Options.OnCorrupt if r is an open shard.
 func (s *Store) markCorrupt(r *replica, err error) {
 	if !r.corruption.CompareAndSwap(nil, fault.From(err)) {
 		return

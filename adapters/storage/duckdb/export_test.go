@@ -25,19 +25,19 @@ func (o Options) WithRewriteFrom(bytes int64) Options {
 	return o
 }
 
-// ReopeningsMax is how often DuckDB is restarted before its error is permanent.
-const ReopeningsMax = reopeningsMax
+// RestartsMax is how often DuckDB is restarted before its error becomes permanent.
+const RestartsMax = restartsMax
 
-// Ask runs a statement on a shard's file and calls use with its rows. In text the file is called file, and its samples
-// file.samples().
-func (s *Store) Ask(ctx context.Context, id shard.ID, text string, use func(engine.DataChunk) error) error {
+// QueryFile runs a statement on a shard's file and calls use with its rows. In text, the file is named file and its
+// samples file.samples().
+func (s *Store) QueryFile(ctx context.Context, id shard.ID, text string, use func(engine.DataChunk) error) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
 	}
 	return s.with(ctx, forQueries, func(ctx context.Context, c *engine.Conn) error {
 		if strings.Contains(text, "file.samples()") {
-			if err := r.unpackAll(ctx, c); err != nil {
+			if err := r.decodeAll(ctx, c); err != nil {
 				return err
 			}
 			text = strings.ReplaceAll(text, "file.samples()", "temp.samples")
@@ -67,7 +67,7 @@ func (s *Store) HoldRows(id shard.ID) (release func()) {
 	return r.guard.hold()
 }
 
-// Restart returns a function that does what a user of the present DuckDB does when it learns of a fatal error.
+// Restart returns a function that handles a fatal error as a user of the current DuckDB instance would.
 func (s *Store) Restart() func(context.Context) error {
 	e, _ := s.current()
 	return func(ctx context.Context) error { return s.reopen(ctx, e, nil, nil) }
@@ -81,7 +81,7 @@ func (s *Store) RefillAt(ctx context.Context, id shard.ID, now int64) error {
 	}
 	s.options.now = func() int64 { return now }
 	return s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-		s.keepRecent(ctx, c, r, r.table.Durable(), s.recentRoom(r, 1))
+		s.loadRecent(ctx, c, r, r.table.Durable(), s.recentBudget(r, 1))
 		return nil
 	})
 }
@@ -92,15 +92,15 @@ func (s *Store) Forget() {
 	s.ForgetRecent()
 }
 
-// ForgetRecent drops the newest packs of all files from memory.
+// ForgetRecent drops the newest chunks of all files from memory.
 func (s *Store) ForgetRecent() {
 	for _, r := range s.open() {
 		r.recent.Store(nil)
 	}
 }
 
-// unpackAll fills the table temp.samples with all samples in the file, whatever its runs say.
-func (r *replica) unpackAll(ctx context.Context, c *engine.Conn) error {
+// decodeAll fills the table temp.samples with all samples in the file, regardless of its runs.
+func (r *replica) decodeAll(ctx context.Context, c *engine.Conn) error {
 	err := c.Exec(ctx, "CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
 		shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
 	if err != nil || r.fileFormat() < shardfile.FormatChunks {

@@ -14,13 +14,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// damages collects the shards that a store reports as corrupt.
-type damages struct {
+// corruptions collects the shards that a store reports as corrupt.
+type corruptions struct {
 	mu    sync.Mutex
 	times map[shard.ID]int
 }
 
-func (d *damages) note(id shard.ID, err error) {
+func (d *corruptions) record(id shard.ID, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.times == nil {
@@ -31,7 +31,7 @@ func (d *damages) note(id shard.ID, err error) {
 	}
 }
 
-func (d *damages) count(id shard.ID) int {
+func (d *corruptions) count(id shard.ID) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.times[id]
@@ -62,8 +62,8 @@ func TestFatalErrorCostsOneShard(t *testing.T) {
 		fill(t, s, id, 3, 1000, 1)
 	}
 	stop(t, n)
-	var reported damages
-	n.options.OnCorrupt = reported.note
+	var reported corruptions
+	n.options.OnCorrupt = reported.record
 	f := &failing{prefix: "COMMIT", message: fatalMessage}
 	n.options = n.options.WithFault(f.fault)
 	s = start(t, n)
@@ -128,17 +128,17 @@ func heal(t *testing.T, s *duckdb.Store, id shard.ID) {
 	}
 }
 
-// TestFatalErrorsEnd: if DuckDB fails again and again its error becomes permanent.
-func TestFatalErrorsEnd(t *testing.T) {
+// TestRepeatedFatalErrorsArePermanent checks that DuckDB is not restarted indefinitely.
+func TestRepeatedFatalErrorsArePermanent(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
-	shards := shard.ID(duckdb.ReopeningsMax + 2)
+	shards := shard.ID(duckdb.RestartsMax + 2)
 	for id := range shards {
 		open(t, s, id)
 	}
 	stop(t, n)
-	var reported damages
-	n.options.OnCorrupt = reported.note
+	var reported corruptions
+	n.options.OnCorrupt = reported.record
 	f := &failing{prefix: "COMMIT", message: fatalMessage}
 	n.options = n.options.WithFault(f.fault)
 	s = start(t, n)
@@ -153,7 +153,7 @@ func TestFatalErrorsEnd(t *testing.T) {
 		s.Cut(id, outbound.AppliedState{Index: 1})
 		_, err := s.Flush(t.Context(), id)
 		want := "shard_corrupt"
-		if int(id) >= duckdb.ReopeningsMax {
+		if int(id) >= duckdb.RestartsMax {
 			want = "storage_failed"
 		}
 		if err == nil || fault.From(err).Code() != want {
@@ -168,9 +168,9 @@ func TestFatalErrorsEnd(t *testing.T) {
 	}
 }
 
-// TestFatalErrorBesideQueries runs queries while DuckDB is restarted: they return no errors except the corrupt shard's,
-// and no wrong answers.
-func TestFatalErrorBesideQueries(t *testing.T) {
+// TestFatalErrorDuringQueries runs queries while DuckDB is restarted. They must return no wrong results, and no errors
+// except for the corrupt shard.
+func TestFatalErrorDuringQueries(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
@@ -185,15 +185,15 @@ func TestFatalErrorBesideQueries(t *testing.T) {
 	open(t, s, 1)
 	var readers sync.WaitGroup
 	done := make(chan struct{})
-	asked := make(chan struct{}, 3)
-	for range cap(asked) {
+	queried := make(chan struct{}, 3)
+	for range cap(queried) {
 		readers.Go(func() {
 			for first := true; ; first = false {
 				if count, sum, err := totals(t, s, 1); err != nil || count != 100_000 || sum != 100_000 {
 					t.Errorf("count=%d sum=%v, %v", count, sum, err)
 				}
 				if first {
-					asked <- struct{}{}
+					queried <- struct{}{}
 				}
 				select {
 				case <-done:
@@ -203,8 +203,8 @@ func TestFatalErrorBesideQueries(t *testing.T) {
 			}
 		})
 	}
-	for range cap(asked) {
-		<-asked
+	for range cap(queried) {
+		<-queried
 	}
 	s.Cut(0, outbound.AppliedState{Index: 2})
 	f.left.Store(1)
@@ -218,8 +218,8 @@ func TestFatalErrorBesideQueries(t *testing.T) {
 // TestFatalQueryNamesItsShard has DuckDB fail during a query of several shards: the retry reads file by file and
 // identifies the corrupt one.
 func TestFatalQueryNamesItsShard(t *testing.T) {
-	var reported damages
-	n := newNode(t, duckdb.Options{OnCorrupt: reported.note, CacheBytesMax: -1}) // without a cache DuckDB is asked each time
+	var reported corruptions
+	n := newNode(t, duckdb.Options{OnCorrupt: reported.record, CacheBytesMax: -1}) // without a cache every query reaches DuckDB
 	var armed atomic.Bool
 	n.options = n.options.WithFault(func(statement string) string {
 		if armed.Load() && strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, " s1_1.hours") {
@@ -248,10 +248,10 @@ func TestFatalQueryNamesItsShard(t *testing.T) {
 	}
 }
 
-// TestLostWriteIsDamage has a checkpoint fail in fsync: then the file counts as corrupt.
-func TestLostWriteIsDamage(t *testing.T) {
-	var reported damages
-	n := newNode(t, duckdb.Options{OnCorrupt: reported.note})
+// TestLostWriteIsCorruption makes a checkpoint fail in fsync, after which the file counts as corrupt.
+func TestLostWriteIsCorruption(t *testing.T) {
+	var reported corruptions
+	n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
 	f := &failing{
 		prefix:  "FORCE CHECKPOINT s0_",
 		message: `IO Error: Checkpoint failed for database "s0_1". The database has been invalidated. Original error: fsync failed!`,
@@ -268,10 +268,10 @@ func TestLostWriteIsDamage(t *testing.T) {
 	heal(t, s, 0)
 }
 
-// TestFatalErrorBesideWaitingCommit has DuckDB fail while a flush with a connection waits for a reader before it
-// removes rows: the restart must not wait for the flush, which waits for the reader, which waits for the restart.
-func TestFatalErrorBesideWaitingCommit(t *testing.T) {
-	n := newNode(t, duckdb.Options{CacheBytesMax: -1}) // so that SQL answers
+// TestFatalErrorDuringWaitingCommit makes DuckDB fail while a flush holds a connection and waits for a reader before it
+// removes rows. The restart must not wait for the flush, which waits for the reader, which waits for the restart.
+func TestFatalErrorDuringWaitingCommit(t *testing.T) {
+	n := newNode(t, duckdb.Options{CacheBytesMax: -1}) // so that queries use SQL
 	written, fail := make(chan struct{}), atomic.Bool{}
 	var once sync.Once
 	n.options = n.options.WithFault(func(statement string) string {
@@ -300,13 +300,13 @@ func TestFatalErrorBesideWaitingCommit(t *testing.T) {
 		flushed <- err
 	}()
 	<-written
-	answered := make(chan error, 1)
+	returned := make(chan error, 1)
 	go func() {
 		_, _, err := totals(t, s, 1)
-		answered <- err
+		returned <- err
 	}()
 	select {
-	case err := <-answered:
+	case err := <-returned:
 		if fault.KindOf(err) != fault.Corrupt {
 			t.Errorf("the query that made DuckDB fail: %v, want Corrupt", err)
 		}

@@ -62,7 +62,7 @@ func TestLeftovers(t *testing.T) {
 		}
 	}
 	stop(t, n)
-	// Without a pointer two files leave open which one is valid.
+	// Without a pointer, it is ambiguous which of two files is valid.
 	if err := os.WriteFile(shardFile(n, 0, "2.duckdb"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestTwiceOpen opens a shard several times concurrently: exactly one call succeeds.
-func TestTwiceOpen(t *testing.T) {
+// TestConcurrentOpen opens a shard several times concurrently: exactly one call succeeds.
+func TestConcurrentOpen(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	errs := make(chan error)

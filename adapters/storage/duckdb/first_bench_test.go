@@ -65,7 +65,7 @@ func (d scraped) load(b *testing.B, s *duckdb.Store) {
 	}
 }
 
-// samplesOf asks for the last samples of metrics from first on, and returns their number.
+// samplesOf queries the last samples of the metrics starting at first, and returns their number.
 func (d scraped) samplesOf(b *testing.B, s *duckdb.Store, first, metrics int, last time.Duration, pods ...string) int {
 	b.Helper()
 	to := metric.Timestamp(d.scrapes * scrapeStep)
@@ -116,7 +116,7 @@ func (d scraped) restarted(b *testing.B) *node {
 	return n
 }
 
-// BenchmarkFirst measures questions about flushed samples that are not in the cache, as after a start, and the same again.
+// BenchmarkFirst measures queries for flushed samples with a cold cache, as after a restart, and then with a warm one.
 func BenchmarkFirst(b *testing.B) {
 	for _, shape := range []struct {
 		name string
@@ -129,15 +129,15 @@ func BenchmarkFirst(b *testing.B) {
 		b.Run(shape.name, func(b *testing.B) {
 			n := d.restarted(b)
 			for _, q := range []struct {
-				name string
-				ask  func(b *testing.B, i int) int
+				name     string
+				runQuery func(b *testing.B, i int) int
 			}{
-				{"one metric, 5m", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, 5*time.Minute) }}, //nolint:thelper // a question, no helper
-				{"one metric, 1h", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, time.Hour) }},     //nolint:thelper // a question, no helper
-				{"all metrics of a pod, 5m", func(b *testing.B, i int) int { //nolint:thelper // a question, no helper
+				{"one metric, 5m", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, 5*time.Minute) }}, //nolint:thelper // a query, no helper
+				{"one metric, 1h", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, time.Hour) }},     //nolint:thelper // a query, no helper
+				{"all metrics of a pod, 5m", func(b *testing.B, i int) int { //nolint:thelper // a query, no helper
 					return d.samplesOf(b, n.store, 0, d.metrics, 5*time.Minute, fmt.Sprint("pod-", i%d.pods))
 				}},
-				{"one metric by 1m and pod, 1h", func(b *testing.B, i int) int { //nolint:thelper // a question, no helper
+				{"one metric by 1m and pod, 1h", func(b *testing.B, i int) int { //nolint:thelper // a query, no helper
 					to := metric.Timestamp(d.scrapes * scrapeStep)
 					from := max(0, to-3600_000_000)
 					span, err := aggregate.NewTimeRange(&from, &to)
@@ -159,10 +159,10 @@ func BenchmarkFirst(b *testing.B) {
 						for b.Loop() {
 							n.store.Forget()
 							for range earlier {
-								q.ask(b, i)
+								q.runQuery(b, i)
 							}
 							before := cpu(b)
-							if q.ask(b, i) == 0 {
+							if q.runQuery(b, i) == 0 {
 								b.Fatal("no samples")
 							}
 							spent += cpu(b) - before
@@ -177,8 +177,8 @@ func BenchmarkFirst(b *testing.B) {
 	}
 }
 
-// BenchmarkDashboards has eight people look at 20 panels each, of an hour and one metric each, after a start: with the refill
-// of the start, and with what they need alone.
+// BenchmarkDashboards simulates eight users who each load 20 panels of one metric and one hour after a restart, with
+// and without cache warming.
 func BenchmarkDashboards(b *testing.B) {
 	const viewers, panels = 8, 20
 	d := scraped{metrics: 2000, pods: 10, scrapes: 240, flushes: 4}
@@ -210,7 +210,8 @@ func BenchmarkDashboards(b *testing.B) {
 	}
 }
 
-// BenchmarkCold asks for all of four days of one small metric, and of one of its series, when DuckDB has nothing in memory either.
+// BenchmarkCold queries four days of one small metric, and of one of its series, while DuckDB's buffer pool is cold
+// too.
 func BenchmarkCold(b *testing.B) {
 	d := scraped{metrics: 200, pods: 10, scrapes: 4 * 5760, flushes: 8}
 	n := d.restarted(b)

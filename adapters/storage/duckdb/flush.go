@@ -35,14 +35,14 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	for attempt := 1; ; attempt++ {
 		err = s.with(running, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-			err := s.makeReady(ctx, c, r)
+			err := s.prepareWrite(ctx, c, r)
 			if err == nil {
 				err = r.write(ctx, c, *cut, frozen)
 			}
 			if err == nil && len(frozen) > 0 {
-				s.keepRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentRoom(r, 1))
+				s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
 			}
-			return s.recovered(ctx, c, r, err)
+			return s.handleWriteError(ctx, c, r, err)
 		}, r)
 		if !errors.Is(err, errReplaced) || attempt == attemptsMax {
 			break
@@ -55,37 +55,38 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	if len(frozen) > 0 {
 		r.table.Drop(frozen[len(frozen)-1].Last())
 	}
-	r.settle(cut)
+	r.markDurable(cut)
 	s.release(r)
-	_ = s.folder(r.id).ReleaseZeros(r.generation) // Otherwise the file is larger than it needs to be, no more.
+	_ = s.folder(r.id).ReleaseZeros(r.generation) // A failure only leaves the file larger than necessary.
 	s.shrink(running)
 	return cut.Index, nil
 }
 
-// makeReady prepares the file of r for a write. It brings it to the newest format that all members of the cluster read.
-func (s *Store) makeReady(ctx context.Context, c *engine.Conn, r *replica) error {
-	if err := s.tidy(ctx, c, r); err != nil {
+// prepareWrite prepares the file of r for a write, and upgrades it to the newest format that all cluster members can
+// read.
+func (s *Store) prepareWrite(ctx context.Context, c *engine.Conn, r *replica) error {
+	if err := s.reclaimBlocks(ctx, c, r); err != nil {
 		return err
 	}
 	to := max(r.fileFormat(), s.options.format())
 	if err := shardfile.Upgrade(ctx, c, r.catalog, r.fileFormat(), to); err != nil {
-		r.litter = true // The format is read again.
+		r.hasLeakedBlocks = true // The format is read again.
 		return err
 	}
 	r.format.Store(int64(to))
 	return nil
 }
 
-// recovered handles the error of a write to the file of r and returns it. If DuckDB has invalidated the file it is
-// attached again as of the last checkpoint: the samples are still in memory, and the next flush writes them.
-func (s *Store) recovered(ctx context.Context, c *engine.Conn, r *replica, err error) error {
+// handleWriteError recovers from a failed write to the file of r and returns the error. If DuckDB has invalidated the
+// file, it is reattached as of the last checkpoint. The samples are still in memory, and the next flush writes them.
+func (s *Store) handleWriteError(ctx context.Context, c *engine.Conn, r *replica, err error) error {
 	switch {
 	case isLostWrite(err):
 		err = corrupt(r.id, err)
 	case isDetached(err):
 		err = errors.Join(err, s.reattach(ctx, c, r))
 	case err != nil:
-		_ = s.tidy(ctx, c, r) // If it fails, the next write tries again, and says why.
+		_ = s.reclaimBlocks(ctx, c, r) // On failure, the next write retries and reports the error.
 	}
 	if isCorruption(err) {
 		err = corrupt(r.id, err)
@@ -100,8 +101,8 @@ func (r *replica) takeCut() (*outbound.AppliedState, []*memtable.Generation, uin
 	return r.mu.cut, r.table.Frozen(), r.mu.durable
 }
 
-// settle records that state is durable. A cut made meanwhile stays pending.
-func (r *replica) settle(state *outbound.AppliedState) {
+// markDurable records that state is durable. A cut made in the meantime stays pending.
+func (r *replica) markDurable(state *outbound.AppliedState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.durable = state.Index
@@ -120,7 +121,7 @@ func (r *replica) write(ctx context.Context, c *engine.Conn, cut outbound.Applie
 		}
 		return shardfile.LoadMetrics(ctx, c, r.catalog, done.Runs, r.runList())
 	}, func(commit func() error) error {
-		// Samples that were deleted may have left the file before, with a merge, but not the cache.
+		// Compaction may already have removed deleted samples from the file, but not from the cache.
 		if !done.Erased && len(memtable.Erasures(frozen)) == 0 {
 			return commit()
 		}
@@ -129,25 +130,25 @@ func (r *replica) write(ctx context.Context, c *engine.Conn, cut outbound.Applie
 	if err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
-	r.noteRetention(done.State)
+	r.recordRetention(done.State)
 	if len(frozen) > 0 {
 		series := frozen[len(frozen)-1].Series()
 		r.series.Store(&series)
 	}
-	if memtable.CutoffsFell(frozen) {
+	if memtable.CutoffsLowered(frozen) {
 		r.expired.Store(nil) // Days that were dropped may hold samples again.
 	}
 	// The checkpoint is not interrupted either: one that fails detaches the file.
 	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
-	r.notePages(cut.Pages)
-	_ = r.publish(nil, done.Runs) // Before the view that needs them can be taken.
+	r.recordPages(cut.Pages)
+	_ = r.publish(nil, done.Runs) // Must precede any view that needs these runs.
 	return r.measure(context.WithoutCancel(ctx), c)
 }
 
-// noteRetention records the cut-offs that the file has.
-func (r *replica) noteRetention(record shardfile.State) {
+// recordRetention records the cut-offs stored in the file.
+func (r *replica) recordRetention(record shardfile.State) {
 	retention := string(record.Retention)
 	r.retention.Store(&retention)
 }

@@ -125,12 +125,12 @@ func TestDiskFullDuringFlush(t *testing.T) {
 	checkBoth(t, s)
 }
 
-// TestFailuresTakeNoSpace has a flush and a merge fail again and again on a full disk.
+// TestFailuresTakeNoSpace makes a flush and a compaction fail repeatedly on a full disk.
 func TestFailuresTakeNoSpace(t *testing.T) {
 	if !isLimited(t, "all failed") {
 		return
 	}
-	n := newNode(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) // merges inside the file
+	n := newNode(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) // compacts in place
 	s := start(t, n)
 	open(t, s, 0)
 	for index := range uint64(2) {
@@ -165,12 +165,12 @@ func TestFailuresTakeNoSpace(t *testing.T) {
 	if err := flush(); err != nil {
 		t.Fatal(err)
 	}
-	fail("merge", func() error { _, err := s.Merge(t.Context(), 0, true); return err })
+	fail("compaction", func() error { _, err := s.Merge(t.Context(), 0, true); return err })
 	t.Log("all failed")
 }
 
-// TestEndedStreamsHoldNoFile ends questions early on several connections, which stay idle, before the file is replaced, and
-// before a flush fails on a full disk.
+// TestEndedStreamsHoldNoFile aborts queries on several connections, which then stay idle, before the file is replaced
+// and before a flush fails on a full disk.
 func TestEndedStreamsHoldNoFile(t *testing.T) {
 	if !isLimited(t, "flushed in the end") {
 		return
@@ -210,7 +210,7 @@ func TestEndedStreamsHoldNoFile(t *testing.T) {
 		ended.Wait()
 	}
 	endEarly()
-	mergeFully(t, s, true)
+	compactFully(t, s, true)
 	if s.MergeTotals().Rewrites == 0 {
 		t.Fatal("the file was not replaced")
 	}

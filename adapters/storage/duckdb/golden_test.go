@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden file anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden file again")
 
 // goldenFile returns the path of a shard's file of a format, compressed. The flag -rewrite writes the newest again.
 func goldenFile(format int) string {
@@ -46,7 +46,7 @@ func readGoldenFile(t *testing.T, format int) {
 	s := start(t, n)
 	open(t, s, 0)
 	stop(t, n)
-	unpackGoldenFile(t, format, shardFile(n, 0, "1.duckdb"))
+	extractGoldenFile(t, format, shardFile(n, 0, "1.duckdb"))
 	s = start(t, n)
 	state := open(t, s, 0)
 	if state.Index != 7 || state.Term != 1 || state.LogTime != time.Second || !bytes.Equal(state.Machine, []byte("machine")) {
@@ -65,9 +65,9 @@ func readGoldenFile(t *testing.T, format int) {
 	s = start(t, n)
 	open(t, s, 0)
 	checkRollups(t, s, 0)
-	mergeFully(t, s, true)
+	compactFully(t, s, true)
 	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 || now != goldenFormat {
-		t.Errorf("merging has left %d rows of the old form, in format %d", rows, now)
+		t.Errorf("compaction has left %d rows of the old form, in format %d", rows, now)
 	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {
 		t.Fatalf("count=%d sum=%v, %v", count, sum, err)
@@ -92,26 +92,26 @@ func rewriteGoldenFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
 	if _, err := w.Write(content); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(goldenFile(goldenFormat), packed.Bytes(), 0o600); err != nil {
+	if err := os.WriteFile(goldenFile(goldenFormat), compressed.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func unpackGoldenFile(t *testing.T, format int, path string) {
+func extractGoldenFile(t *testing.T, format int, path string) {
 	t.Helper()
-	packed, err := os.ReadFile(goldenFile(format))
+	compressed, err := os.ReadFile(goldenFile(format))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := gzip.NewReader(bytes.NewReader(packed))
+	r, err := gzip.NewReader(bytes.NewReader(compressed))
 	if err != nil {
 		t.Fatal(err)
 	}

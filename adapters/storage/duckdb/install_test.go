@@ -205,10 +205,10 @@ func TestCrashImagesOfRemoval(t *testing.T) {
 	}
 }
 
-// TestQuarantineIsBounded quarantines a shard again and again: only the last corrupt data is kept.
+// TestQuarantineIsBounded quarantines a shard repeatedly: only the last corrupt data is kept.
 func TestQuarantineIsBounded(t *testing.T) {
-	var reported damages
-	n := newNode(t, duckdb.Options{OnCorrupt: reported.note})
+	var reported corruptions
+	n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
 	s := start(t, n)
 	for range 3 {
 		open(t, s, 0)
@@ -231,8 +231,8 @@ func TestQuarantineIsBounded(t *testing.T) {
 func TestDamageIsReported(t *testing.T) {
 	for _, first := range []string{"query", "snapshot", "digest"} {
 		t.Run(first, func(t *testing.T) {
-			var reported damages
-			n := newNode(t, duckdb.Options{OnCorrupt: reported.note})
+			var reported corruptions
+			n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
 			s := start(t, n)
 			open(t, s, 0)
 			open(t, s, 1)
@@ -243,7 +243,7 @@ func TestDamageIsReported(t *testing.T) {
 			s = start(t, n)
 			open(t, s, 0)
 			open(t, s, 1)
-			ask := map[string]func() error{
+			runQuery := map[string]func() error{
 				"query": func() error {
 					// Windows of a second are in no rollup.
 					_, err := s.Partials(t.Context(), []shard.ID{0}, windowed(t, "1s"))
@@ -258,10 +258,10 @@ func TestDamageIsReported(t *testing.T) {
 					return err
 				},
 			}
-			if err := ask[first](); err == nil || fault.KindOf(err) != fault.Corrupt {
+			if err := runQuery[first](); err == nil || fault.KindOf(err) != fault.Corrupt {
 				t.Fatalf("%s: %v, want Corrupt", first, err)
 			}
-			for name, f := range ask {
+			for name, f := range runQuery {
 				if err := f(); err == nil || fault.KindOf(err) != fault.Corrupt {
 					t.Errorf("%s afterwards: %v, want Corrupt", name, err)
 				}
@@ -351,7 +351,7 @@ func timeBlocks(t *testing.T, path string) (blocks []int64) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := c.Exec(t.Context(), "ATTACH "+engine.QuoteText(path)+" AS looked (READ_ONLY)"); err != nil {
+	if err := c.Exec(t.Context(), "ATTACH "+engine.QuoteString(path)+" AS looked (READ_ONLY)"); err != nil {
 		t.Fatal(err)
 	}
 	var others strings.Builder
@@ -364,7 +364,7 @@ func timeBlocks(t *testing.T, path string) (blocks []int64) {
 		return nil
 	})
 	if err != nil || len(blocks) == 0 {
-		t.Fatalf("blocks of packs: %v, %v", blocks, err)
+		t.Fatalf("blocks of chunks: %v, %v", blocks, err)
 	}
 	return blocks
 }
@@ -418,12 +418,12 @@ func TestKilledInstalling(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 10 {
-		told := killed(t, installerDirectory, n.root, 1+random.IntN(4), time.Duration(random.IntN(90_000))*time.Microsecond)
+		reported := killed(t, installerDirectory, n.root, 1+random.IntN(4), time.Duration(random.IntN(90_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
 		i := state.Index
-		if i < told || string(state.Machine) != machineOf(i) {
-			t.Fatalf("state %d with %q, want at least %d", i, state.Machine, told)
+		if i < reported || string(state.Machine) != machineOf(i) {
+			t.Fatalf("state %d with %q, want at least %d", i, state.Machine, reported)
 		}
 		count, sum, err := totals(t, s, 0)
 		if err != nil || count != i*samplesPerFlush || sum != float64(i*(i+1)/2*samplesPerFlush) {

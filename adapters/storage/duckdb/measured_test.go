@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// TestFlushBesideMeasuring flushes one shard while the sizes of all files are read, as at the end of other shards'
-// flushes: DuckDB locks each file for a moment then, and a flush must wait for that.
-func TestFlushBesideMeasuring(t *testing.T) {
+// TestFlushDuringMeasuring flushes one shard while the sizes of all files are read, as happens at the end of other
+// shards' flushes. DuckDB then locks each file briefly, and the flush must wait for it.
+func TestFlushDuringMeasuring(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	for id := range shard.ID(4) {
 		open(t, s, id)
@@ -26,7 +26,7 @@ func TestFlushBesideMeasuring(t *testing.T) {
 					return
 				default:
 				}
-				err := s.Ask(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()", func(engine.DataChunk) error { return nil })
+				err := s.QueryFile(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()", func(engine.DataChunk) error { return nil })
 				if err != nil {
 					t.Error(err)
 					return

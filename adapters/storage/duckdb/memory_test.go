@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// tally is an Allowance without end that counts what is taken.
+// tally is an unlimited Allowance that counts the bytes taken.
 type tally struct{ taken atomic.Int64 }
 
 func (a *tally) Take(bytes int64) error {
@@ -19,8 +19,8 @@ func (a *tally) Take(bytes int64) error {
 	return nil
 }
 
-// TestFailedAttemptsKeepNoMemory has DuckDB fail during the first attempt of a query: the second takes as much of the
-// memory for answers as a query that succeeds at once.
+// TestFailedAttemptsKeepNoMemory makes DuckDB fail during the first attempt of a query. The retry must use as much
+// result memory as a query that succeeds at once.
 func TestFailedAttemptsKeepNoMemory(t *testing.T) {
 	n := newNode(t, duckdb.Options{CacheBytesMax: -1})
 	fail := atomic.Bool{}

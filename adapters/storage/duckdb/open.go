@@ -28,7 +28,7 @@ func (s *Store) Open(ctx context.Context, id shard.ID) (outbound.AppliedState, e
 	if err := s.reserve(id); err != nil {
 		return outbound.AppliedState{}, err
 	}
-	r, state, err := s.bringUp(running, id)
+	r, state, err := s.openReserved(running, id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Store) reserve(id shard.ID) error {
 	return nil
 }
 
-// bringUp opens the valid file of a reserved shard, and creates the first one.
-func (s *Store) bringUp(ctx context.Context, id shard.ID) (r *replica, state outbound.AppliedState, err error) {
+// openReserved opens the current file of a reserved shard, creating it if there is none.
+func (s *Store) openReserved(ctx context.Context, id shard.ID) (r *replica, state outbound.AppliedState, err error) {
 	for attempt := 1; ; attempt++ {
 		r = s.newReplica(id)
 		err = s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
@@ -150,7 +150,7 @@ func (s *Store) newFile(ctx context.Context, c *engine.Conn, id shard.ID, genera
 	return folder.Sync(f.Path)
 }
 
-// attach opens the replica's file and rebuilds the catalogue in memory. A corrupt file may crash the process inside
+// attach opens the replica's file and rebuilds the catalog in memory. A corrupt file may crash the process inside
 // DuckDB, so the attempt is counted in the shard's directory first.
 func (s *Store) attach(ctx context.Context, c *engine.Conn, r *replica, f folder.Dir) (outbound.AppliedState, error) {
 	none := outbound.AppliedState{}
@@ -181,7 +181,7 @@ func asCorrupt(ctx context.Context, id shard.ID, err error) error {
 	switch {
 	case err == nil, ctx.Err() != nil, errors.As(err, &known):
 		return err
-	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState), !isEnvironment(err):
+	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState), !isEnvironmentError(err):
 		return corrupt(id, err)
 	}
 	return err
@@ -218,7 +218,7 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	series := r.table.Series()
 	r.series.Store(&series)
 	r.table.RestoreRetention(retention)
-	r.noteRetention(state)
+	r.recordRetention(state)
 	if err := shardfile.LoadNewest(ctx, c, r.catalog, r.table); err != nil {
 		return none, err
 	}
@@ -232,7 +232,7 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	r.runs.Store(&runs)
 	r.mu.durable = state.Index
 	if err = r.measure(ctx, c); err == nil && s.options.Refill {
-		s.keepRecent(ctx, c, r, state.Generation, s.recentRoom(r, shardsExpected))
+		s.loadRecent(ctx, c, r, state.Generation, s.recentBudget(r, shardsExpected))
 	}
 	return state.AppliedState, err
 }

@@ -20,7 +20,7 @@ func (s *Store) PagesStored(id shard.ID) uint64 {
 	return r.pagesStored.Load()
 }
 
-// ReadPage implements outbound.ShardKeeper. It has a connection of its own, since the shard's writes wait for it.
+// ReadPage implements outbound.ShardKeeper. It uses a dedicated connection, since the shard's writes wait for it.
 func (s *Store) ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byte, error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -61,12 +61,12 @@ func loadPages(ctx context.Context, c *engine.Conn, r *replica) ([]outbound.Page
 	for _, n := range numbers {
 		pages = append(pages, outbound.Page{Number: uint64(n)})
 	}
-	r.notePages(pages)
+	r.recordPages(pages)
 	return pages, err
 }
 
-// notePages records the newest durable page.
-func (r *replica) notePages(pages []outbound.Page) {
+// recordPages records the newest durable page.
+func (r *replica) recordPages(pages []outbound.Page) {
 	if len(pages) > 0 {
 		r.pagesStored.Store(pages[len(pages)-1].Number)
 	}

@@ -39,8 +39,8 @@ func turnOver(tb testing.TB, s *duckdb.Store, rounds, perRound, kept int) (pages
 	return pages
 }
 
-// TestPagesGiveBackTheirRoom: later pages reuse the space of expired ones.
-func TestPagesGiveBackTheirRoom(t *testing.T) {
+// TestPageSpaceIsReused checks that later pages reuse the space of expired ones.
+func TestPageSpaceIsReused(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)

@@ -8,14 +8,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// TestManyWorkersAnswerAlike has one goroutine and several read so many samples that several may: in SQL, and for and
-// from the cache.
-func TestManyWorkersAnswerAlike(t *testing.T) {
+// TestParallelReadsMatchSerial compares one reading goroutine with several, on enough samples for parallel reads: in
+// SQL, while filling the cache, and from the cache.
+func TestParallelReadsMatchSerial(t *testing.T) {
 	ids := []shard.ID{0, 1, 2, 3}
 	specs := []aggregate.QuerySpec{
 		{}, {Window: window(t, "10s")}, {Window: window(t, "1m")}, {Window: window(t, "1h")}, {GroupBy: []string{"host"}}, {Detail: aggregate.DetailEnds},
 	}
-	ask := func(options duckdb.Options) (results []aggregate.Table) {
+	runQuery := func(options duckdb.Options) (results []aggregate.Table) {
 		n := newNode(t, options)
 		s := start(t, n)
 		for _, id := range ids {
@@ -28,7 +28,7 @@ func TestManyWorkersAnswerAlike(t *testing.T) {
 			open(t, s, id)
 		}
 		for _, spec := range specs {
-			for range 2 { // The second question may fill the cache.
+			for range 2 { // The second query may fill the cache.
 				table, err := s.Partials(t.Context(), ids, query(t, spec))
 				if err != nil {
 					t.Fatal(err)
@@ -38,9 +38,9 @@ func TestManyWorkersAnswerAlike(t *testing.T) {
 		}
 		return results
 	}
-	want := ask(duckdb.Options{Threads: 1, CacheBytesMax: -1})
+	want := runQuery(duckdb.Options{Threads: 1, CacheBytesMax: -1})
 	for _, options := range []duckdb.Options{{Threads: 4, CacheBytesMax: -1}, {Threads: 4}} {
-		for i, table := range ask(options) {
+		for i, table := range runQuery(options) {
 			sameResults(t, specs[i/2], table, want[i])
 		}
 	}

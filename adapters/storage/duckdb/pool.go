@@ -11,7 +11,7 @@ import (
 // most likely has the statement prepared.
 type pool struct {
 	instance *engine.Instance
-	lent     chan struct{} // one value for each connection in use
+	inUse    chan struct{} // one value for each connection in use
 	mu       struct {
 		sync.Mutex
 		free []*engine.Conn
@@ -19,7 +19,7 @@ type pool struct {
 }
 
 func newPool(instance *engine.Instance, connectionsMax int) *pool {
-	return &pool{instance: instance, lent: make(chan struct{}, connectionsMax)}
+	return &pool{instance: instance, inUse: make(chan struct{}, connectionsMax)}
 }
 
 // with waits for a free connection and calls use with it.
@@ -27,9 +27,9 @@ func (p *pool) with(ctx context.Context, use func(*engine.Conn) error) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case p.lent <- struct{}{}:
+	case p.inUse <- struct{}{}:
 	}
-	defer func() { <-p.lent }()
+	defer func() { <-p.inUse }()
 	c := p.take()
 	if c == nil {
 		var err error
@@ -37,7 +37,7 @@ func (p *pool) with(ctx context.Context, use func(*engine.Conn) error) error {
 			return err
 		}
 	}
-	defer p.giveBack(c)
+	defer p.put(c)
 	return use(c)
 }
 
@@ -53,7 +53,7 @@ func (p *pool) take() *engine.Conn {
 	return c
 }
 
-func (p *pool) giveBack(c *engine.Conn) {
+func (p *pool) put(c *engine.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.free = append(p.mu.free, c)

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// newUncachedPair returns a pair whose files have packs, and are read for every query.
+// newUncachedPair returns a pair whose files have chunks, and are read for every query.
 func newUncachedPair(t *testing.T) *pair {
 	t.Helper()
 	return newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level(), CacheBytesMax: -1})
@@ -36,7 +36,7 @@ func pushdownOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step 
 	}
 	result, err := s.Pushdown(t.Context(), []shard.ID{0}, q)
 	if err != nil || result[0].Rejected {
-		t.Fatalf("Sweep: %+v, %v", result, err)
+		t.Fatalf("Pushdown: %+v, %v", result, err)
 	}
 	found := map[string][]uint64{}
 	for _, g := range result[0].Groups {
@@ -59,9 +59,9 @@ func minutely(fromHour, toHour int64, value func() float64) outbound.Columns {
 	return c
 }
 
-// TestRollupsGiveExactlyWhatSamplesDo has hours whose rollups differ from what PromQL sees: with two samples in one
+// TestRollupsMatchSamplesExactly has hours whose rollups differ from what PromQL sees: with two samples in one
 // millisecond, also in different runs or in the memtable, with stale markers, zeros of both signs and deletions.
-func TestRollupsGiveExactlyWhatSamplesDo(t *testing.T) {
+func TestRollupsMatchSamplesExactly(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 3))
 	p := newUncachedPair(t)
@@ -85,7 +85,7 @@ func TestRollupsGiveExactlyWhatSamplesDo(t *testing.T) {
 			p.flush()
 		}
 		if r.IntN(4) == 0 {
-			mergeFully(t, p.duck, true)
+			compactFully(t, p.duck, true)
 		}
 		for _, f := range functions {
 			part := rangefunc.Part{
@@ -101,12 +101,12 @@ func TestRollupsGiveExactlyWhatSamplesDo(t *testing.T) {
 	}
 }
 
-// TestRollupsStandInForSamples removes the packs of a file: the rollups alone must have whole hours.
-func TestRollupsStandInForSamples(t *testing.T) {
+// TestRollupsReplaceSamples removes the chunks of a file. Whole hours must be served from the rollups alone.
+func TestRollupsReplaceSamples(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 48, func() float64 { return 1 }))
 	p.flush()
-	if err := p.duck.Ask(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error { return nil }); err != nil {
+	if err := p.duck.QueryFile(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	part := rangefunc.Part{Function: rangefunc.CountOverTime, Range: 24 * time.Hour, First: day/1000 - 1}
@@ -116,8 +116,8 @@ func TestRollupsStandInForSamples(t *testing.T) {
 	}
 }
 
-// TestScanOfSeveralBatches has series that take more than a batch together, and one that does so alone. Their values
-// are random bits, so there are more bytes than their number of samples lets expect.
+// TestScanOfSeveralBatches reads series that exceed a batch together, and one that does so alone. Their values are
+// random bits, so they are larger than their sample count suggests.
 func TestScanOfSeveralBatches(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
 	p := newUncachedPair(t)
@@ -150,8 +150,8 @@ func TestScanOfSeveralBatches(t *testing.T) {
 	}
 }
 
-// TestShortPiecesOfChunksAreNotDeferred reads a few samples of a long pack. If it were deferred, the gateway would divide
-// its page again and again.
+// TestShortPiecesOfChunksAreNotDeferred reads a few samples of a long chunk. If it were deferred, the gateway would divide
+// its page repeatedly.
 func TestShortPiecesOfChunksAreNotDeferred(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 10, func() float64 { return 1 }))

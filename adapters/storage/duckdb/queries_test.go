@@ -13,8 +13,8 @@ import (
 
 // request is a query of the benchmark, as storage gets it.
 type request struct {
-	name string
-	ask  func(b *testing.B, s *duckdb.Store) (samples uint64)
+	name     string
+	runQuery func(b *testing.B, s *duckdb.Store) (samples uint64)
 }
 
 func benchShardIDs() (all []shard.ID) {
@@ -24,7 +24,7 @@ func benchShardIDs() (all []shard.ID) {
 	return all
 }
 
-// partials asks for a table and returns it with its number of samples.
+// partials queries a table and returns it with its number of samples.
 func partials(b *testing.B, s *duckdb.Store, spec aggregate.QuerySpec) (aggregate.Table, uint64) {
 	b.Helper()
 	q, err := aggregate.NewQuery(spec)
@@ -118,13 +118,13 @@ func queries(b *testing.B) []request {
 			return samples
 		}},
 		{"Q6 by host", plain(aggregate.QuerySpec{Metric: benchName(b, 3), GroupBy: []string{"host"}})},
-		{"Q7 exact p95 and p99", askQuantiles},
+		{"Q7 exact p95 and p99", queryQuantiles},
 		{"Q8 over 90", plain(aggregate.QuerySpec{Metric: benchName(b, 3), Where: over})},
 	}
 }
 
-// askQuantiles runs all rounds of a query for exact quantiles.
-func askQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
+// queryQuantiles runs all rounds of a query for exact quantiles.
+func queryQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
 	b.Helper()
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: benchName(b, 3)})
 	if err != nil {
@@ -176,22 +176,22 @@ func BenchmarkQueries(b *testing.B) {
 			openAll(b, n)
 			b.Cleanup(func() { _ = n.store.Close() })
 			for _, q := range queries(b) {
-				b.Run(q.name, func(b *testing.B) { answer(b, n.store, q) })
+				b.Run(q.name, func(b *testing.B) { runRequest(b, n.store, q) })
 			}
 		})
 	}
 }
 
-func answer(b *testing.B, s *duckdb.Store, q request) {
+func runRequest(b *testing.B, s *duckdb.Store, q request) {
 	b.Helper()
-	want := q.ask(b, s)
+	want := q.runQuery(b, s)
 	for range 3 {
-		q.ask(b, s)
+		q.runQuery(b, s)
 	}
 	b.ReportAllocs()
 	before := cpu(b)
 	for b.Loop() {
-		if got := q.ask(b, s); got != want {
+		if got := q.runQuery(b, s); got != want {
 			b.Fatalf("%d samples, want %d", got, want)
 		}
 	}
@@ -228,12 +228,12 @@ func BenchmarkMinutes(b *testing.B) {
 				{"one metric by host and 5m", aggregate.QuerySpec{Metric: benchName(b, 4), Window: five, GroupBy: []string{"host"}}},
 				{"8 hosts by 1m", aggregate.QuerySpec{Metric: benchName(b, 5), Window: minute, Matchers: few}},
 			} {
-				q := request{name: spec.name, ask: func(b *testing.B, s *duckdb.Store) uint64 {
+				q := request{name: spec.name, runQuery: func(b *testing.B, s *duckdb.Store) uint64 {
 					b.Helper()
 					_, count := partials(b, s, spec.QuerySpec)
 					return count
 				}}
-				b.Run(q.name, func(b *testing.B) { answer(b, n.store, q) })
+				b.Run(q.name, func(b *testing.B) { runRequest(b, n.store, q) })
 			}
 		})
 	}

@@ -21,7 +21,7 @@ const attemptsMax = 3
 
 // Partials implements outbound.ShardReader.
 func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Query) (table aggregate.Table, err error) {
-	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
+	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
 		table, err = s.reader.Partials(running, open, q.Within(memory), how)
 		return err
 	})
@@ -30,7 +30,7 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 
 // ReadSamples implements outbound.ShardReader.
 func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (result rawdata.Result, err error) {
-	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
+	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
 		result, err = s.reader.Samples(running, open, q.Within(memory), how.Hold)
 		return err
 	})
@@ -39,18 +39,18 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 
 // Pushdown implements outbound.ShardReader.
 func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
-	err = s.attempts(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
+	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
 		result, err = s.reader.Pushdown(running, open, q.Within(memory), how.Hold)
 		return err
 	})
 	return result, err
 }
 
-// attempts calls answer with the open shards, ascending, until no file was replaced and no row removed meanwhile. Failed
-// attempts keep nothing of memory.
-func (s *Store) attempts(
+// withRetries calls run with the open shards in ascending order, and retries if a file was replaced or rows were
+// removed in the meantime. Failed attempts release all their memory.
+func (s *Store) withRetries(
 	ctx context.Context, shards []shard.ID, memory aggregate.Allowance,
-	answer func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) error,
+	run func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) error,
 ) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Store) attempts(
 		once := outbound.NewMemoryScope(memory)
 		open, err := s.usableShards(shards)
 		if err == nil {
-			err = answer(running, open, once, read.Attempt{Alone: replaced, Hold: n == attemptsMax})
+			err = run(running, open, once, read.Attempt{PerFile: replaced, Hold: n == attemptsMax})
 		}
 		if err != nil {
 			once.Release()

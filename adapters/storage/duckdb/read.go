@@ -15,8 +15,8 @@ import (
 // readSamplesMax bounds the samples that ReadShard passes at once.
 const readSamplesMax = 1 << 16
 
-// ReadShard passes use all samples of an open shard to which nothing is written meanwhile: series by series, by time,
-// equal times in the order of the log. Deleted and expired samples are left out.
+// ReadShard passes all samples of an open shard to use: series by series, by time, and equal timestamps in log order.
+// Deleted and expired samples are omitted. The shard must not be written to during the call.
 func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Columns) error) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 	if err := d.run(running); err != nil {
 		return fmt.Errorf("read shard %d: %w", id, classify(running, err))
 	}
-	return errors.Join(d.err, b.pass())
+	return errors.Join(d.err, b.emit())
 }
 
 // readBatch collects samples into columns.
@@ -60,11 +60,11 @@ func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
 	if len(c.Series) < readSamplesMax {
 		return nil
 	}
-	return b.pass()
+	return b.emit()
 }
 
-// pass passes the collected samples on.
-func (b *readBatch) pass() error {
+// emit passes the collected samples to use.
+func (b *readBatch) emit() error {
 	c := &b.columns
 	if len(c.Keys) == 0 {
 		return nil

@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// readGuard lets readers of a shard's file notice commits that remove rows: merges, deletions, replaced samples and
+// readGuard lets readers of a shard file detect commits that remove rows: compactions, deletions, replaced samples and
 // expired days. Commits that only add rows need no guard, since readers ignore generations after their view.
 //
 // A reader calls current, takes its memtable view and the list of runs, and runs its statements. If unchanged then
-// returns false it starts again with a new view: its statements may have read the file in two states. After a few
-// attempts it calls hold, which delays such commits until it is done; for several shards it does so in ascending order.
-// So readers wait only for a commit, and commits wait only for readers that called hold.
+// returns false, the statements may have seen two states of the file, and the reader retries with a new view. After a
+// few attempts it calls hold, which delays such commits until it is done; it holds several shards in ascending order.
+// Readers therefore wait only for a commit, and commits wait only for readers that called hold.
 type readGuard struct {
 	commits  sync.RWMutex  // locked while a commit removes rows
 	sequence atomic.Uint64 // odd while a commit removes rows
-	changes  atomic.Uint64 // number of times that the file may have lost samples, which merges keep; for the cache
+	changes  atomic.Uint64 // commits that may have removed samples (compaction does not); for the cache
 }
 
 // current returns the sequence number for unchanged. It waits for a running commit.
@@ -46,7 +46,7 @@ func (w *readGuard) remove(ctx context.Context, commit func() error) error {
 }
 
 // rearrange runs commit, which removes rows and updates what readers must see changed at the same moment. It waits for
-// readers that called hold, but only until ctx ends: the caller has a connection, and after a fatal error of DuckDB
+// readers that called hold, but only until ctx is canceled: the caller has a connection, and after a fatal error of DuckDB
 // such a reader waits until all connections are released.
 func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 	if !tryUntil(ctx, w.commits.TryLock) {
@@ -57,8 +57,8 @@ func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 	return commit()
 }
 
-// tryBegin takes the guard and lock without waiting, or neither, and reports whether it did. The caller may then remove
-// rows, and must call end.
+// tryBegin acquires both the guard and lock without waiting, or neither, and reports whether it succeeded. The caller
+// may then remove rows, and must call end.
 func (w *readGuard) tryBegin(lock func() bool) bool {
 	if !w.commits.TryLock() {
 		return false
@@ -80,7 +80,7 @@ func (w *readGuard) end() {
 // tryInterval is the time between two tries of tryUntil.
 const tryInterval = 5 * time.Millisecond
 
-// tryUntil calls try until it succeeds or ctx ends, and reports whether it did.
+// tryUntil calls try until it succeeds or ctx is canceled, and reports whether it did.
 func tryUntil(ctx context.Context, try func() bool) bool {
 	if try() {
 		return true
@@ -99,7 +99,7 @@ func tryUntil(ctx context.Context, try func() bool) bool {
 	}
 }
 
-// bump makes running reads start again after a change that was made under another lock.
+// bump makes running reads retry after a change that was made under another lock.
 func (w *readGuard) bump() { w.sequence.Add(2) }
 
 // readUnchanged calls read until no rows were removed from the file meanwhile. The last attempt delays such commits.

@@ -18,7 +18,7 @@ func (s *Store) reattach(ctx context.Context, c *engine.Conn, r *replica) error 
 	r.file.Lock()
 	defer r.file.Unlock()
 	ctx = context.WithoutCancel(ctx)
-	if r.gone {
+	if r.detached {
 		return errReplaced
 	}
 	if _, err := shardfile.ReadState(ctx, c, r.catalog); !isDetached(err) {
@@ -30,19 +30,19 @@ func (s *Store) reattach(ctx context.Context, c *engine.Conn, r *replica) error 
 	return s.attachAgain(ctx, c, r)
 }
 
-// transact is Conn.TransactAround for a write to the file of r. DuckDB writes full groups of rows before the commit, and
-// keeps their blocks if that fails: see tidy.
+// transact is Conn.TransactAround for a write to the file of r. DuckDB writes full row groups before the commit and
+// leaks their blocks if the commit fails; see reclaimBlocks.
 func (r *replica) transact(ctx context.Context, c *engine.Conn, body func() error, around func(commit func() error) error) error {
 	err := c.TransactAround(ctx, body, around)
-	r.litter = err != nil
+	r.hasLeakedBlocks = err != nil
 	return err
 }
 
-// tidy gives the file system back what a failed write has left in the file of r: it attaches the file again as of its last
-// checkpoint, which does not have these blocks. If statements on the file do not end in time it does nothing. The caller
-// holds the flush lock, and calls it after a failure and before the next write.
-func (s *Store) tidy(ctx context.Context, c *engine.Conn, r *replica) error {
-	if !r.litter {
+// reclaimBlocks frees the disk space that a failed write leaked in the file of r, by reattaching the file as of its
+// last checkpoint, which excludes those blocks. It does nothing if statements on the file do not finish in time. The
+// caller holds the flush lock, and calls it after a failure and before the next write.
+func (s *Store) reclaimBlocks(ctx context.Context, c *engine.Conn, r *replica) error {
+	if !r.hasLeakedBlocks {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, swapWait)
@@ -57,20 +57,20 @@ func (s *Store) tidy(ctx context.Context, c *engine.Conn, r *replica) error {
 		err = s.attachCopy(ctx, c, r)
 	}
 	if err != nil {
-		return fmt.Errorf("tidy up: %w", err)
+		return fmt.Errorf("reclaim leaked blocks: %w", err)
 	}
-	r.litter = false
+	r.hasLeakedBlocks = false
 	return nil
 }
 
-// attachAgain attaches the file of an open shard as of its last complete checkpoint. What the cache has of it may be of a
-// later commit. The caller keeps readers out.
+// attachAgain attaches the file of an open shard as of its last complete checkpoint. It invalidates the cache, which
+// may hold data from a later commit. The caller excludes readers.
 func (s *Store) attachAgain(ctx context.Context, c *engine.Conn, r *replica) error {
 	r.guard.changes.Add(1)
 	return s.attachCopy(ctx, c, r)
 }
 
-// attachCopy is attachAgain for a file with the same samples as before. It releases what the file has behind its blocks.
+// attachCopy is attachAgain for a file whose samples are unchanged. It frees the space beyond the file's last block.
 func (s *Store) attachCopy(ctx context.Context, c *engine.Conn, r *replica) error {
 	ctx = context.WithoutCancel(ctx)
 	f := s.folder(r.id)

@@ -12,24 +12,25 @@ import (
 )
 
 const (
-	// recentShare is the part of the cache's memory that has the newest packs of files.
-	recentShare = 4
-	// Where there is room, those of the newest recentSpan are read back, and more up to recentBytesMin of a file.
+	// The newest chunks of the files get 1/recentDivisor of the cache's memory.
+	recentDivisor = 4
+	// If the budget allows, the chunks of the last recentSpan are loaded, and older ones up to recentBytesMin per file.
 	recentSpan     = 2 * shardfile.HourMicros
 	recentBytesMin = 8 << 20
-	// shardsExpected is the number of shards that room is left for while shards are opened.
+	// shardsExpected is the number of shards for which budget is reserved while shards are being opened.
 	shardsExpected = 8
 )
 
 // newReader returns a reader with the rest of the cache's memory.
 func (s *Store) newReader() *read.Reader {
-	return read.New(s, s.options.CacheBytesMax-s.options.CacheBytesMax/recentShare, s.options.Threads)
+	return read.New(s, s.options.CacheBytesMax-s.options.CacheBytesMax/recentDivisor, s.options.Threads)
 }
 
 // Recent implements read.Shard.
 func (r *replica) Recent() *cache.Recent { return r.recent.Load() }
 
-// recentBytes returns the memory of the newest packs of all open shards but one, and the number of those.
+// recentBytes returns the memory used by the recent chunks of all open shards except but, and the number of those
+// shards.
 func (s *Store) recentBytes(but *replica) (bytes, shards int64) {
 	for _, r := range s.open() {
 		if r == but {
@@ -43,21 +44,23 @@ func (s *Store) recentBytes(but *replica) (bytes, shards int64) {
 	return bytes, shards
 }
 
-// recentRoom returns the memory that the newest packs of r may take, where at least so many shards share it.
-func (s *Store) recentRoom(r *replica, shards int64) int64 {
-	all := s.options.CacheBytesMax / recentShare
+// recentBudget returns the memory available for the recent chunks of r, assuming that at least the given number of
+// shards share it.
+func (s *Store) recentBudget(r *replica, shards int64) int64 {
+	all := s.options.CacheBytesMax / recentDivisor
 	used, others := s.recentBytes(r)
 	return min(all/max(shards, others+1), all-used)
 }
 
-// keepRecent copies the newest packs of the file of r, which ends with a generation, into memory: questions about them need no
-// statement, which costs more than all else of a usual question. It adds to those that are there, and begins anew if they are
-// outdated or take more than room. Nothing else may write to the file. After an error questions read the file, and report it.
-func (s *Store) keepRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, room int64) {
+// loadRecent copies the newest chunks of the file of r, up to the given generation, into memory. Queries for them then
+// need no SQL statement, which would dominate the cost of a typical query. It extends the cached chunks, and starts
+// over if they are outdated or exceed the budget. Nothing else may write to the file during the call. After an error,
+// queries read the file and report the error themselves.
+func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, budget int64) {
 	with := func(old cache.Recent) *cache.Recent {
 		runs := shardfile.RunsIn(r.runList(), shardfile.Span{From: old.From, To: math.MaxInt64}, int64(generation))
 		runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
-		kept, _ := old.With(ctx, shardfile.Source{Catalog: r.catalog, Runs: runs, Stream: c.Stream}, generation, room)
+		kept, _ := old.With(ctx, shardfile.Source{Catalog: r.catalog, Runs: runs, Stream: c.Stream}, generation, budget)
 		return kept
 	}
 	var kept *cache.Recent
@@ -65,22 +68,23 @@ func (s *Store) keepRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 	if old := r.Recent(); old != nil && old.Changes == changes {
 		kept = with(*old)
 	}
-	if kept == nil && room > 0 {
-		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, r.beginOfLast(min(recentBytesMin, room/2)))
+	if kept == nil && budget > 0 {
+		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, r.startOfLast(min(recentBytesMin, budget/2)))
 		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: from})
 	}
-	for share := int64(2); kept == nil && room > 0 && share <= 8; share *= 4 { // Short packs take more than the estimate says.
-		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.beginOfLast(room / share)})
+	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 { // Short chunks take more than estimated.
+		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.startOfLast(budget / divisor)})
 	}
 	r.recent.Store(kept)
 }
 
-// beginOfLast estimates the time from which on the packs of the file take so many bytes.
-func (r *replica) beginOfLast(bytes int64) int64 {
+// startOfLast estimates the time from which the file's chunks add up to the given size.
+func (r *replica) startOfLast(bytes int64) int64 {
 	file := r.space.Load()
 	each := min(sampleBytesMax, float64(file.bytes-file.free+1)/float64(shardfile.RowsOf(r.runList())+1))
-	return r.Extent().BeginOfLast(float64(bytes) / each)
+	return r.Extent().StartOfLast(float64(bytes) / each)
 }
 
-// sampleBytesMax is about the most that a packed sample takes. Small files have more for each, in empty blocks.
+// sampleBytesMax is roughly the largest size of an encoded sample. Small files appear to use more, because of empty
+// blocks.
 const sampleBytesMax = 16

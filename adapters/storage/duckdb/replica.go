@@ -26,13 +26,13 @@ type replica struct {
 	retention   atomic.Pointer[string]          // the cut-offs in the file, encoded
 	series      atomic.Pointer[catalog.List]    // the series in the file
 	pagesStored atomic.Uint64                   // see PagesStored
-	runs        atomic.Pointer[[]shardfile.Run] // see runList; never changed in place, replaced by opening, flushes and merges
-	recent      atomic.Pointer[cache.Recent]    // see keepRecent
+	runs        atomic.Pointer[[]shardfile.Run] // see runList; immutable, replaced by open, flush and compaction
+	recent      atomic.Pointer[cache.Recent]    // see loadRecent
 	rewriteFrom int64                           // Options.rewriteFrom
 	space       atomic.Pointer[space]           // used by the file, as of the newest checkpoint
 	rewrittenAt atomic.Int64                    // time of the last rewrite of the file, in ns since 1970
-	guard       readGuard                       // lets readers notice removed rows
-	extents     atomic.Pointer[knownExtent]
+	guard       readGuard                       // lets readers detect removed rows
+	extents     atomic.Pointer[cachedExtent]
 
 	ended      context.Context //nolint:containedctx // canceled when the replica is closed or replaced, to stop its statements
 	end        context.CancelCauseFunc
@@ -43,19 +43,19 @@ type replica struct {
 	pinnedAt   atomic.Int64                // time of the last PinContent, in ns since 1970
 
 	// file is read-locked by statements that read the file, and locked to detach or replace it.
-	file sync.RWMutex
-	gone bool // the file is detached for good; guarded by file
+	file     sync.RWMutex
+	detached bool // the file is permanently detached; guarded by file
 
-	accounted struct { // this shard's part of the store's sums
+	accounted struct { // this shard's contribution to the store's totals
 		sync.Mutex
 		memtable.Usage
 		over bool // the replica was closed or replaced
 	}
-	flush   sync.Mutex              // held during a flush or merge and while the replica is replaced
-	retired bool                    // the replica was closed or replaced; guarded by flush
-	litter  bool                    // a failed write has left blocks in the file, see tidy; guarded by flush
-	expired atomic.Pointer[[]int64] // by metric: the cut-off up to which days were dropped; guarded by flush
-	mu      struct {
+	flush           sync.Mutex              // held during a flush or compaction, and while the replica is replaced
+	retired         bool                    // the replica was closed or replaced; guarded by flush
+	hasLeakedBlocks bool                    // a failed write leaked blocks, see reclaimBlocks; guarded by flush
+	expired         atomic.Pointer[[]int64] // by metric: the cut-off up to which days were dropped; guarded by flush
+	mu              struct {
 		sync.Mutex
 		cut     *outbound.AppliedState // the newest cut that is not durable yet, or nil
 		durable uint64
@@ -99,8 +99,8 @@ func (r *replica) Watch(hold bool) (now read.Rows, release func()) {
 	return now, release
 }
 
-// Kept implements read.Shard.
-func (r *replica) Kept(then read.Rows) bool { return r.guard.unchanged(then.Removals) }
+// Unchanged implements read.Shard.
+func (r *replica) Unchanged(then read.Rows) bool { return r.guard.unchanged(then.Removals) }
 
 // usable returns an open shard that is not known to be corrupt.
 func (s *Store) usable(id shard.ID) (*replica, error) {
@@ -150,7 +150,7 @@ func errClosedShard(id shard.ID) error {
 	return fault.Newf(fault.Unavailable, "shard_closed", "shard %d is not open on this node", id)
 }
 
-// runList returns the runs of the file as of the newest flush or merge, unordered.
+// runList returns the runs of the file as of the newest flush or compaction, unordered.
 func (r *replica) runList() []shardfile.Run {
 	if runs := r.runs.Load(); runs != nil {
 		return *runs
@@ -168,12 +168,12 @@ func (r *replica) Extent() *shardfile.Extent {
 		return known.extent
 	}
 	e := shardfile.NewExtent(*runs)
-	r.extents.Store(&knownExtent{runs: runs, extent: e})
+	r.extents.Store(&cachedExtent{runs: runs, extent: e})
 	return e
 }
 
-// knownExtent is the extent of a list of runs.
-type knownExtent struct {
+// cachedExtent is the extent computed for a list of runs.
+type cachedExtent struct {
 	runs   *[]shardfile.Run
 	extent *shardfile.Extent
 }

@@ -13,30 +13,30 @@ import (
 )
 
 const (
-	// reopeningsMax bounds the restarts of DuckDB after fatal errors with less than reopeningsQuiet between two. After
-	// that the error is permanent: the machine is broken, not one file.
-	reopeningsMax   = 5
-	reopeningsQuiet = time.Hour
+	// restartsMax bounds the restarts of DuckDB after fatal errors that are less than restartResetAfter apart. Beyond
+	// that the error is permanent, since the machine is at fault rather than one file.
+	restartsMax       = 5
+	restartResetAfter = time.Hour
 )
 
 // session is one DuckDB instance with its connections, from its start to a fatal error or Close.
 type session struct {
-	instance *engine.Instance
-	queries  *pool
-	flushes  *pool
-	merges   *pool
-	pages    *pool
-	ended    context.Context //nolint:containedctx // canceled before the session closes, to stop its statements
-	end      context.CancelCauseFunc
+	instance    *engine.Instance
+	queries     *pool
+	flushes     *pool
+	compactions *pool
+	pages       *pool
+	ended       context.Context //nolint:containedctx // canceled before the session closes, to stop its statements
+	end         context.CancelCauseFunc
 }
 
 // errReplaced cancels statements whose file or DuckDB instance is being replaced. The store retries them where it can.
 var errReplaced = fault.New(fault.Unavailable, "shard_replaced", "the shard's storage was replaced meanwhile; try again").
 	WithRetryAfter(retryAfter)
 
-// statementThreads is the number of threads that run a statement: that of its caller. With more, the caller of an insert
-// spins while another thread inserts, which took 7 % of the processor time of a load. Queries that read much run several
-// statements at once instead, see inParallel.
+// statementThreads is 1, so a statement runs on its caller's thread. With more, the caller of an insert spins while
+// another thread inserts, which took 7 % of the CPU time of a bulk load. Large queries run several statements at once
+// instead; see inParallel.
 const statementThreads = 1
 
 func newSession(o Options) (*session, error) {
@@ -48,7 +48,7 @@ func newSession(o Options) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start duckdb: %w", err)
 	}
-	e := &session{instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax), merges: newPool(instance, 1), pages: newPool(instance, 1)}
+	e := &session{instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax), compactions: newPool(instance, 1), pages: newPool(instance, 1)}
 	e.ended, e.end = context.WithCancelCause(context.Background())
 	return e, nil
 }
@@ -58,17 +58,17 @@ func (e *session) close() {
 	e.end(errReplaced)
 	e.queries.close()
 	e.flushes.close()
-	e.merges.close()
+	e.compactions.close()
 	e.pages.close()
 	e.instance.Close()
 }
 
-func forQueries(e *session) *pool { return e.queries }
-func forFlushes(e *session) *pool { return e.flushes }
-func forMerges(e *session) *pool  { return e.merges }
-func forPages(e *session) *pool   { return e.pages }
+func forQueries(e *session) *pool     { return e.queries }
+func forFlushes(e *session) *pool     { return e.flushes }
+func forCompactions(e *session) *pool { return e.compactions }
+func forPages(e *session) *pool       { return e.pages }
 
-// run calls use with a connection of p. It returns DuckDB's error as it is, and classified.
+// run calls use with a connection from p. It returns DuckDB's error both raw and classified.
 func (e *session) run(ctx context.Context, p *pool, use func(context.Context, *engine.Conn) error) (raw, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -108,8 +108,8 @@ func (s *Store) with(
 	return err
 }
 
-// shrink has DuckDB forget the blocks of files, unless a statement runs. It keeps all that it writes, up to its limit, although
-// the system and the cache have the same.
+// shrink makes DuckDB evict its cached blocks, unless a statement is running. DuckDB caches everything it writes, up to
+// its limit, although the page cache and the store's cache hold the same data.
 func (s *Store) shrink(ctx context.Context) {
 	if !s.engine.TryLock() {
 		return
@@ -145,18 +145,18 @@ func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err er
 	defer s.engine.Unlock()
 	e.close()
 	s.engine.session = nil
-	if s.engine.reopenings > 0 && time.Since(s.engine.reopened) > reopeningsQuiet {
-		s.engine.reopenings = 0
+	if s.engine.restarts > 0 && time.Since(s.engine.restartedAt) > restartResetAfter {
+		s.engine.restarts = 0
 	}
-	s.engine.reopenings++
-	s.engine.reopened = time.Now()
-	if s.engine.reopenings > reopeningsMax {
+	s.engine.restarts++
+	s.engine.restartedAt = time.Now()
+	if s.engine.restarts > restartsMax {
 		s.engine.failed = classify(ctx, e.instance.Fatal())
 		return s.engine.failed
 	}
 	next, err := newSession(s.options) //nolint:contextcheck // the session outlives the call that needs it first
 	if err != nil {
-		s.engine.failed = fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; it must be started again")
+		s.engine.failed = fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; restart the node")
 		return s.engine.failed
 	}
 	s.engine.session = next

@@ -16,7 +16,7 @@ import (
 
 const second = int64(1_000_000)
 
-// shape is what one shard gets of a usual store: targets that are scraped at a millisecond of their own.
+// shape is one shard's part of a typical workload: targets that are each scraped at their own millisecond offset.
 type shape struct {
 	name            string
 	metrics, series int   // series of each metric
@@ -39,7 +39,7 @@ func gauge(r *rand.Rand, _ int, last float64) float64 {
 	return math.Round(100*math.Max(0, math.Min(100, last+r.NormFloat64()))) / 100
 }
 
-// mixed is what a Kubernetes sends: mostly constants and counters.
+// mixed resembles Kubernetes metrics: mostly constants and counters.
 func mixed(r *rand.Rand, series int, last float64) float64 {
 	switch series % 10 {
 	case 0, 1, 2, 3:
@@ -47,7 +47,7 @@ func mixed(r *rand.Rand, series int, last float64) float64 {
 	case 4, 5, 6:
 		return counter(r, series, last)
 	case 7:
-		return last + r.Float64() // seconds of processor time
+		return last + r.Float64() // seconds of CPU time
 	case 8:
 		return 4096 * math.Round(last/4096+r.NormFloat64()*100+50) // bytes
 	}
@@ -63,7 +63,8 @@ var shapes = []shape{
 	{"pace", 1250, 2, 15 * second, 240, 4, mixed},
 }
 
-// BenchmarkBytes reports what a sample of each shape takes on disk once all is merged, and what flushing and merging cost.
+// BenchmarkBytes reports the disk size per sample of each shape after full compaction, and the cost of flushing and
+// compacting.
 func BenchmarkBytes(b *testing.B) {
 	for _, of := range shapes {
 		b.Run(of.name, func(b *testing.B) {
@@ -113,9 +114,9 @@ func benchmarkBytes(b *testing.B, of shape) {
 		}
 		flushing += cpu(b) - before
 	}
-	merging := mergeAll(b, s)
+	compacting := compactAll(b, s)
 	b.ReportMetric(flushing.Seconds()/(samples/1e6), "flush-cpu-s/million")
-	b.ReportMetric(merging.Seconds()/(samples/1e6), "merge-cpu-s/million")
+	b.ReportMetric(compacting.Seconds()/(samples/1e6), "compaction-cpu-s/million")
 	used, all := fileBytes(b, s, 0)
 	b.ReportMetric(float64(used)/samples, "B/sample")
 	b.ReportMetric(float64(all)/samples, "file-B/sample")
@@ -131,7 +132,7 @@ func benchmarkBytes(b *testing.B, of shape) {
 func fileBytes(b *testing.B, s *duckdb.Store, id shard.ID) (used, all int64) {
 	b.Helper()
 	text := "SELECT (used_blocks * block_size)::BIGINT, (total_blocks * block_size)::BIGINT FROM pragma_database_size() WHERE used_blocks > 0"
-	if err := s.Ask(b.Context(), id, text, func(c engine.DataChunk) error {
+	if err := s.QueryFile(b.Context(), id, text, func(c engine.DataChunk) error {
 		used, all = c.Int64s(0)[0], c.Int64s(1)[0]
 		return nil
 	}); err != nil {
@@ -150,9 +151,9 @@ func logColumns(b *testing.B, s *duckdb.Store, samples float64) {
 	text := `SELECT tab || '.' || column_name, string_agg(DISTINCT compression, ','), sum(size)::BIGINT FROM (
 		SELECT *, coalesce(lead(block_offset) OVER (PARTITION BY block_id ORDER BY block_offset), (SELECT max(block_size) FROM pragma_database_size())) - block_offset AS size
 		FROM (` + strings.Join(parts, " UNION ALL ") + `) WHERE block_id >= 0) GROUP BY ALL ORDER BY 3 DESC LIMIT 14`
-	if err := s.Ask(b.Context(), 0, text, func(c engine.DataChunk) error {
+	if err := s.QueryFile(b.Context(), 0, text, func(c engine.DataChunk) error {
 		for row := range c.Rows() {
-			b.Logf("%-20s %-30s %8d B %6.3f B/sample", c.Text(0, row), c.Text(1, row), c.Int64s(2)[row], float64(c.Int64s(2)[row])/samples)
+			b.Logf("%-20s %-30s %8d B %6.3f B/sample", c.StringAt(0, row), c.StringAt(1, row), c.Int64s(2)[row], float64(c.Int64s(2)[row])/samples)
 		}
 		return nil
 	}); err != nil {

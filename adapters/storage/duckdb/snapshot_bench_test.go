@@ -43,7 +43,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	var making, receiving, installing time.Duration
 	for index := uint64(6); b.Loop(); index++ {
 		b.StopTimer()
-		flushAt(b, a, index) // So that the snapshot is another one.
+		flushAt(b, a, index) // Forces a new snapshot.
 		b.StartTimer()
 		begun := time.Now()
 		made, err := a.MakeSnapshot(b.Context(), 0)

@@ -25,7 +25,7 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 	if err != nil {
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
 	}
-	if err := s.hasRoom(m.Bytes); err != nil {
+	if err := s.checkDiskSpace(m.Bytes); err != nil {
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
 	}
 	if !r.receiving.CompareAndSwap(false, true) {
@@ -69,7 +69,7 @@ func (w *receiver) Commit(ctx context.Context) error {
 		err = w.commit(running)
 	}
 	if err != nil {
-		// If the file has its final name already, but no note, the next opening removes it.
+		// If the file already has its final name but no marker file, the next Open removes it.
 		_ = w.file.Close()
 		_ = os.Remove(w.file.Name())
 		return fmt.Errorf("receive snapshot of shard %d: %w", w.replica.id, err)
@@ -169,7 +169,7 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 	s.mu.Unlock()
 
 	s.retire(old)
-	s.kept.ReleaseAll(old.id)
+	s.snapshots.ReleaseAll(old.id)
 	_ = s.detachFile(old) // A failure does not affect the new content.
 	f.FinishInstall(old.generation)
 	return state, nil

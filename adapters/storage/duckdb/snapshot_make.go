@@ -18,14 +18,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// errNothingDurable is for a shard that was never flushed.
+// errNothingDurable is returned for a shard that has never been flushed.
 var errNothingDurable = fault.New(fault.Conflict, "snapshot_none", "nothing of the shard is durable yet")
 
 // copyBytes is how much is copied or hashed between two checks of the context.
 const copyBytes = 8 << 20
 
-// MakeSnapshot implements outbound.Snapshots: it copies the file as of its last checkpoint while the shard's flush
-// waits, and reads the whole copy, so that corrupt data is not passed on.
+// MakeSnapshot implements outbound.Snapshots. It copies the file as of its last checkpoint while blocking the shard's
+// flush, and then verifies the whole copy so that corruption does not propagate.
 func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSnapshot, error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -60,13 +60,13 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 	if err != nil {
 		return outbound.ShardSnapshot{}, errors.Join(err, os.Remove(path))
 	}
-	return s.kept.Add(m, state, samples, snapshot.Source{
+	return s.snapshots.Add(m, state, samples, snapshot.Source{
 		Open:   func() (io.ReadCloser, error) { return os.Open(path) },
 		Remove: func() { _ = os.Remove(path) }, // If it fails, the next opening of the shard removes the copy.
 	}), nil
 }
 
-// copyFile copies the file of r to path. If a snapshot of the same state is kept, it returns that instead.
+// copyFile copies the file of r to path. If a snapshot of the same state already exists, it returns that instead.
 func (s *Store) copyFile(ctx context.Context, r *replica, path string) (bytes int64, kept outbound.ShardSnapshot, err error) {
 	r.flush.Lock()
 	defer r.flush.Unlock()
@@ -77,10 +77,10 @@ func (s *Store) copyFile(ctx context.Context, r *replica, path string) (bytes in
 	if durable == 0 {
 		return 0, kept, errNothingDurable
 	}
-	if kept, ok := s.kept.At(r.id, durable); ok {
+	if kept, ok := s.snapshots.At(r.id, durable); ok {
 		return 0, kept, nil
 	}
-	if err := s.kept.MakeRoom(r.id); err != nil {
+	if err := s.snapshots.EnsureCapacity(r.id); err != nil {
 		return 0, kept, err
 	}
 	// The file must not be detached or replaced meanwhile.
@@ -90,12 +90,12 @@ func (s *Store) copyFile(ctx context.Context, r *replica, path string) (bytes in
 	if err != nil {
 		return 0, kept, err
 	}
-	defer func() { _ = from.Close() }() // It was only read.
+	defer func() { _ = from.Close() }() // Read-only file.
 	info, err := from.Stat()
 	if err != nil {
 		return 0, kept, err
 	}
-	if err := s.hasRoom(info.Size()); err != nil {
+	if err := s.checkDiskSpace(info.Size()); err != nil {
 		return 0, kept, err
 	}
 	to, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
@@ -109,7 +109,7 @@ func (s *Store) copyFile(ctx context.Context, r *replica, path string) (bytes in
 	return bytes, kept, nil
 }
 
-// copyAll copies from to to. Between two files the system does it.
+// copyAll copies everything from from to to. Between two files, the kernel does the copying.
 func copyAll(ctx context.Context, to io.Writer, from io.Reader) (bytes int64, err error) {
 	for {
 		if ctx.Err() != nil {
@@ -131,7 +131,7 @@ func sumFile(ctx context.Context, path string) (sum [sha256.Size]byte, err error
 	if err != nil {
 		return sum, err
 	}
-	defer func() { _ = file.Close() }() // It was only read.
+	defer func() { _ = file.Close() }() // Read-only file.
 	hash := sha256.New()
 	if _, err := copyAll(ctx, hash, file); err != nil {
 		return sum, err
@@ -139,8 +139,8 @@ func sumFile(ctx context.Context, path string) (sum [sha256.Size]byte, err error
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// hasRoom returns an error if the disk would have less than DiskFreeBytesMin left after writing so many bytes.
-func (s *Store) hasRoom(bytes int64) error {
+// checkDiskSpace returns an error if writing the given number of bytes would leave less than DiskFreeBytesMin free.
+func (s *Store) checkDiskSpace(bytes int64) error {
 	free, err := s.options.Disk.FreeBytes()
 	if err != nil {
 		return err
@@ -154,30 +154,30 @@ func (s *Store) hasRoom(bytes int64) error {
 // inspect reads the whole file at path, a copy of a file of shard r.id, and returns its state and the number of its
 // samples. It returns Corrupt if any data in it is corrupt.
 func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.AppliedState, int64, error) {
-	look := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10)}
+	probe := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10)}
 	var state shardfile.State
 	var runs []shardfile.Run
 	err := s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-		err := shardfile.Attach(ctx, c, path, look.catalog, "READ_ONLY")
+		err := shardfile.Attach(ctx, c, path, probe.catalog, "READ_ONLY")
 		var format shardfile.Format
 		if err == nil {
-			format, err = shardfile.CheckIdentity(ctx, c, look.catalog, s.options.Cluster, look.id)
+			format, err = shardfile.CheckIdentity(ctx, c, probe.catalog, s.options.Cluster, probe.id)
 		}
 		if err == nil {
-			state, err = shardfile.ReadThrough(ctx, c, look.catalog, format)
+			state, err = shardfile.Verify(ctx, c, probe.catalog, format)
 		}
 		if err == nil {
-			runs, err = shardfile.LoadRuns(ctx, c, look.catalog)
+			runs, err = shardfile.LoadRuns(ctx, c, probe.catalog)
 		}
 		err = asCorrupt(ctx, r.id, err)
-		return errors.Join(err, shardfile.Detach(ctx, c, look.catalog))
-	}, look)
+		return errors.Join(err, shardfile.Detach(ctx, c, probe.catalog))
+	}, probe)
 	return state.AppliedState, shardfile.RowsOf(runs), err
 }
 
 // OpenSnapshot implements outbound.Snapshots.
 func (s *Store) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
-	data, err := s.kept.Open(id, manifest)
+	data, err := s.snapshots.Open(id, manifest)
 	if err != nil {
 		return outbound.SnapshotData{}, fmt.Errorf("open snapshot of shard %d: %w", id, err)
 	}
@@ -185,4 +185,4 @@ func (s *Store) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (o
 }
 
 // ReleaseSnapshot implements outbound.Snapshots.
-func (s *Store) ReleaseSnapshot(id shard.ID, manifest []byte) { s.kept.Release(id, manifest) }
+func (s *Store) ReleaseSnapshot(id shard.ID, manifest []byte) { s.snapshots.Release(id, manifest) }

@@ -12,8 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestSparseSamplesOfOthers asks by the hour about a metric with many samples, in a file where others have runs without
-// hours: it reads hours once, and then nothing. A merge that gives the others hours leaves that so, and shows all theirs.
+// TestSparseSamplesOfOthers runs an hourly query on a dense metric, in a file where other metrics have runs without
+// hourly rollups. It must read the rollups once and then be cached. A compaction that adds rollups for the other
+// metrics must not change that, and must make all of theirs visible.
 func TestSparseSamplesOfOthers(t *testing.T) {
 	var read []string
 	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Features: cluster.Chunks.Level()}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
@@ -45,7 +46,7 @@ func TestSparseSamplesOfOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ask := func(when, name string, samples int) (tables string) {
+	runQuery := func(when, name string, samples int) (tables string) {
 		t.Helper()
 		m, err := metric.New(name)
 		if err != nil {
@@ -69,9 +70,9 @@ func TestSparseSamplesOfOthers(t *testing.T) {
 		}
 		return strings.Join(read, " ")
 	}
-	askLive := func(when, want string) {
+	queryLive := func(when, want string) {
 		t.Helper()
-		if got := ask(when, "live", 2*24*60); got != want {
+		if got := runQuery(when, "live", 2*24*60); got != want {
 			t.Errorf("%s: reads %q, want %q", when, got, want)
 		}
 	}
@@ -80,17 +81,17 @@ func TestSparseSamplesOfOthers(t *testing.T) {
 	put(12*hour, day, hour, "both")
 	put(0, 4*day, hour, "sparse")
 	s.Forget()
-	askLive("first", "hours")
-	askLive("again", "")
-	ask("first", "both", 12*60+12)
-	mergeFully(t, s, true)
-	askLive("merged", "")
-	ask("merged", "both", 12*60+12)
+	queryLive("first", "hours")
+	queryLive("again", "")
+	runQuery("first", "both", 12*60+12)
+	compactFully(t, s, true)
+	queryLive("compacted", "")
+	runQuery("compacted", "both", 12*60+12)
 
 	put(0, 4*day, 2*hour, "sparse")
 	stop(t, n)
 	s = start(t, n)
 	open(t, s, 0)
 	s.Forget()
-	askLive("opened again", "hours")
+	queryLive("opened again", "hours")
 }

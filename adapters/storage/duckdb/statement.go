@@ -23,8 +23,8 @@ func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (st
 	})
 }
 
-// run runs a statement on the files of shards with call. If one must be attached again it returns errReplaced: rows may have
-// been used already.
+// run uses call to run a statement on the files of shards. If a file has to be reattached, it returns errReplaced,
+// since some rows may already have been consumed.
 func (s *Store) run(
 	ctx context.Context, shards []read.Shard, text func() (string, []any),
 	call func(ctx context.Context, c *engine.Conn, text string, args []any) error,
@@ -61,12 +61,12 @@ func (s *Store) run(
 	return nil
 }
 
-// runOn calls run while none of the files is replaced.
+// runOn calls run while preventing the files from being replaced.
 func runOn(replicas []*replica, run func() error) error {
 	for _, r := range replicas {
 		r.file.RLock()
 		defer r.file.RUnlock()
-		if r.gone {
+		if r.detached {
 			return errReplaced
 		}
 	}
@@ -91,12 +91,12 @@ func untilEnded(ctx context.Context, replicas []*replica) (until context.Context
 // findCorrupt reads the files one by one to find the corrupt one.
 func (s *Store) findCorrupt(ctx context.Context, c *engine.Conn, replicas []*replica, err error) error {
 	for _, r := range replicas {
-		alone := err
+		fileErr := err
 		if len(replicas) > 1 {
-			_, alone = shardfile.ReadThrough(ctx, c, r.catalog, r.fileFormat())
+			_, fileErr = shardfile.Verify(ctx, c, r.catalog, r.fileFormat())
 		}
-		if isCorruption(alone) {
-			err := corrupt(r.id, alone)
+		if isCorruption(fileErr) {
+			err := corrupt(r.id, fileErr)
 			s.checkCorrupt(r, err)
 			return err
 		}

@@ -1,20 +1,21 @@
 // Package duckdb is the storage adapter that keeps each shard in a memtable and one DuckDB file.
 //
-// The main type is Store. A shard's life cycle is: Open, then Append and Cut by its state machine while Flush and Merge
-// run in the background, and at the end Close, Destroy or Quarantine. Partials and Latest answer queries at any time
-// from memtable and file together.
+// The main type is Store. A shard is opened with Open. Its state machine then calls Append and Cut while flushes and
+// compactions run in the background, until Close, Destroy or Quarantine. Partials and Latest serve queries from the
+// memtable and the file together at any time.
 //
 // The files by concern, in reading order:
 //
-//	store.go, replica.go, open.go     the store, an open shard, opening its file
-//	gate.go, flush.go, delete.go      the way in: admission, writing the file, deletions
-//	query.go, statement.go            the way out: attempts of a query, and their statements; package read has the rest
-//	merge*.go, readguard.go           merging runs, and how readers notice removed rows
-//	snapshot_*.go, digest.go          copies for other nodes, checksums of the content
+//	store.go, replica.go, open.go       the store, an open shard, opening its file
+//	admission.go, flush.go, delete.go   the write path: admission control, flushes, deletions
+//	query.go, statement.go              the read path: retries and SQL statements; package read has the rest
+//	compaction*.go, readguard.go        compaction, and how readers detect removed rows
+//	snapshot_*.go, digest.go            snapshots for other nodes, content checksums
 //	session.go, reattach.go, errors.go, destroy.go    failures of DuckDB and of files
 //
-// Sub-packages: engine calls DuckDB, shardfile defines the tables of a file and changes them, folder is the directory
-// of a shard, read answers questions, cache keeps decoded data for them. DESIGN.md explains the reasons and lists the lock order.
+// Sub-packages: engine calls DuckDB, shardfile defines and modifies the tables of a file, folder manages a shard's
+// directory, read executes queries, and cache holds data for them. DESIGN.md explains the design and lists the lock
+// order.
 package duckdb
 
 import (
@@ -58,7 +59,7 @@ const flushesMax = 2
 type Options struct {
 	// Directory is the node's DATA_DIR. The store owns "shards" and "duckdb-temp" in it.
 	Directory string
-	// Cluster is written into every shard file. Files of other clusters are refused.
+	// Cluster is written into every shard file. Files of other clusters are rejected.
 	Cluster string
 	// MemtableBytesMax bounds the samples in memory of all shards together (MEMTABLE_MEMORY_LIMIT).
 	MemtableBytesMax int64
@@ -70,27 +71,28 @@ type Options struct {
 	Threads int
 	// QueriesMax bounds concurrent statements of queries; others wait. 0 means twice Threads.
 	QueriesMax int
-	// CacheBytesMax bounds the cache of packed and decoded samples for queries (QUERY_CACHE_MEMORY_LIMIT). 0 means the default, a
-	// negative number no cache.
+	// CacheBytesMax bounds the query cache of encoded and decoded samples (QUERY_CACHE_MEMORY_LIMIT). 0 means the
+	// default, and a negative number disables the cache.
 	CacheBytesMax int64
-	// Refill reads the newest samples of a file into the cache when the shard is opened or installed.
+	// Refill warms the cache with the newest samples of a file when the shard is opened or installed.
 	Refill bool
 	// SeriesMax bounds the series of a shard; 0 means metric.SeriesPerShardMax.
 	SeriesMax int
 	// Disk returns the free space; nil means that of the file system of Directory.
 	Disk DiskGauge
-	// DiskFreeBytesMin is the low-water mark below which writes are refused.
+	// DiskFreeBytesMin is the low-water mark below which writes are rejected.
 	DiskFreeBytesMin int64
-	// OnlyCopy says that no other node has these shards. Then a file is opened however often the process has ended during that:
-	// it may be whole, and the process have been killed for want of memory.
+	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the process
+	// has died while opening it, since the file may be intact and the process may have run out of memory.
 	OnlyCopy bool
 	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to shardfile.FormatChunks. nil: none.
 	Features outbound.Features
-	// Shrunk is called when DuckDB has freed much memory, which its allocator keeps. nil means no call.
+	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
+	// nil.
 	Shrunk func()
-	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard refuses everything but
-	// Append and Cut, as Corrupt, until it is quarantined and opened again. OnCorrupt is called with locks held: it
-	// must return at once and not call the store. nil means no call.
+	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard rejects everything
+	// except Append and Cut as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks held, so
+	// it must return immediately and must not call the store. It may be nil.
 	OnCorrupt func(id shard.ID, err error)
 
 	fault       func(statement string) string // engine.Options.Fault
@@ -128,7 +130,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// format returns the format that files may have by now.
+// format returns the newest format that files may currently use.
 func (o Options) format() shardfile.Format {
 	if o.Features.Enabled(cluster.Chunks) {
 		return shardfile.FormatChunks
@@ -146,15 +148,15 @@ func setDefault[T int | int64](v *T, to T) {
 type Store struct {
 	memtable.Numbering
 
-	options  Options
-	kept     *snapshot.Kept
-	serial   atomic.Uint64 // makes temporary names unique
-	bytes    atomic.Int64  // memory of recent samples, all shards
-	active   atomic.Int64  // the part of bytes that a cut would freeze
-	unpacked atomic.Int64  // what these samples take at least when the log is replayed
-	short    chan struct{} // see Short
-	totals   mergeCounters
-	reader   *read.Reader
+	options      Options
+	snapshots    *snapshot.Registry
+	serial       atomic.Uint64 // makes temporary names unique
+	bytes        atomic.Int64  // memory of recent samples, all shards
+	active       atomic.Int64  // the part of bytes that a cut would freeze
+	uncompressed atomic.Int64  // minimum size of these samples during log replay
+	short        chan struct{} // see Short
+	totals       compactionCounters
+	reader       *read.Reader
 
 	closing context.Context //nolint:containedctx // canceled by Close, to stop statements
 	close   context.CancelCauseFunc
@@ -165,8 +167,8 @@ type Store struct {
 		sync.RWMutex // read-locked while a connection is used; lock order: see DESIGN.md
 		session      *session
 		failed       error     // the reason why there is no session
-		reopenings   int       // in a row, without reopeningsQuiet between two
-		reopened     time.Time // time of the last one
+		restarts     int       // consecutive restarts less than restartResetAfter apart
+		restartedAt  time.Time // time of the last one
 	}
 	mu struct {
 		sync.RWMutex
@@ -204,7 +206,7 @@ func New(options Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		options: o, kept: snapshot.NewKept(), short: make(chan struct{}, 1),
+		options: o, snapshots: snapshot.NewRegistry(), short: make(chan struct{}, 1),
 	}
 	s.reader = s.newReader()
 	s.Numbering = s.table
@@ -227,7 +229,7 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	s.close(errClosed)
 	s.running.Wait()
-	s.kept.Close()
+	s.snapshots.Close()
 	s.engine.Lock()
 	defer s.engine.Unlock()
 	if s.engine.session != nil {

@@ -15,7 +15,7 @@ import (
 // TestFlushBetweenViewAndCache makes a flush between a query's view and its cache lookup, and another query that caches
 // the new rows. Samples in the view's memory must not be counted again from the cache.
 func TestFlushBetweenViewAndCache(t *testing.T) {
-	t.Run("packed", func(t *testing.T) { flushBetween(t, func(*duckdb.Store) {}) })
+	t.Run("encoded", func(t *testing.T) { flushBetween(t, func(*duckdb.Store) {}) })
 	t.Run("decoded", func(t *testing.T) { flushBetween(t, (*duckdb.Store).ForgetRecent) })
 }
 
@@ -82,10 +82,10 @@ func flushBetween(t *testing.T, flushed func(*duckdb.Store)) {
 		}
 		return n / series
 	}
-	// Answered from columns and not from hours.
+	// Served from samples, not from hourly rollups.
 	columns := aggregate.QuerySpec{Where: positive, Window: window(t, "7m")}
 
-	add(100, 0, 2*minute) // so many in an hour that there are hours
+	add(100, 0, 2*minute) // dense enough for hourly rollups
 	flush(1)
 	for range 2 {
 		if n := count(columns); n != 100 {
@@ -95,7 +95,7 @@ func flushBetween(t *testing.T, flushed func(*duckdb.Store)) {
 	add(10, 6*minute, minute)
 	between = func() {
 		flush(2)
-		count(columns) // So many are cached at the second time.
+		count(columns) // This many samples are cached on the second query.
 		if n := count(columns); n != 110 {
 			t.Errorf("%d samples after the flush, want 110", n)
 		}

@@ -14,14 +14,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestUpgradeWhileAsked brings a file to the format of a new format level while questions run: all of them are answered as
-// before.
-func TestUpgradeWhileAsked(t *testing.T) {
-	t.Run("in place", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60)) })
-	t.Run("anew", func(t *testing.T) { upgradeWhileAsked(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1)) })
+// TestUpgradeDuringQueries upgrades a file to the format of a new format level while queries run. Their results must
+// not change.
+func TestUpgradeDuringQueries(t *testing.T) {
+	t.Run("in place", func(t *testing.T) { upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60)) })
+	t.Run("rewrite", func(t *testing.T) { upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1)) })
 }
 
-func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
+func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	var upgraded atomic.Bool
 	o.Features = states.Gate(cluster.Chunks, upgraded.Load)
@@ -37,24 +37,24 @@ func upgradeWhileAsked(t *testing.T, o duckdb.Options) {
 		}
 		return count, ok
 	}
-	asking, end := context.WithCancel(t.Context())
+	querying, end := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	var asked [2]atomic.Int64
-	for i := range asked {
+	var queried [2]atomic.Int64
+	for i := range queried {
 		wg.Go(func() {
-			for asking.Err() == nil {
+			for querying.Err() == nil {
 				if _, ok := right(); !ok {
 					return
 				}
-				asked[i].Add(1)
+				queried[i].Add(1)
 			}
 		})
 	}
 	upgraded.Store(true)
 	for index := uint64(2); index <= 4; index++ {
 		fill(t, s, 0, 3, 1000, index)
-		mergeFully(t, s, index == 4)
-		for before := asked[0].Load(); asked[0].Load() < before+1 && !t.Failed(); {
+		compactFully(t, s, index == 4)
+		for before := queried[0].Load(); queried[0].Load() < before+1 && !t.Failed(); {
 			right()
 		}
 	}
@@ -76,7 +76,7 @@ func formatOf(t *testing.T, s *duckdb.Store) int64 {
 
 func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 	t.Helper()
-	if err := s.Ask(t.Context(), 0, text, func(c engine.DataChunk) error {
+	if err := s.QueryFile(t.Context(), 0, text, func(c engine.DataChunk) error {
 		number = c.Int64s(0)[0]
 		return nil
 	}); err != nil {
@@ -85,9 +85,9 @@ func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 	return number
 }
 
-// TestOldRunsArePackedByMerges flushes into a file after the upgrade of the cluster, which must leave its rows to
-// merges. Copies of it in either format have the same digest.
-func TestOldRunsArePackedByMerges(t *testing.T) {
+// TestCompactionEncodesOldRuns flushes into a file after a cluster upgrade, which must leave its existing rows to
+// compaction. Copies of the file in either format have the same digest.
+func TestCompactionEncodesOldRuns(t *testing.T) {
 	var upgraded atomic.Bool
 	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, upgraded.Load)})
 	flush := func(from int64) {
@@ -129,9 +129,9 @@ func TestOldRunsArePackedByMerges(t *testing.T) {
 	if !p.duck.WantsMerge(0) {
 		t.Error("the file is not rewritten by itself")
 	}
-	mergeFully(t, p.duck, false)
+	compactFully(t, p.duck, false)
 	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 0 {
-		t.Errorf("merging has left %d rows of the old form", got)
+		t.Errorf("compaction has left %d rows of the old form", got)
 	}
 	want := p.pin(p.memory)()
 	for _, s := range append(others, p.duck) {

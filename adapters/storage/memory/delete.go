@@ -29,7 +29,8 @@ func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) e
 	return nil
 }
 
-// WantsMerge implements outbound.ShardKeeper. Flushes merge already, so what is left are indexes that questions want.
+// WantsMerge implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found stale
+// remain to be built.
 func (s *Store) WantsMerge(id shard.ID) bool {
 	table, err := s.table(id)
 	return err == nil && table.WantsIndex()

@@ -92,8 +92,8 @@ func (d *Disk) install(id shard.ID) {
 	delete(d.mu.received, id)
 }
 
-// outdate removes a received snapshot that is not newer than the shard.
-func (d *Disk) outdate(id shard.ID) {
+// dropOutdated removes a received snapshot that is not newer than the shard.
+func (d *Disk) dropOutdated(id shard.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.received[id].manifest.Index <= d.mu.images[id].state.Index {

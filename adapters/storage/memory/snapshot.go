@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// errNone is for a shard that was never flushed.
-var errNone = fault.New(fault.Conflict, "snapshot_none", "nothing of the shard is durable yet")
+// errNothingDurable is for a shard that was never flushed.
+var errNothingDurable = fault.New(fault.Conflict, "snapshot_none", "nothing of the shard is durable yet")
 
 // MakeSnapshot implements outbound.Snapshots. The snapshot shares the immutable image.
 func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSnapshot, error) {
@@ -29,12 +29,12 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	}
 	i := s.options.Disk.load(id)
 	if i.state.Index == 0 {
-		return outbound.ShardSnapshot{}, errNone
+		return outbound.ShardSnapshot{}, errNothingDurable
 	}
-	if made, ok := s.kept.At(id, i.state.Index); ok {
+	if made, ok := s.snapshots.At(id, i.state.Index); ok {
 		return made, nil
 	}
-	if err := s.kept.MakeRoom(id); err != nil {
+	if err := s.snapshots.EnsureCapacity(id); err != nil {
 		return outbound.ShardSnapshot{}, err
 	}
 	m := snapshot.Manifest{Format: snapshot.FormatMemory, Shard: id, Index: i.state.Index, Term: i.state.Term}
@@ -45,7 +45,7 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	}
 	m.SHA256 = [sha256.Size]byte(sum.Sum(nil))
 	state := withoutData(i.state)
-	return s.kept.Add(m, state, i.samples(), snapshot.Source{
+	return s.snapshots.Add(m, state, i.samples(), snapshot.Source{
 		Open:   func() (io.ReadCloser, error) { return newImageReader(i), nil },
 		Remove: func() {},
 	}), nil
@@ -53,11 +53,11 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 
 // OpenSnapshot implements outbound.Snapshots.
 func (s *Store) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
-	return s.kept.Open(id, manifest)
+	return s.snapshots.Open(id, manifest)
 }
 
 // ReleaseSnapshot implements outbound.Snapshots.
-func (s *Store) ReleaseSnapshot(id shard.ID, manifest []byte) { s.kept.Release(id, manifest) }
+func (s *Store) ReleaseSnapshot(id shard.ID, manifest []byte) { s.snapshots.Release(id, manifest) }
 
 // ReceiveSnapshot implements outbound.Snapshots.
 func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte) (outbound.SnapshotWriter, error) {
@@ -70,7 +70,7 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 		return nil, err
 	}
 	if m.Bytes > s.options.BytesMax {
-		return nil, fault.Newf(fault.DiskFull, "disk_full", "the snapshot has %d bytes, and memory may take %d", m.Bytes, s.options.BytesMax)
+		return nil, fault.Newf(fault.DiskFull, "disk_full", "the snapshot has %d bytes, but the memory limit is %d", m.Bytes, s.options.BytesMax)
 	}
 	if !r.receiving.CompareAndSwap(false, true) {
 		return nil, fault.Newf(fault.Conflict, "snapshot_receiving", "a snapshot of shard %d is being received already", id)
@@ -80,7 +80,7 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 	return w, nil
 }
 
-// receiver collects a snapshot's data in memory, where it is to be.
+// receiver collects a snapshot's data in memory.
 type receiver struct {
 	store    *Store
 	replica  *replica
@@ -162,7 +162,7 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	s.options.Disk.install(id)
 	old.retired = true
 	s.mu.shards[id] = r
-	s.kept.ReleaseAll(id)
+	s.snapshots.ReleaseAll(id)
 	return withoutData(got.image.state), nil
 }
 
@@ -189,5 +189,5 @@ func (s *Store) remove(id shard.ID, forget func(shard.ID)) {
 	defer s.mu.Unlock()
 	delete(s.mu.shards, id)
 	forget(id)
-	s.kept.ReleaseAll(id)
+	s.snapshots.ReleaseAll(id)
 }

@@ -28,20 +28,20 @@ import (
 
 var _ outbound.Storage = (*Store)(nil)
 
-// Defaults and advice.
+// Defaults, and the suggested retry delay.
 const (
 	// BytesMaxDefault is the default of Options.BytesMax.
 	BytesMaxDefault = 1 << 30
 	// CutBytesDefault is the default of Options.CutBytes.
 	CutBytesDefault = 8 << 20
-	// retryAfter is the advice to clients when memory is full. It is long, since flushes release nothing.
+	// retryAfter is the retry delay suggested to clients when memory is full. It is long, since flushes free nothing.
 	retryAfter = 30 * time.Second
 )
 
 // Options configure a Store. The zero Options is usable.
 type Options struct {
-	// Disk is written by Flush and read by Open; nil means a new one, so that the data ends with the Store. The log
-	// must not outlive the Disk, since flushed entries are truncated.
+	// Disk is written by Flush and read by Open. nil means a new one, so the data is lost with the Store. The log must
+	// not outlive the Disk, since flushed entries are truncated.
 	Disk *Disk
 	// BytesMax bounds the memory for samples and series of all shards; 0 means BytesMaxDefault.
 	BytesMax int64
@@ -55,9 +55,9 @@ type Options struct {
 type Store struct {
 	memtable.Numbering
 
-	options Options
-	kept    *snapshot.Kept
-	mu      struct {
+	options   Options
+	snapshots *snapshot.Registry
+	mu        struct {
 		sync.RWMutex
 		shards map[shard.ID]*replica
 	}
@@ -91,7 +91,7 @@ func New(options Options) *Store {
 	if options.CutBytes <= 0 {
 		options.CutBytes = CutBytesDefault
 	}
-	s := &Store{options: options, kept: snapshot.NewKept()}
+	s := &Store{options: options, snapshots: snapshot.NewRegistry()}
 	s.Numbering = s.table
 	s.mu.shards = map[shard.ID]*replica{}
 	return s
@@ -107,7 +107,7 @@ func (s *Store) Open(ctx context.Context, id shard.ID) (outbound.AppliedState, e
 	if s.mu.shards[id] != nil {
 		return outbound.AppliedState{}, fault.Newf(fault.Conflict, "shard_open", "shard %d is open already", id)
 	}
-	s.options.Disk.outdate(id)
+	s.options.Disk.dropOutdated(id)
 	image := s.options.Disk.load(id)
 	r, err := newReplica(image, s.options.SeriesMax)
 	if err != nil {
@@ -241,7 +241,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 		r.flush.kept = image.generations
 		r.table.Keep(image.generations[len(image.generations)-1])
 	}
-	r.settle(state)
+	r.markDurable(state)
 	return state.Index, nil
 }
 
@@ -285,8 +285,8 @@ func (r *replica) merge(frozen []*memtable.Generation, expired bool) []*memtable
 	return append(slices.Clone(all[:first]), memtable.Merge(all[first:]))
 }
 
-// settle records that state is durable. A cut made meanwhile stays pending.
-func (r *replica) settle(state *outbound.AppliedState) {
+// markDurable records that state is durable. A cut made in the meantime stays pending.
+func (r *replica) markDurable(state *outbound.AppliedState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.durable = state.Index
@@ -339,7 +339,7 @@ func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Que
 func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 	result, budget := make(rawdata.Result, len(q.Selectors())), q.Budget()
 	for i, selector := range q.Selectors() {
-		asked, err := selector.Query()
+		query, err := selector.Query()
 		if err != nil {
 			return nil, err
 		}
@@ -348,7 +348,7 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 			if err != nil {
 				return nil, err
 			}
-			view, err := table.ViewOf(ctx, asked, selector.Keys)
+			view, err := table.ViewOf(ctx, query, selector.Keys)
 			if err != nil {
 				return nil, fmt.Errorf("read shard %d: %w", id, err)
 			}

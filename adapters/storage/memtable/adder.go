@@ -13,7 +13,7 @@ const (
 	// pointsPerCheck is the number of samples between two checks of the context: about 0.2 ms.
 	pointsPerCheck = 1 << 16
 	// adderPoints is the number of samples that are added at once.
-	adderPoints = 2 * chunkPoints
+	adderPoints = 2 * blockPoints
 )
 
 // adder adds the samples of a view to a builder, series by series.
@@ -22,7 +22,7 @@ type adder struct {
 	view      *View
 	builder   *aggregate.Builder
 	unchecked int // samples since the last check of the context
-	work      gathered
+	work      seriesBuffer
 	parts     catalog.Parts
 	times     []int64
 	values    []float64
@@ -34,7 +34,7 @@ func (a *adder) series(parts []part) error {
 	if err != nil {
 		return err
 	}
-	if a.view.query.Ordered() || marked(parts) || len(deadFrom(a.view.dead, parts[0].last)) > 0 {
+	if a.view.query.Ordered() || marked(parts) || len(tombstonesFrom(a.view.dead, parts[0].last)) > 0 {
 		points, _ := a.view.resolve(&a.work, parts)
 		return a.points(fold, points)
 	}

@@ -44,7 +44,7 @@ func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (ou
 	return columns, nil
 }
 
-// appendLocked appends columns in runs of neighbouring samples of one series. Replacing samples are compared with the
+// appendLocked appends columns in runs of adjacent samples of one series. Replacing samples are compared with the
 // newest one of their series.
 func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 	t.scratch.slots = append(t.scratch.slots[:0], make([]uint32, len(ids))...)
@@ -85,8 +85,8 @@ func (t *Table) columnLocked(ids []catalog.SeriesID, key uint32) *column {
 
 func (t *Table) appendRunLocked(c *column, times []int64, values []float64, trickle bool) {
 	g := t.mu.active
-	if trickle && c.chks(len(times)) {
-		g.bytes += c.pack()
+	if trickle && c.shouldEncode(len(times)) {
+		g.bytes += c.encodeTail()
 	}
 	g.bytes += c.appendRun(times, values)
 	g.samples += len(times)
@@ -95,7 +95,7 @@ func (t *Table) appendRunLocked(c *column, times []int64, values []float64, tric
 // isPlainLocked reports whether times, all of one key's series, rise and are later than its newest sample. Then they
 // replace nothing, which is the usual case.
 func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64) bool {
-	if t.scratch.slots[key] == 0 { // This is the key's first run, so the catalogue is still right.
+	if t.scratch.slots[key] == 0 { // This is the key's first run, so the catalog is still right.
 		newest := Point{At: math.MinInt64}
 		if at, value, ok := t.mu.catalog.Newest(ids[key]); ok {
 			newest = Point{At: at, Value: value}

@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	// chkPoints is the number of samples that a series collects before they are packed.
-	chkPoints = 16
-	// trickleMax is the most samples for each series that an append has if it packs. More come from loads, which are
-	// flushed soon.
+	// encodePoints is the number of samples that a series buffers before they are encoded as a chunk.
+	encodePoints = 16
+	// trickleMax is the maximum number of samples per series in an append that encodes chunks. Larger appends come from
+	// bulk loads, which are flushed soon.
 	trickleMax = 4
 )
 
-// chunker has the memory for packing and unpacking.
-type chunker struct {
+// codec holds the buffers for encoding and decoding chunks.
+type codec struct {
 	encoder chunk.Encoder
 	samples chunk.Samples
 	points  []Point
 }
 
-var packers = sync.Pool{New: func() any { return new(chunker) }}
+var codecs = sync.Pool{New: func() any { return new(codec) }}
 
 // SetSamples replaces the samples of s by points.
 func SetSamples(s *chunk.Samples, points []Point) {
@@ -41,41 +41,41 @@ func AppendSamples(s *chunk.Samples, points []Point) {
 	}
 }
 
-// chks reports whether the tail is packed to make room for so many samples. Marks are not packed, so that nobody
-// has to look for them there.
-func (c *column) chks(expected int) bool {
-	return len(c.tail)+expected > chkPoints && len(c.tail) > chkPoints/2 && c.full == nil && !c.marked
+// shouldEncode reports whether the tail should be encoded before the expected number of samples is appended. Marks are
+// never encoded, so readers need not look for them in chunks.
+func (c *column) shouldEncode(expected int) bool {
+	return len(c.tail)+expected > encodePoints && len(c.tail) > encodePoints/2 && c.full == nil && !c.marked
 }
 
-// pack moves the tail behind the packed samples, and returns the number of bytes that this allocates.
-func (c *column) pack() (grown int64) {
-	p, _ := packers.Get().(*chunker)
-	defer packers.Put(p)
-	var packed []byte
-	if c.packed != nil {
-		packed = *c.packed
+// encodeTail appends the tail to the encoded samples, and returns the number of bytes allocated.
+func (c *column) encodeTail() (grown int64) {
+	p, _ := codecs.Get().(*codec)
+	defer codecs.Put(p)
+	var encoded []byte
+	if c.encoded != nil {
+		encoded = *c.encoded
 	}
-	grown = int64(chkPoints-cap(c.tail))*pointBytes - int64(cap(packed))
+	grown = int64(encodePoints-cap(c.tail))*pointBytes - int64(cap(encoded))
 	SetSamples(&p.samples, c.tail)
 	for _, data := range p.encoder.Chunks(p.samples.Times, p.samples.Values) {
-		packed = chunk.AppendTo(packed, data)
+		encoded = chunk.AppendTo(encoded, data)
 	}
-	c.packed, c.tail = &packed, make([]Point, 0, chkPoints)
-	return grown + int64(cap(packed))
+	c.encoded, c.tail = &encoded, make([]Point, 0, encodePoints)
+	return grown + int64(cap(encoded))
 }
 
-// unpack yields the packed samples, pack by pack, until yield returns false; then so does unpack. Of an ordered column it
-// leaves out packs that have no sample in [from, to].
-func (c *column) unpack(from, to int64, yield func([]Point) bool) bool {
-	p, _ := packers.Get().(*chunker)
-	defer packers.Put(p)
-	for rest := *c.packed; len(rest) > 0; {
+// decode yields the encoded samples chunk by chunk, and returns false if yield does. For an ordered column it skips
+// chunks without samples in [from, to].
+func (c *column) decode(from, to int64, yield func([]Point) bool) bool {
+	p, _ := codecs.Get().(*codec)
+	defer codecs.Put(p)
+	for rest := *c.encoded; len(rest) > 0; {
 		var data []byte
 		data, rest = chunk.Cut(rest)
 		if h, _ := chunk.HeadOf(data); c.ordered && (h.Last < from || h.First > to) {
 			continue
 		}
-		if err := p.samples.Unpack(data); err != nil {
+		if err := p.samples.Decode(data); err != nil {
 			panic(fmt.Sprintf("memtable: series %d: %v: %x", c.series, err, data))
 		}
 		points := slices.Grow(p.points[:0], p.samples.Len())[:p.samples.Len()]

@@ -14,10 +14,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestPackedTableAnswersAlike has two tables with the same samples, one of which has generations that are too short to be packed.
-func TestPackedTableAnswersAlike(t *testing.T) {
+// TestEncodedTableMatchesRaw compares two tables with the same samples, one of which has generations too short to be
+// encoded.
+func TestEncodedTableMatchesRaw(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		plain, packed := memtable.New(0, 0), memtable.New(0, 0)
+		plain, encoded := memtable.New(0, 0), memtable.New(0, 0)
 		at := int64(0)
 		for range rapid.IntRange(1, 12).Draw(r, "batches") {
 			c := outbound.Columns{Keys: []string{"cpu", `cpu{host="a"}`}, Replace: rapid.IntRange(0, 3).Draw(r, "replace") == 0}
@@ -33,14 +34,14 @@ func TestPackedTableAnswersAlike(t *testing.T) {
 			for i := range c.Series {
 				single := c
 				single.Series, single.Timestamps, single.Values = c.Series[i:i+1], c.Timestamps[i:i+1], c.Values[i:i+1]
-				mustAppend(t, packed, single)
+				mustAppend(t, encoded, single)
 				mustAppend(t, plain, single)
 				if i%16 == 0 {
 					plain.Freeze()
 				}
 			}
 			if rapid.IntRange(0, 5).Draw(r, "freeze") == 0 {
-				packed.Freeze()
+				encoded.Freeze()
 			}
 		}
 		from := rapid.Int64Range(-1, max(0, at)).Draw(r, "from")
@@ -49,11 +50,11 @@ func TestPackedTableAnswersAlike(t *testing.T) {
 		}
 		q := mustQuery(t, spec)
 		count, sum := counts(t, viewOf(t, plain, q), q)
-		if n, s := counts(t, viewOf(t, packed, q), q); n != count || s != sum {
-			r.Fatalf("packed: %d samples with the sum %v, want %d and %v", n, s, count, sum)
+		if n, s := counts(t, viewOf(t, encoded, q), q); n != count || s != sum {
+			r.Fatalf("encoded: %d samples with the sum %v, want %d and %v", n, s, count, sum)
 		}
-		if diff := cmp.Diff(content(t, plain), content(t, packed), cmpopts.EquateEmpty()); diff != "" {
-			r.Fatalf("packed samples differ:\n%s", diff)
+		if diff := cmp.Diff(content(t, plain), content(t, encoded), cmpopts.EquateEmpty()); diff != "" {
+			r.Fatalf("encoded samples differ:\n%s", diff)
 		}
 	})
 }
@@ -72,8 +73,8 @@ func content(t *testing.T, table *memtable.Table) map[catalog.SeriesID][]memtabl
 	return all
 }
 
-// TestPackingSavesMemory has an hour of samples, as they come from a Prometheus.
-func TestPackingSavesMemory(t *testing.T) {
+// TestEncodingSavesMemory appends an hour of samples as Prometheus sends them.
+func TestEncodingSavesMemory(t *testing.T) {
 	table := memtable.New(0, 0)
 	for i := range int64(240) {
 		mustAppend(t, table, one("requests_total", memtable.Point{At: i * 15_000_000, Value: float64(3 * i)}))

@@ -23,26 +23,27 @@ func (p Point) Equal(q Point) bool {
 }
 
 const (
-	// chunkPoints is the length of a full chunk. Its 4 KiB are an allocator size class. A long series wastes less than
-	// one chunk and is never copied again.
-	chunkPoints = 256
-	// chunkPointsFirst is the first allocation of a series. Shards with very many series have few samples of each
+	// blockPoints is the length of a full block of raw points. Its 4 KiB are an allocator size class. A long series
+	// wastes less than one block and is never copied again.
+	blockPoints = 256
+	// blockPointsFirst is the size of a series' first allocation. Shards with very many series have few samples of each
 	// between two flushes.
-	chunkPointsFirst = 2
+	blockPointsFirst = 2
 	pointBytes       = int64(unsafe.Sizeof(Point{}))
 	columnBytes      = int64(unsafe.Sizeof(column{})) + 4 // including its slot
 )
 
-// column has one series' samples of one generation in log order: packed ones, full chunks, then a growing one. A copy of the
-// struct, taken under the table's lock, is an immutable snapshot: appending only writes beyond the lengths in the copy.
+// column holds one series' samples of one generation in log order: encoded chunks, full blocks, then a growing block. A
+// copy of the struct, taken under the table's lock, is an immutable snapshot, since appends only write beyond the
+// lengths in the copy.
 type column struct {
 	tail    []Point
 	full    *[][]Point // never changed in place; nil in short columns, which are most
-	packed  *[]byte    // a list of packs; nil if nothing is packed
+	encoded *[]byte    // a list of chunks; nil if nothing is encoded
 	newest  Point      // the sample with the latest time; of several, the last in the log
 	oldest  int64
 	series  catalog.SeriesID
-	ordered bool // timestamps never fall
+	ordered bool // timestamps never decrease
 	marked  bool // there are marks, see mark
 	single  bool // no other sample of the series has the time of newest, here or before
 }
@@ -67,7 +68,7 @@ func (c *column) append(p Point) (grown int64) {
 		grown = c.grow(1)
 	}
 	switch {
-	case c.empty():
+	case c.isEmpty():
 		c.newest, c.oldest, c.ordered, c.single = p, p.At, true, false
 	case p.At >= c.newest.At:
 		c.newest, c.single = p, false
@@ -79,20 +80,20 @@ func (c *column) append(p Point) (grown int64) {
 	return grown
 }
 
-// empty reports whether there is no sample yet. There may be a mark for the first one.
-func (c *column) empty() bool {
-	return c.full == nil && c.packed == nil && (len(c.tail) == 0 || c.marked && len(c.tail) == 1)
+// isEmpty reports whether there is no sample yet. There may be a mark for the first one.
+func (c *column) isEmpty() bool {
+	return c.full == nil && c.encoded == nil && (len(c.tail) == 0 || c.marked && len(c.tail) == 1)
 }
 
 // appendRun appends samples, at least one, and returns the number of allocated bytes.
 func (c *column) appendRun(times []int64, values []float64) (grown int64) {
-	if !c.empty() && times[0] < c.newest.At || !rises(times) {
+	if !c.isEmpty() && times[0] < c.newest.At || !isAscending(times) {
 		for i := range times {
 			grown += c.append(Point{At: times[i], Value: values[i]})
 		}
 		return grown
 	}
-	if c.empty() {
+	if c.isEmpty() {
 		c.oldest, c.ordered = times[0], true
 	}
 	last := len(times) - 1
@@ -102,9 +103,9 @@ func (c *column) appendRun(times []int64, values []float64) (grown int64) {
 			grown += c.grow(len(times))
 		}
 		n := min(cap(c.tail)-len(c.tail), len(times))
-		room := c.tail[len(c.tail) : len(c.tail)+n]
-		for i := range room {
-			room[i] = Point{At: times[i], Value: values[i]}
+		dst := c.tail[len(c.tail) : len(c.tail)+n]
+		for i := range dst {
+			dst[i] = Point{At: times[i], Value: values[i]}
 		}
 		c.tail = c.tail[:len(c.tail)+n]
 		times, values = times[n:], values[n:]
@@ -112,8 +113,8 @@ func (c *column) appendRun(times []int64, values []float64) (grown int64) {
 	return grown
 }
 
-// rises reports whether times are ascending.
-func rises(times []int64) bool {
+// isAscending reports whether times never decrease.
+func isAscending(times []int64) bool {
 	for i := 1; i < len(times); i++ {
 		if times[i] < times[i-1] {
 			return false
@@ -125,14 +126,14 @@ func rises(times []int64) bool {
 // grow allocates memory for at least one sample, and for up to expected ones.
 func (c *column) grow(expected int) int64 {
 	before := cap(c.tail)
-	if before >= chunkPoints {
-		full := append(c.chunks(), c.tail)
+	if before >= blockPoints {
+		full := append(c.blocks(), c.tail)
 		c.full = &full
-		c.tail = make([]Point, 0, chunkPoints)
-		return chunkPoints * pointBytes
+		c.tail = make([]Point, 0, blockPoints)
+		return blockPoints * pointBytes
 	}
-	size := max(chunkPointsFirst, 2*before)
-	for size < min(before+expected, chunkPoints) {
+	size := max(blockPointsFirst, 2*before)
+	for size < min(before+expected, blockPoints) {
 		size *= 2
 	}
 	larger := make([]Point, len(c.tail), size)
@@ -144,8 +145,8 @@ func (c *column) grow(expected int) int64 {
 // overlaps reports whether a sample may lie in [from, to].
 func (c *column) overlaps(from, to int64) bool { return c.oldest <= to && c.newest.At >= from }
 
-// chunks returns the full chunks.
-func (c *column) chunks() [][]Point {
+// blocks returns the full blocks.
+func (c *column) blocks() [][]Point {
 	if c.full == nil {
 		return nil
 	}
@@ -155,14 +156,14 @@ func (c *column) chunks() [][]Point {
 // pieces returns all samples and marks in log order. A piece is valid until the next one.
 func (c *column) pieces() iter.Seq[[]Point] { return c.piecesIn(math.MinInt64, math.MaxInt64) }
 
-// piecesIn is pieces without some of those that have no sample in [from, to].
+// piecesIn is like pieces, but may skip pieces without samples in [from, to].
 func (c *column) piecesIn(from, to int64) iter.Seq[[]Point] {
 	return func(yield func([]Point) bool) {
-		if c.packed != nil && !c.unpack(from, to, yield) {
+		if c.encoded != nil && !c.decode(from, to, yield) {
 			return
 		}
-		for _, chunk := range c.chunks() {
-			if !yield(chunk) {
+		for _, block := range c.blocks() {
+			if !yield(block) {
 				return
 			}
 		}

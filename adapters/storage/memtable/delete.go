@@ -17,11 +17,11 @@ type Tombstone struct {
 	Generation uint64
 }
 
-// deletion ends a generation. It is a Tombstone, or records that cut-offs have fallen. In the latter case samples
-// before the old cut-offs stay forgotten, while later ones with such timestamps count.
+// deletion ends a generation. It is either a Tombstone or a record that cut-offs were lowered. In the latter case,
+// existing samples before the old cut-offs stay hidden, while later writes with such timestamps count.
 type deletion struct {
 	Tombstone
-	before []int64 // for fallen cut-offs: the old ones by metric, TimestampMin for others. Only Generation is set then.
+	before []int64 // for lowered cut-offs: the old ones by metric, else TimestampMin; only Generation is also set
 }
 
 // of returns the tombstone of a metric, if the deletion affects it.
@@ -39,8 +39,8 @@ func (d *deletion) of(id catalog.MetricID) (Tombstone, bool) {
 // so that a shard with very many deletions wants a cut.
 const tombstoneBytes = 256 << 10
 
-// forgotten reports whether one of dead covers at. The caller has selected them by metric and generation.
-func forgotten(dead []Tombstone, at int64) bool {
+// isDeleted reports whether any of dead covers at. The caller has selected them by metric and generation.
+func isDeleted(dead []Tombstone, at int64) bool {
 	for i := range dead {
 		if at >= dead[i].From && at <= dead[i].To {
 			return true
@@ -49,16 +49,16 @@ func forgotten(dead []Tombstone, at int64) bool {
 	return false
 }
 
-// deadFrom returns those of tombstones, ascending by generation, that apply to generation last.
-func deadFrom(tombstones []Tombstone, last uint64) []Tombstone {
+// tombstonesFrom returns the tombstones that apply to generation last. They must be sorted by generation.
+func tombstonesFrom(tombstones []Tombstone, last uint64) []Tombstone {
 	for len(tombstones) > 0 && tombstones[0].Generation < last {
 		tombstones = tombstones[1:]
 	}
 	return tombstones
 }
 
-// deadOf returns the tombstones of one metric.
-func deadOf(deletions []deletion, id catalog.MetricID) (own []Tombstone) {
+// tombstonesOf returns the tombstones of one metric.
+func tombstonesOf(deletions []deletion, id catalog.MetricID) (own []Tombstone) {
 	for i := range deletions {
 		if d, ok := deletions[i].of(id); ok {
 			own = append(own, d)
@@ -78,14 +78,14 @@ type Removal struct {
 	since      int64 // the metric's cut-off
 	durable    uint64
 	tombstones []Tombstone
-	lost       []lost // ascending by series
+	affected   []affectedSeries // ascending by series
 }
 
-// lost is a series that loses its newest sample.
-type lost struct {
-	series catalog.SeriesID
-	left   Point // the newest remaining sample
-	some   bool  // there is one
+// affectedSeries is a series that loses its newest sample.
+type affectedSeries struct {
+	series  catalog.SeriesID
+	left    Point // the newest remaining sample
+	hasLeft bool  // a sample remains
 }
 
 // PlanRemoval prepares d without changing anything.
@@ -98,17 +98,17 @@ func (t *Table) PlanRemoval(d outbound.Deletion) *Removal {
 		return r
 	}
 	r.existed, r.durable, r.since = true, t.mu.durable, t.mu.catalog.Cutoff(id)
-	r.tombstones = deadOf(t.mu.deletions, id)
+	r.tombstones = tombstonesOf(t.mu.deletions, id)
 	for _, s := range series {
 		at, _, ok := t.mu.catalog.Newest(s)
 		if !ok || at < r.from || at > r.to {
 			continue
 		}
-		l := lost{series: s}
+		l := affectedSeries{series: s}
 		if r.from > r.since {
-			l.left, l.some = t.newestBeforeLocked(s, r)
+			l.left, l.hasLeft = t.newestBeforeLocked(s, r)
 		}
-		r.lost = append(r.lost, l)
+		r.affected = append(r.affected, l)
 	}
 	return r
 }
@@ -120,10 +120,10 @@ func (t *Table) newestBeforeLocked(s catalog.SeriesID, r *Removal) (best Point, 
 		if c == nil || c.oldest >= r.from {
 			return
 		}
-		dead := deadFrom(r.tombstones, g.last)
+		dead := tombstonesFrom(r.tombstones, g.last)
 		for piece := range c.pieces() {
 			for _, p := range piece {
-				if p.At < r.from && p.At >= r.since && (!ok || p.At >= best.At) && !forgotten(dead, p.At) {
+				if p.At < r.from && p.At >= r.since && (!ok || p.At >= best.At) && !isDeleted(dead, p.At) {
 					best, ok = p, true
 				}
 			}
@@ -147,8 +147,8 @@ func (r *Removal) Unsettled() []catalog.SeriesID {
 	if r.durable == 0 || r.from <= r.since {
 		return nil
 	}
-	ids := make([]catalog.SeriesID, len(r.lost))
-	for i, l := range r.lost {
+	ids := make([]catalog.SeriesID, len(r.affected))
+	for i, l := range r.affected {
 		ids[i] = l.series
 	}
 	return ids
@@ -167,12 +167,12 @@ func (r *Removal) Tombstones() []Tombstone { return r.tombstones }
 // Observe sets the newest remaining row of one of Unsettled. Of several with one timestamp it must be the last in the
 // log.
 func (r *Removal) Observe(id catalog.SeriesID, stored Point) {
-	i, ok := slices.BinarySearchFunc(r.lost, id, func(l lost, id catalog.SeriesID) int { return cmp.Compare(l.series, id) })
+	i, ok := slices.BinarySearchFunc(r.affected, id, func(l affectedSeries, id catalog.SeriesID) int { return cmp.Compare(l.series, id) })
 	if !ok {
 		return
 	}
-	if l := &r.lost[i]; !l.some || stored.At > l.left.At {
-		l.left, l.some = stored, true
+	if l := &r.affected[i]; !l.hasLeft || stored.At > l.left.At {
+		l.left, l.hasLeft = stored, true
 	}
 }
 
@@ -183,9 +183,9 @@ func (t *Table) Remove(r *Removal) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, l := range r.lost {
+	for _, l := range r.affected {
 		t.mu.catalog.Forget(l.series)
-		if l.some {
+		if l.hasLeft {
 			t.mu.catalog.Observe(l.series, l.left.At, l.left.Value)
 		}
 	}
@@ -212,8 +212,8 @@ func deletionsOf(generations []*Generation) (all []deletion) {
 	return all
 }
 
-// CutoffsFell reports whether the cut-off of a metric fell during generations.
-func CutoffsFell(generations []*Generation) bool {
+// CutoffsLowered reports whether the cut-off of any metric was lowered during generations.
+func CutoffsLowered(generations []*Generation) bool {
 	return slices.ContainsFunc(deletionsOf(generations), func(d deletion) bool { return d.before != nil })
 }
 
@@ -249,8 +249,8 @@ func Erasures(generations []*Generation) (all []Erasure) {
 	return all
 }
 
-// Retain sets cut-offs as outbound.ShardWriter describes. Samples before them are not read any more. If a cut-off
-// falls, a deletion keeps the samples before the old one hidden.
+// Retain sets cut-offs as outbound.ShardWriter describes. Samples before them are no longer read. If a cut-off is
+// lowered, a deletion keeps the samples before the old one hidden.
 func (t *Table) Retain(cutoffs metric.Cutoffs) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -258,9 +258,9 @@ func (t *Table) Retain(cutoffs metric.Cutoffs) {
 	if next.Equal(t.mu.retention) {
 		return
 	}
-	fallen := t.setRetentionLocked(next)
-	if fallen != nil {
-		t.deleteLocked(deletion{before: fallen})
+	lowered := t.setRetentionLocked(next)
+	if lowered != nil {
+		t.deleteLocked(deletion{before: lowered})
 	}
 	t.mu.changed = true
 }
@@ -272,8 +272,8 @@ func (t *Table) RestoreRetention(r Retention) {
 	t.setRetentionLocked(r)
 }
 
-// setRetentionLocked returns the result of catalogue.SetCutoffs.
-func (t *Table) setRetentionLocked(r Retention) (fallen []int64) {
+// setRetentionLocked returns the result of catalog.SetCutoffs.
+func (t *Table) setRetentionLocked(r Retention) (lowered []int64) {
 	t.mu.retention, t.cutoffNewest = r, int64(r.Newest())
 	return t.mu.catalog.SetCutoffs(func(name metric.Metric) int64 { return int64(r.Of(name)) })
 }
@@ -285,5 +285,5 @@ func (t *Table) Retention() Retention {
 	return t.mu.retention
 }
 
-// everything returns the range of all times.
-func everything() (from, to int64) { return markAt + 1, math.MaxInt64 }
+// allTime returns the range of all timestamps.
+func allTime() (from, to int64) { return markAt + 1, math.MaxInt64 }

@@ -77,8 +77,8 @@ func mustRange(t *testing.T, from, to metric.Timestamp) aggregate.TimeRange {
 	return r
 }
 
-// TestRemovalAsksForTheFile deletes the newest sample of a series that has older rows in the file.
-func TestRemovalAsksForTheFile(t *testing.T) {
+// TestRemovalNeedsTheFile deletes the newest sample of a series that has older rows in the file.
+func TestRemovalNeedsTheFile(t *testing.T) {
 	table := memtable.New(7, 0)
 	restore(t, table, `m{h="a"}`, `m{h="b"}`, `m{h="c"}`)
 	for id, at := range []int64{50, 60, 5} {
@@ -94,7 +94,7 @@ func TestRemovalAsksForTheFile(t *testing.T) {
 	}
 	first.Observe(0, memtable.Point{At: 8, Value: 70}) // Earlier in the log than the one in memory.
 	first.Observe(1, memtable.Point{At: 9, Value: 90})
-	first.Observe(2, memtable.Point{At: 1, Value: 10}) // It was not asked for.
+	first.Observe(2, memtable.Point{At: 1, Value: 10}) // This series is not unsettled.
 	table.Remove(first)
 	latest := func(want string) {
 		t.Helper()
@@ -178,7 +178,7 @@ func TestDeletionsFollowTheCut(t *testing.T) {
 	}
 }
 
-func TestCutoffsFreezeAndStand(t *testing.T) {
+func TestCutoffsFreezeAndPersist(t *testing.T) {
 	table := memtable.New(7, 0)
 	name := mustName(t, "m")
 	q := mustQuery(t, aggregate.QuerySpec{Metric: name})
@@ -194,7 +194,7 @@ func TestCutoffsFreezeAndStand(t *testing.T) {
 	wantExpired(t, table, late)
 	wantExpired(t, table, one("new", memtable.Point{At: 4, Value: 3}))
 	if n := table.Series().Len(); n != 2 {
-		t.Errorf("%d series after one was refused, want 2", n)
+		t.Errorf("%d series after one was rejected, want 2", n)
 	}
 	late.DropExpired = true
 	mustAppend(t, table, late)
@@ -229,7 +229,7 @@ func TestCutoffsFreezeAndStand(t *testing.T) {
 	}
 }
 
-// wantExpired appends samples that the table must refuse.
+// wantExpired appends samples that the table must reject.
 func wantExpired(t *testing.T, table *memtable.Table, c outbound.Columns) {
 	t.Helper()
 	if err := table.Append(c); !errors.Is(err, fault.New(fault.Unprocessable, "timestamp_expired", "")) {
@@ -237,9 +237,9 @@ func wantExpired(t *testing.T, table *memtable.Table, c outbound.Columns) {
 	}
 }
 
-// TestCutoffsThatFall: after cut-offs fall, the next flush deletes what the old ones had hidden, for all metrics with
-// equal cut-offs at once.
-func TestCutoffsThatFall(t *testing.T) {
+// TestLoweredCutoffs checks that after cut-offs are lowered, the next flush deletes what the old ones hid, for all
+// metrics with equal cut-offs at once.
+func TestLoweredCutoffs(t *testing.T) {
 	table := memtable.New(7, 0)
 	for _, key := range []string{"a", "b", "c", "d"} {
 		mustAppend(t, table, one(key, memtable.Point{At: 1, Value: 1}, memtable.Point{At: 9, Value: 2}))
@@ -247,7 +247,7 @@ func TestCutoffsThatFall(t *testing.T) {
 	rules := []metric.CutoffRule{{Pattern: "c", Before: 4}, {Pattern: "d", Before: metric.TimestampMin}}
 	table.Retain(metric.Cutoffs{Epoch: 1, Default: 5, Rules: rules})
 	table.Freeze()
-	if memtable.CutoffsFell(table.Frozen()) {
+	if memtable.CutoffsLowered(table.Frozen()) {
 		t.Error("cut-offs fell that rose")
 	}
 	table.Drop(8)
@@ -260,7 +260,7 @@ func TestCutoffsThatFall(t *testing.T) {
 		{Metrics: []catalog.MetricID{0, 1}, From: int64(metric.TimestampMin), To: 1},
 		{Metrics: []catalog.MetricID{2}, From: int64(metric.TimestampMin), To: 3},
 	})
-	if got := fmt.Sprint(memtable.Erasures(table.Frozen())); got != want || !memtable.CutoffsFell(table.Frozen()) {
+	if got := fmt.Sprint(memtable.Erasures(table.Frozen())); got != want || !memtable.CutoffsLowered(table.Frozen()) {
 		t.Errorf("a flush erases %s, want %s", got, want)
 	}
 	wantLines(t, "flushed", resolvedOf(t, table.Frozen()), "0 [{1 3}] []")

@@ -20,7 +20,7 @@ const (
 	minuteMicros = int64(60_000_000)
 	dayMicros    = 24 * 60 * minuteMicros
 	gapMax       = 5 * minuteMicros
-	// strayMin is the span of a series' samples from which on they are read to find gaps.
+	// strayMin is the minimum time span of a series for which its samples are scanned for gaps.
 	strayMin = 60 * minuteMicros
 )
 
@@ -46,7 +46,7 @@ func ExtentOf(generations []*Generation) Extent {
 	return e
 }
 
-// covered returns the sum of the gaps between neighbouring samples, each at most gapMax, and adds their days.
+// covered returns the sum of the gaps between adjacent samples, each at most gapMax, and adds their days.
 func (c *column) covered(days *daySet) (sum int64) {
 	last := c.oldest
 	for piece := range c.pieces() {
@@ -65,7 +65,7 @@ func (c *column) covered(days *daySet) (sum int64) {
 
 // daySet is a set of days. Adding times of the same day again is fast.
 type daySet struct {
-	last int64 // begin of the day that was added last; math.MaxInt64 before the first
+	last int64 // start of the day that was added last; math.MaxInt64 before the first
 	days map[int64]struct{}
 }
 

@@ -2,7 +2,7 @@ package memtable
 
 import "testing"
 
-// TestExtentOfStraySamples checks that samples far away change little of how dense the others are.
+// TestExtentOfStraySamples checks that outlying samples barely change the estimated density of the others.
 func TestExtentOfStraySamples(t *testing.T) {
 	const begin, second = 20_000 * dayMicros, int64(1_000_000)
 	strays := []int64{begin + 700*dayMicros, begin - 700*dayMicros}

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
-// Generation has the samples between two freezes, or, merged, those of several neighbouring generations. Once frozen it
+// Generation has the samples between two freezes, or, merged, those of several adjacent generations. Once frozen it
 // is immutable.
 type Generation struct {
 	first, last uint64
@@ -19,7 +19,7 @@ type Generation struct {
 	bytes       int64
 	series      catalog.List // all series as of the freeze
 	retention   Retention    // as of the freeze
-	deleted     *deletion    // what ended it, or nil
+	deleted     *deletion    // the deletion that ended it, or nil
 }
 
 // firstGeneration is the number of a shard's first generation. There is nothing before it.
@@ -65,7 +65,7 @@ func (g *Generation) slot(id catalog.SeriesID) uint32 {
 	return *slot - 1
 }
 
-// Merge returns one generation with the samples of generations, which are frozen, neighbouring and ascending; at least
+// Merge returns one generation with the samples of generations, which are frozen, adjacent and ascending; at least
 // one. Each series is sorted by time, ties in log order, and resolved, without samples hidden by deletions or by the
 // cut-offs of the last generation. If there are deletions, generations must start with the shard's first one: deletions
 // apply to all earlier generations, and the result does not keep them.
@@ -96,12 +96,12 @@ func EachSeries(generations []*Generation, use func(id catalog.SeriesID, points 
 	return EachResolved(generations, func(id catalog.SeriesID, points []Point, _ []Effect) error { return use(id, points) })
 }
 
-// EachResolved calls use for every series with samples in generations, which are frozen, neighbouring and ascending.
+// EachResolved calls use for every series with samples in generations, which are frozen, adjacent and ascending.
 // Series are ordered by metric id and series id, their samples by time, ties in log order. Only samples that count are
 // included (see Resolve), without those hidden by deletions or by the cut-offs of the last generation.
 //
 // effects is nil, or says which points replace samples stored before generations: the first of a timestamp may be
-// Replaces. points and effects are valid until use returns. An error of use stops the iteration.
+// Replaces. points and effects are valid until use returns. An error from use stops the iteration.
 func EachResolved(generations []*Generation, use func(id catalog.SeriesID, points []Point, effects []Effect) error) error {
 	if len(generations) == 0 {
 		return nil
@@ -109,19 +109,19 @@ func EachResolved(generations []*Generation, use func(id catalog.SeriesID, point
 	nothingBefore := generations[0].first <= firstGeneration
 	deletions := deletionsOf(generations)
 	newest := generations[len(generations)-1]
-	var w gathered
+	var w seriesBuffer
 	var dead []Tombstone
-	from, to := everything()
+	from, to := allTime()
 	of := catalog.MetricID(math.MaxUint32)
 	for _, id := range seriesOf(generations) {
 		if m := newest.series.MetricOf(id); m != of {
-			of, dead = m, deadOf(deletions, m)
+			of, dead = m, tombstonesOf(deletions, m)
 			from = int64(newest.retention.Of(newest.series.Name(m)))
 		}
 		w.reset()
 		for _, g := range generations {
 			if c := g.column(id); c != nil {
-				w.add(c, from, to, deadFrom(dead, g.last))
+				w.add(c, from, to, tombstonesFrom(dead, g.last))
 			}
 		}
 		if len(w.points) == 0 {

@@ -2,11 +2,11 @@ package memtable
 
 import "context"
 
-// WantsIndex reports, at once, whether questions would be faster after BuildIndexes.
+// WantsIndex reports whether BuildIndexes would speed up queries. It does not block.
 func (t *Table) WantsIndex() bool { return t.indexWanted.Load() }
 
-// BuildIndexes builds the indexes of series that questions have wanted. Appends and questions continue meanwhile. If ctx
-// ends it stops after the current metric.
+// BuildIndexes builds the series indexes that queries found stale. Appends and queries continue in the meantime. If ctx
+// is canceled, it stops after the current metric.
 func (t *Table) BuildIndexes(ctx context.Context) {
 	t.indexWanted.Store(false)
 	t.mu.RLock()

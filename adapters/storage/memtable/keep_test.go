@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
-// TestKeepReplaces merges neighbouring generations step by step: no sample may be lost or read twice.
+// TestKeepReplaces merges adjacent generations step by step: no sample may be lost or read twice.
 func TestKeepReplaces(t *testing.T) {
 	table := memtable.New(0, 0)
 	q := mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "cpu")})

@@ -19,8 +19,8 @@ type tied struct {
 	value  float64
 }
 
-// newestFound is the newest finite sample among the newest ones of several series. An older one of another series may be
-// newer: of a series whose newest sample, not after ended, is not finite.
+// newestFound is the newest finite sample among the newest samples of several series. A series whose newest sample is
+// not finite may still have a newer finite one; ended is the latest time of such a non-finite sample.
 type newestFound struct {
 	sample metric.Sample
 	found  bool
@@ -98,10 +98,10 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 	return all.searchBack(ctx, shards, samples, aggregate.QuerySpec{Metric: name, Matchers: matchers})
 }
 
-// endedSpan is the time before the end of a series in which its last finite sample mostly lies.
+// endedSpan is how long before the end of a series its last finite sample usually lies.
 const endedSpan = metric.Timestamp(time.Hour / time.Microsecond)
 
-// searchBack returns the newest finite sample where some series have ended with a special value.
+// searchBack returns the newest finite sample when some series end with a non-finite value.
 func (n newestFound) searchBack(ctx context.Context, shards []shard.ID, samples outbound.ShardReader, spec aggregate.QuerySpec) (metric.Sample, bool, error) {
 	first := metric.TimestampMin
 	if n.found {

@@ -11,22 +11,24 @@ import (
 )
 
 const (
-	// leadSpan is the first span before a query's range in which its leads are looked for, in microseconds.
+	// leadSpan is the first span before a query's range that is searched for leads, in microseconds.
 	leadSpan = 60_000_000
-	// leadGrowth is how many times longer each further span is. So whatever the distance between samples, about as many
+	// leadGrowth is the factor by which each further span grows. Whatever the sample interval, about as many samples
 	// are read as fit into one span.
 	leadGrowth = 8
-	// leadSpans is the number of spans, of 30 years together, after which the rest of time is one.
+	// leadSpans is the number of growing spans, which cover 30 years together. All earlier time is searched as one
+	// span.
 	leadSpans = 9
 )
 
-// PastReader calls take for those of ids, ascending, that have samples in past, with these samples, ascending. It may keep
-// ids.
+// PastReader calls take with the sorted samples of each of ids that has samples in past. ids is sorted, and the reader
+// may retain it.
 type PastReader func(past *View, ids []catalog.SeriesID, take func(id catalog.SeriesID, samples []rawdata.Column)) error
 
-// FindLeads finds the newest sample before the query's range of each series that has samples inside, if the query of v
-// needs them (see aggregate.Query.Leads). Folds of v begin with them. If only newest samples count (Query.OnlyNewest), it
-// finds those in the range, for AddLeads. read reads what the storage has; nil means that all of it is in memory.
+// FindLeads finds, for each series with samples in the query's range, the newest sample before that range, if the query
+// of v needs it (see aggregate.Query.Leads). Folds of v start with these leads. If only the newest samples count
+// (Query.OnlyNewest), it finds those within the range instead, for AddLeads. read reads stored samples; nil means that
+// all samples are in memory.
 func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err error) {
 	if v.from > v.to {
 		return nil
@@ -36,7 +38,7 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 	switch {
 	case v.query.OnlyNewest():
 		v.leads = map[catalog.SeriesID]Point{}
-		missing = t.withoutKnown(v)
+		missing = t.takeKnownLeads(v)
 		inside := *v
 		past = &inside
 	case v.query.Leads():
@@ -86,8 +88,9 @@ func (v *View) withoutLead(ids []catalog.SeriesID) (missing []catalog.SeriesID) 
 	return missing
 }
 
-// withoutKnown returns those series of v whose newest sample in its span is not known, and makes the others leads.
-func (t *Table) withoutKnown(v *View) (missing []catalog.SeriesID) {
+// takeKnownLeads uses the catalog's newest samples as leads where possible, and returns the series of v that still have
+// to be searched.
+func (t *Table) takeKnownLeads(v *View) (missing []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range v.ids {

@@ -35,7 +35,7 @@ func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table,
 	return items.sorted(), nil
 }
 
-// rankOf answers rankings from counts that catalogues keep.
+// rankOf computes rankings from the counts in the catalogs.
 func rankOf(shards []shard.ID, open func(shard.ID) (*Table, error), l metric.Listing) ([]string, error) {
 	parts := make([][]string, 0, len(shards))
 	for _, id := range shards {
@@ -61,11 +61,11 @@ const (
 	// seriesPerLock and metricsPerLock bound what is checked under the lock at once, so that appends do not wait long.
 	seriesPerLock  = 4096
 	metricsPerLock = 1024
-	// taggedShare: if more than 1/taggedShare of the series have some tags, all are checked one by one.
-	taggedShare = 16
-	// goneShare: the index has a place for each series that ever was. If these are goneShare times those that are left, it takes more
-	// memory than it saves time.
-	goneShare = 8
+	// If more than 1/taggedDivisor of the series have the requested tags, all series are checked one by one.
+	taggedDivisor = 16
+	// The tag index has a slot for every series that ever existed. Once those exceed removedFactor times the remaining
+	// series, it costs more memory than it saves time.
+	removedFactor = 8
 )
 
 func (r *lister) list(ctx context.Context) error {
@@ -110,16 +110,16 @@ func (r *lister) list(ctx context.Context) error {
 	return nil
 }
 
-// fewSeries are so few that catalogue.Index has none of them.
+// fewSeries is the largest number of series for which catalog.Index builds no index.
 const fewSeries = 63
 
-// lister adds what a listing asks for of series with samples.
+// lister collects the items of a listing from series with samples.
 type lister struct {
 	table     *Table
 	listing   metric.Listing
 	items     *items
 	visited   catalog.VisitedTags // for listings of tags
-	undecided []catalog.SeriesID  // see listsLocked
+	undecided []catalog.SeriesID  // see isListedLocked
 }
 
 // addMetrics adds the names of metrics, whatever their series.
@@ -135,14 +135,14 @@ func (r *lister) addMetrics(ctx context.Context) error {
 		}
 		for i := range part {
 			if name := list.Name(part[i].id); l.Covers(name) {
-				r.items.addAgain(name.String())
+				r.items.addDeduplicated(name.String())
 			}
 		}
 	}
 	return nil
 }
 
-// liveIn returns those of metrics that have samples in the listing's time, in their place.
+// liveIn filters metrics in place to those that have samples in the listing's time range.
 func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
 	t := r.table
 	t.mu.RLock()
@@ -151,7 +151,7 @@ func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
 	return slices.DeleteFunc(metrics, func(m liveMetric) bool {
 		undecided := len(r.undecided)
 		for _, id := range slices.Backward(m.series) { // the newest series mostly have the newest samples
-			if r.listsLocked(id) {
+			if r.isListedLocked(id) {
 				r.undecided = r.undecided[:undecided] // One series is enough to list its metric.
 				return false
 			}
@@ -164,8 +164,8 @@ func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
 	})
 }
 
-// addTagged adds the series, of whatever metric, that have the tags that the listing asks for. done is false if it asks for
-// none, or if so many have them that all may as well be checked.
+// addTagged adds the series of any metric that have the tags that the listing requires. done is false if it requires
+// none, or if so many series have them that a full scan is as cheap.
 func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	t, l := r.table, r.listing
 	t.mu.RLock()
@@ -175,14 +175,14 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	if !known || len(tags) == 0 {
 		return !known, nil
 	}
-	if list.Len() > goneShare*list.Stored() {
+	if list.Len() > removedFactor*list.Stored() {
 		return false, nil
 	}
 	index := t.tagIndex(epoch)
 	if index == nil {
 		return false, nil
 	}
-	ids, ok := index.Select(list, tags, max(seriesPerLock, list.Stored()/taggedShare))
+	ids, ok := index.Select(list, tags, max(seriesPerLock, list.Stored()/taggedDivisor))
 	if !ok {
 		return false, nil
 	}
@@ -210,7 +210,7 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	return true, nil
 }
 
-// tagIndex returns the index of all series by tags in an era, or nil if that is over.
+// tagIndex returns the tag index of all series for an epoch, or nil if the epoch has ended.
 func (t *Table) tagIndex(epoch uint32) *catalog.TagIndex {
 	t.tagged.Lock()
 	defer t.tagged.Unlock()
@@ -223,7 +223,7 @@ func (t *Table) tagIndex(epoch uint32) *catalog.TagIndex {
 	return t.tagged.index
 }
 
-// addMetric adds the series of a metric with many.
+// addMetric adds the series of a high-cardinality metric.
 func (r *lister) addMetric(ctx context.Context, name metric.Metric) error {
 	t, l := r.table, r.listing
 	s, err := t.selectSeries(ctx, name, l.Matchers())
@@ -280,10 +280,10 @@ func (r *lister) listValues(index *catalog.Index, ids []catalog.SeriesID) (rest 
 	values, rest := index.AppendValues(nil, l.Key(), ids, l.Limit()+1, func(id catalog.SeriesID) bool {
 		t.mu.RLock()
 		defer t.mu.RUnlock()
-		return r.listsLocked(id)
+		return r.isListedLocked(id)
 	})
 	for _, value := range values {
-		r.items.addAgain(value)
+		r.items.addDeduplicated(value)
 	}
 	if index.Wanted() {
 		t.indexWanted.Store(true)
@@ -321,19 +321,19 @@ func (r *lister) liveOf(ids []catalog.SeriesID) []catalog.SeriesID {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range ids {
-		if r.listsLocked(id) {
+		if r.isListedLocked(id) {
 			live = append(live, id)
 		}
 	}
 	return live
 }
 
-// items collects the first max distinct texts in alphabetical order.
+// items collects the first max distinct strings in alphabetical order.
 type items struct {
 	max   int
 	least []string            // candidates, with duplicates
 	seen  map[string]struct{} // candidates that many series have
-	bound string              // if full: texts from here on are not needed
+	bound string              // if full: strings from here on are not needed
 	full  bool
 	parts catalog.Parts
 	key   []byte
@@ -341,7 +341,7 @@ type items struct {
 
 func newItems(limit int) *items { return &items{max: limit, seen: map[string]struct{}{}} }
 
-// addOf adds the text that l asks for of a series.
+// addOf adds the strings that l requests from a series.
 func (i *items) addOf(list catalog.List, id catalog.SeriesID, l metric.Listing) {
 	switch l.Kind() {
 	case metric.ListSeries:
@@ -350,24 +350,24 @@ func (i *items) addOf(list catalog.List, id catalog.SeriesID, l metric.Listing) 
 			i.add(string(i.key))
 		}
 	case metric.ListMetrics:
-		i.addAgain(list.Name(list.MetricOf(id)).String())
+		i.addDeduplicated(list.Name(list.MetricOf(id)).String())
 	case metric.ListTagKeys:
 		tags := list.Tags(id, &i.parts)
 		for n := range tags.Len() {
-			i.addAgain(tags.At(n).Key)
+			i.addDeduplicated(tags.At(n).Key)
 		}
 	case metric.ListTagValues:
 		if value, ok := list.Tags(id, &i.parts).Get(l.Key()); ok {
-			i.addAgain(value)
+			i.addDeduplicated(value)
 		}
 	case metric.RankMetrics, metric.RankTags: // need no series, see rankOf
 	}
 }
 
-// addAgain is add for texts that many series have.
-func (i *items) addAgain(text string) {
+// addDeduplicated is add for strings that many series share.
+func (i *items) addDeduplicated(text string) {
 	if i.full && text >= i.bound {
-		return // most texts, if there are many: the map is for the others
+		return // the common case with many strings; avoids the map
 	}
 	if _, again := i.seen[text]; again {
 		return
@@ -381,12 +381,12 @@ func (i *items) add(text string) {
 		return
 	}
 	if i.least = append(i.least, text); len(i.least) >= 4*i.max+1024 {
-		i.tidy()
+		i.prune()
 	}
 }
 
-// tidy drops duplicates and texts that are not needed.
-func (i *items) tidy() {
+// prune drops duplicates and strings beyond the limit.
+func (i *items) prune() {
 	clear(i.seen)
 	slices.Sort(i.least)
 	i.least = slices.Compact(i.least)
@@ -398,6 +398,6 @@ func (i *items) tidy() {
 
 // sorted returns the result.
 func (i *items) sorted() []string {
-	i.tidy()
+	i.prune()
 	return i.least
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// History has the samples of shards that are no longer in their tables.
+// History gives access to the samples that have been flushed out of the memtables.
 type History interface {
 	// BegunBefore returns those of ids, which are ascending series of list, that have a stored sample before a time.
 	// It sees all that was flushed before the call, and may count samples that were deleted or have expired.
@@ -17,9 +17,9 @@ type History interface {
 	) ([]catalog.SeriesID, error)
 }
 
-// listsLocked reports whether a series has samples in the listing's time. If only the history can show that the series
-// began early enough, it returns false and notes the series for addUndecided.
-func (r *lister) listsLocked(id catalog.SeriesID) bool {
+// isListedLocked reports whether a series has samples in the listing's time range. If only the history can show that
+// the series began early enough, it returns false and records the series for addUndecided.
+func (r *lister) isListedLocked(id catalog.SeriesID) bool {
 	t, before := r.table, int64(r.listing.Before())
 	newest, _, ok := t.mu.catalog.Newest(id)
 	if !ok || !r.listing.Holds(metric.Timestamp(newest)) {
@@ -39,7 +39,7 @@ func (r *lister) listsLocked(id catalog.SeriesID) bool {
 	return false
 }
 
-// addUndecided adds those of the series that listsLocked has noted which began before the listing's end.
+// addUndecided adds the series recorded by isListedLocked that began before the end of the listing's range.
 func (r *lister) addUndecided(ctx context.Context, id shard.ID, history History) error {
 	if history == nil || len(r.undecided) == 0 {
 		return nil

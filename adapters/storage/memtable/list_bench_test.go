@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// BenchmarkList lists what dashboards ask for of 2,000 metrics with ten pods each, of 200.
+// BenchmarkList runs typical dashboard listings on 2,000 metrics, each with ten of 200 pods.
 func BenchmarkList(b *testing.B) {
 	table := memtable.New(0, 0)
 	c := outbound.Columns{}
@@ -27,7 +27,7 @@ func BenchmarkList(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, ask := range []struct {
+	for _, tc := range []struct {
 		name string
 		want int
 		metric.ListingSpec
@@ -36,15 +36,15 @@ func BenchmarkList(b *testing.B) {
 		{"series of a pod", 100, metric.ListingSpec{Kind: metric.ListSeries, Matchers: pod, Since: 1}},
 		{"metrics with new samples", 2000, metric.ListingSpec{Kind: metric.ListMetrics, Since: 1, Limit: 5000}},
 	} {
-		l, err := metric.NewListing(ask.ListingSpec)
+		l, err := metric.NewListing(tc.ListingSpec)
 		if err != nil {
 			b.Fatal(err)
 		}
-		b.Run(ask.name, func(b *testing.B) {
+		b.Run(tc.name, func(b *testing.B) {
 			for b.Loop() {
 				found, err := memtable.ListOf(b.Context(), []shard.ID{0}, func(shard.ID) (*memtable.Table, error) { return table, nil }, nil, l)
-				if err != nil || len(found) != ask.want {
-					b.Fatalf("%d items, want %d: %v", len(found), ask.want, err)
+				if err != nil || len(found) != tc.want {
+					b.Fatalf("%d items, want %d: %v", len(found), tc.want, err)
 				}
 			}
 		})

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalogue has them: a series
+// NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalog has them: a series
 // whose newest sample is before the range has none. rest are the others, ascending: those with later samples, and those that
 // end with a payload, which is several samples.
 func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdata.Series, rest []catalog.SeriesID, err error) {

@@ -7,14 +7,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// epochs counts the eras of all tables of the process.
+// epochs counts the epochs of all tables in the process.
 var epochs atomic.Uint32
 
-// Epoch returns the era of the series' numbers, unique in this process, for outbound.ShardWriter.
+// Epoch returns the epoch of the series' numbers, unique in this process, for outbound.ShardWriter.
 func (t *Table) Epoch() uint32 { return t.epoch.Load() }
 
 // Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none. It returns
-// the era in which they are valid.
+// the epoch in which they are valid.
 func (t *Table) Number(keys []string, numbers []uint32) (epoch uint32) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -22,8 +22,8 @@ func (t *Table) Number(keys []string, numbers []uint32) (epoch uint32) {
 	return t.epoch.Load()
 }
 
-// RemoveEmpty removes all series without samples, and returns how many. Numbers of later eras are those of series that
-// are left.
+// RemoveEmpty removes all series without samples, and returns their number. In later epochs, only the IDs of the
+// remaining series are valid.
 func (t *Table) RemoveEmpty() int {
 	removal := t.mu.catalog.WithoutEmpty() // Without the lock, as in Append.
 	if removal == nil {
@@ -36,7 +36,7 @@ func (t *Table) RemoveEmpty() int {
 	t.mu.changed = true
 	t.catalogBytes.Store(t.mu.catalog.Bytes())
 	t.tagged.Lock()
-	t.tagged.index = nil // it is of the era before
+	t.tagged.index = nil // it belongs to the previous epoch
 	t.tagged.Unlock()
 	return removal.Removed()
 }

@@ -44,7 +44,7 @@ func (open Numbering) RemoveEmptySeries(_ context.Context, id shard.ID) (int, er
 func (open Numbering) NewestSince(id shard.ID, columns outbound.Columns, from metric.Timestamp) []outbound.SeriesSample {
 	t, err := open(id)
 	if err != nil {
-		return nil // Append says why
+		return nil // Append reports the error
 	}
 	return t.NewestSince(columns, from)
 }

@@ -76,19 +76,19 @@ func Overlay(scratch, stored, recent []Point, effects []Effect) []Point {
 	return append(all, stored...)
 }
 
-// gathered collects one series' samples from several columns, in log order.
-type gathered struct {
+// seriesBuffer collects one series' samples from several columns, in log order.
+type seriesBuffer struct {
 	points  []Point
 	effects []Effect // of points, or nil while all are Adds
 	ordered bool     // times are ascending
 }
 
-func (g *gathered) reset() {
+func (g *seriesBuffer) reset() {
 	g.points, g.effects, g.ordered = g.points[:0], nil, true
 }
 
 // add appends the samples of c in [from, to] that no tombstone in dead covers.
-func (g *gathered) add(c *column, from, to int64, dead []Tombstone) {
+func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 	if !c.overlaps(from, to) {
 		return
 	}
@@ -109,7 +109,7 @@ func (g *gathered) add(c *column, from, to int64, dead []Tombstone) {
 				e = Effect(p.Value)
 				continue
 			}
-			if p.At >= from && p.At <= to && !forgotten(dead, p.At) {
+			if p.At >= from && p.At <= to && !isDeleted(dead, p.At) {
 				g.point(p, e)
 			}
 			e = Adds
@@ -117,7 +117,7 @@ func (g *gathered) add(c *column, from, to int64, dead []Tombstone) {
 	}
 }
 
-func (g *gathered) point(p Point, e Effect) {
+func (g *seriesBuffer) point(p Point, e Effect) {
 	if n := len(g.points); n > 0 && g.points[n-1].At > p.At {
 		g.ordered = false
 	}
@@ -131,14 +131,14 @@ func (g *gathered) point(p Point, e Effect) {
 }
 
 // pad extends effects to the length of points.
-func (g *gathered) pad() {
+func (g *seriesBuffer) pad() {
 	if g.effects != nil {
 		g.effects = append(g.effects, make([]Effect, len(g.points)-len(g.effects))...)
 	}
 }
 
 // sort sorts by time, ties in log order.
-func (g *gathered) sort() {
+func (g *seriesBuffer) sort() {
 	switch {
 	case g.ordered:
 	case g.effects == nil:
@@ -161,7 +161,7 @@ func (g *gathered) sort() {
 }
 
 // resolve sorts and resolves the samples. With nothingBefore it returns no effects.
-func (g *gathered) resolve(nothingBefore bool) ([]Point, []Effect) {
+func (g *seriesBuffer) resolve(nothingBefore bool) ([]Point, []Effect) {
 	g.sort()
 	g.points, g.effects = Resolve(g.points, g.effects)
 	if nothingBefore {

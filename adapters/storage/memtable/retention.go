@@ -19,7 +19,7 @@ type Retention struct {
 	layers []metric.Cutoffs
 }
 
-// retentionLayersMax bounds the layers. Further policies without an epoch are ignored until there is room.
+// retentionLayersMax bounds the layers. Further policies without an epoch are ignored until a layer is freed.
 const retentionLayersMax = 100
 
 // IsZero reports whether cut-offs were never set.
@@ -28,7 +28,7 @@ func (r Retention) IsZero() bool { return r.epoch == 0 && len(r.layers) == 0 }
 // Equal reports whether r and o have the same cut-offs.
 func (r Retention) Equal(o Retention) bool { return bytes.Equal(r.Encode(), o.Encode()) }
 
-// Of returns the cut-off of a metric: samples before it are forgotten.
+// Of returns the cut-off of a metric. Samples before it have expired.
 func (r Retention) Of(name metric.Metric) metric.Timestamp {
 	at := metric.TimestampMin
 	for _, l := range r.layers {
@@ -82,8 +82,8 @@ func (r Retention) With(c metric.Cutoffs) Retention {
 	return Retention{epoch: r.epoch, layers: layers}
 }
 
-// OfNewCluster returns r for a cluster that is founded with the shard's content. Every policy of that cluster replaces its
-// cut-offs.
+// OfNewCluster returns r for a new cluster that is bootstrapped from the shard's content. Any policy of that cluster
+// replaces its cut-offs.
 func (r Retention) OfNewCluster() Retention {
 	r.epoch = min(r.epoch, 1)
 	return r

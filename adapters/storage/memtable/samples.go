@@ -37,7 +37,7 @@ func NewSamples(points []Point) rawdata.Column {
 // it. It is for storages that have no other samples than those in memory.
 func (v *View) Samples(ctx context.Context, budget *rawdata.Budget) ([]rawdata.Series, error) {
 	var all []rawdata.Series
-	var w gathered
+	var w seriesBuffer
 	for parts := range v.bySeries() {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("read samples in memory: %w", context.Cause(ctx))

@@ -25,9 +25,9 @@ func (w watched) Err() error {
 	return nil
 }
 
-// TestMatchingHoldsNobodyUp adds a new series while the first ones are matched, another one while that is matched, and
-// so on: appends never wait for matching, and the view has all series.
-func TestMatchingHoldsNobodyUp(t *testing.T) {
+// TestMatchingDoesNotBlockAppends adds a series while the first ones are matched, another while that one is matched,
+// and so on. Appends must never wait for matching, and the view must have all series.
+func TestMatchingDoesNotBlockAppends(t *testing.T) {
 	table := memtable.New(7, 0)
 	mustAppend(t, table, one(`cpu{host="0"}`, memtable.Point{At: 1, Value: 1}))
 	matchers, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}}})
@@ -62,7 +62,7 @@ func TestMatchingHoldsNobodyUp(t *testing.T) {
 	}
 }
 
-// TestIndexesAreBuiltBetweenQueries asks for some of many series: a question wants an index, but does not build it.
+// TestIndexesAreBuiltBetweenQueries selects some of many series. The query must request an index, but not build it.
 func TestIndexesAreBuiltBetweenQueries(t *testing.T) {
 	table := memtable.New(0, 0)
 	for i := range 100 {
@@ -149,7 +149,7 @@ func TestValuesOfSharedTags(t *testing.T) {
 	}
 }
 
-// TestSeriesRemovedWhileMatching removes all series of a metric and writes one of them again while a question selects.
+// TestSeriesRemovedWhileMatching removes all series of a metric and writes one of them again while a query selects.
 func TestSeriesRemovedWhileMatching(t *testing.T) {
 	table := memtable.New(0, 0)
 	name := mustName(t, "cpu")

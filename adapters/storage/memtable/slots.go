@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// slotGroupLen is the number of neighbouring series that share an entry of the table.
+	// slotGroupLen is the number of adjacent series that share an entry of the table.
 	slotGroupLen = 16
 	slotsMin     = 16
 )
 
-// slots is a hash table from series to small numbers. The numbers of a shard's series grow for ever, while most of them
-// are removed, so a slice would grow, too. Neighbouring series mostly appear together and stand in groups, which is as
-// fast as a slice, and takes 5 to 7 bytes per series then.
+// slots is a hash table from series to small integers. Series IDs grow without bound while most series are removed, so
+// a slice would keep growing. Adjacent series usually appear together and share a group, which makes the table as fast
+// as a slice at 5 to 7 bytes per series.
 type slots struct {
 	table  []uint64 // a power of two, at most three quarters taken: the group's number, and its index in groups plus one
 	groups [][slotGroupLen]uint32
@@ -48,7 +48,7 @@ func (s *slots) of(id catalog.SeriesID) *uint32 {
 
 // find returns the index in the table of a group, or of the free entry where it belongs.
 func (s *slots) find(group uint32) int {
-	const golden = 0x9E3779B1 // spreads neighbouring groups
+	const golden = 0x9E3779B1 // spreads adjacent groups
 	mask := len(s.table) - 1
 	i := int(group * golden >> (32 - bits.Len(uint(mask))))
 	for s.table[i] != 0 && uint32(s.table[i]>>32) != group {

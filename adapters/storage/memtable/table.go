@@ -1,4 +1,4 @@
-// Package memtable keeps the recent samples of one shard in memory, and its catalogue of series.
+// Package memtable keeps the recent samples of one shard in memory, and its catalog of series.
 //
 // The main type is Table. Append adds samples to the active generation, where they are visible at once. Freeze ends
 // that generation; the adapter writes the Frozen ones to its file and calls Drop, or keeps them in memory with Keep. A
@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Table is one shard's memtable and catalogue. Generations have ascending numbers. Those up to the durable one are
+// Table is one shard's memtable and catalog. Generations have ascending numbers. Those up to the durable one are
 // stored by the adapter (or kept, see Keep), later ones are frozen, the last one is active. Append, Observe, Freeze
 // and RemoveEmpty are for one goroutine at a time, and so are the methods of restore.go. Everything else may run concurrently with them and with each other.
 type Table struct {
@@ -75,7 +75,7 @@ func New(durable uint64, seriesMax int) *Table {
 // Append adds columns, all or nothing. Every later View sees them. Errors are those of outbound.ShardWriter; then
 // nothing has changed.
 func (t *Table) Append(columns outbound.Columns) error {
-	// Only this goroutine changes the catalogue, so it may read it without the lock.
+	// Only this goroutine changes the catalog, so it may read it without the lock.
 	plan, err := t.mu.catalog.Prepare(columns.Keys, columns.Numbers, columns.Limits, t.scratch.plan)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (t *Table) observeLocked(ids []catalog.SeriesID) {
 }
 
 // Observe sets the newest stored sample of a series when a shard is opened. Of several calls for one series
-// catalogue.Observe picks the newest sample.
+// catalog.Observe picks the newest sample.
 func (t *Table) Observe(id catalog.SeriesID, p Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -187,8 +187,8 @@ func (t *Table) dropDeletionsLocked(upTo uint64) {
 	t.mu.deletions = slices.Clip(t.mu.deletions[n:])
 }
 
-// Keep marks generations up to merged's last as durable, and keeps them readable in memory: merged takes the place of
-// the generations that it was made of. When a shard is opened, Keep adds merged to an empty table.
+// Keep marks the generations up to merged's last as durable and keeps them readable in memory: merged replaces the
+// generations it was made from. When a shard is opened, Keep adds merged to an empty table.
 func (t *Table) Keep(merged *Generation) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -215,15 +215,15 @@ func (t *Table) Keep(merged *Generation) {
 
 // Usage is a table's memory in bytes.
 type Usage struct {
-	Active   int64 // samples that Freeze would freeze, plus tombstoneBytes for each deletion
-	Unpacked int64 // what these samples take at least if none is packed
-	Sealed   int64 // samples of frozen and kept generations
-	Catalog  int64 // series, estimated
+	Active       int64 // samples that Freeze would freeze, plus tombstoneBytes for each deletion
+	Uncompressed int64 // minimum size of these samples without compression
+	Sealed       int64 // samples of frozen and kept generations
+	Catalog      int64 // series, estimated
 }
 
 // Usage returns the memory in use. It does not block.
 func (t *Table) Usage() Usage {
-	return Usage{Active: t.activeBytes.Load(), Unpacked: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(), Catalog: t.catalogBytes.Load()}
+	return Usage{Active: t.activeBytes.Load(), Uncompressed: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(), Catalog: t.catalogBytes.Load()}
 }
 
 // Durable returns the number of the newest durable generation, see View.Durable.

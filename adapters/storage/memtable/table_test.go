@@ -115,7 +115,7 @@ func TestViewIsOneInstant(t *testing.T) {
 	}
 }
 
-func TestFreezeWithoutNewsIsNoFreeze(t *testing.T) {
+func TestFreezeWithoutChangesIsNoOp(t *testing.T) {
 	table := memtable.New(0, 0)
 	if table.Freeze() {
 		t.Error("an empty table froze")
@@ -169,7 +169,7 @@ func TestSeriesLimitChangesNothing(t *testing.T) {
 	}
 	q := mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "a")})
 	if count, _ := counts(t, viewOf(t, table, q), q); count != 1 || table.Series().Len() != 1 {
-		t.Errorf("count=%d series=%d after a refused append, want 1 and 1", count, table.Series().Len())
+		t.Errorf("count=%d series=%d after a rejected append, want 1 and 1", count, table.Series().Len())
 	}
 	mustAppend(t, table, one("b", memtable.Point{At: 1, Value: 1}))
 }
@@ -208,7 +208,7 @@ func TestUsageFollowsGenerations(t *testing.T) {
 	}
 	table.Drop(1)
 	if got := table.Usage(); got != (memtable.Usage{Catalog: active.Catalog}) || got.Catalog == 0 {
-		t.Errorf("usage after drop is %+v, want the catalogue's only", got)
+		t.Errorf("usage after drop is %+v, want the catalog's only", got)
 	}
 }
 

@@ -44,7 +44,7 @@ type selection struct {
 	epoch  uint32 // see Table.Epoch
 }
 
-// View returns the view for q. It returns the cause of ctx when that ends.
+// View returns the view for q. If ctx is canceled, it returns the cause.
 func (t *Table) View(ctx context.Context, q aggregate.Query) (*View, error) {
 	return t.ViewOf(ctx, q, nil)
 }
@@ -67,18 +67,18 @@ func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*
 	}
 	v.live = t.mu.catalog.Live(v.metric) > 0
 	v.from = max(v.from, t.mu.catalog.Cutoff(v.metric))
-	v.dead = deadOf(t.mu.deletions, v.metric)
+	v.dead = tombstonesOf(t.mu.deletions, v.metric)
 	active, sealed := t.mu.active, withSamples(t.mu.sealed)
 	// Appends wait for the lock, so the following allocates only twice, not for every series.
 	copies := make([]column, 0, min(len(v.ids), active.columns.Len()))
 	v.parts = make([]part, 0, v.partsMax(sealed)+cap(copies))
 	for _, id := range v.ids {
 		for _, g := range sealed {
-			if c := g.column(id); v.wants(c) {
+			if c := g.column(id); v.needs(c) {
 				v.parts = append(v.parts, part{series: id, column: c, last: g.last})
 			}
 		}
-		if c := active.column(id); v.wants(c) {
+		if c := active.column(id); v.needs(c) {
 			copies = append(copies, *c)
 			v.parts = append(v.parts, part{series: id, column: &copies[len(copies)-1], last: active.last})
 		}
@@ -116,8 +116,8 @@ func (v *View) partsMax(generations []*Generation) (n int) {
 	return n
 }
 
-// wants reports whether c, which may be nil, may have samples in the view's span.
-func (v *View) wants(c *column) bool { return c != nil && c.overlaps(v.from, v.to) }
+// needs reports whether c, which may be nil, may have samples in the view's span.
+func (v *View) needs(c *column) bool { return c != nil && c.overlaps(v.from, v.to) }
 
 // selectSeries returns the selected series with the read lock held, so that the caller reads the same state of the
 // table. On error the lock is not held. Matching may take long, so it runs without the lock, and is repeated for series
@@ -217,7 +217,7 @@ func (v *View) fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 
 // Replacing returns the series, ascending, with samples that may replace rows of the file. Mostly there are none.
 func (v *View) Replacing() (ids []catalog.SeriesID) {
-	var w gathered
+	var w seriesBuffer
 	for parts := range v.bySeries() {
 		if marked(parts) {
 			if _, effects := v.resolve(&w, parts); effects != nil {
@@ -230,7 +230,7 @@ func (v *View) Replacing() (ids []catalog.SeriesID) {
 
 // Points is scratch memory for View.Points.
 type Points struct {
-	work gathered
+	work seriesBuffer
 }
 
 // Points returns a selected series' samples in memory inside the span, ascending by time, ties in log order, as Resolve
@@ -266,23 +266,23 @@ func marked(parts []part) bool {
 }
 
 // resolve returns the resolved samples of one series' parts.
-func (v *View) resolve(w *gathered, parts []part) ([]Point, []Effect) {
+func (v *View) resolve(w *seriesBuffer, parts []part) ([]Point, []Effect) {
 	w.reset()
 	for _, p := range parts {
-		w.add(p.column, v.from, v.to, deadFrom(v.dead, p.last))
+		w.add(p.column, v.from, v.to, tombstonesFrom(v.dead, p.last))
 	}
 	return w.resolve(false)
 }
 
 // AddTo adds the view's samples to b, a builder for the same query, and marks the metric as known. It returns the cause
-// of ctx when that ends. If the file has rows for the query, use it only for queries that are not Ordered, and exclude
-// the series in Replacing with AddSome.
+// of ctx if it is canceled. If the file has rows for the query, use it only for queries that are not Ordered, and exclude
+// the series in Replacing with AddExcept.
 func (v *View) AddTo(ctx context.Context, b *aggregate.Builder) error {
-	return v.AddSome(ctx, b, nil)
+	return v.AddExcept(ctx, b, nil)
 }
 
-// AddSome is AddTo without the series in but, ascending.
-func (v *View) AddSome(ctx context.Context, b *aggregate.Builder, but []catalog.SeriesID) error {
+// AddExcept is AddTo without the series in but, which must be sorted.
+func (v *View) AddExcept(ctx context.Context, b *aggregate.Builder, but []catalog.SeriesID) error {
 	if v.live {
 		b.MarkKnown()
 	}

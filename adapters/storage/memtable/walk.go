@@ -20,7 +20,7 @@ type Pinned struct {
 	cutoffs   []int64 // by metric
 	deletions []deletion
 	sorted    bool // columns are by series id
-	work      gathered
+	work      seriesBuffer
 }
 
 type pinnedColumn struct {
@@ -34,9 +34,9 @@ func (p *Pinned) Durable() uint64 { return p.durable }
 // Series returns all series of the shard as of the pin.
 func (p *Pinned) Series() catalog.List { return p.list }
 
-// Forgets reports whether a row of the file, of a generation up to Durable, must be ignored: it lies before the
-// metric's cut-off, or in the range of a deletion that is not yet applied to the file.
-func (p *Pinned) Forgets(id catalog.MetricID, at int64) bool {
+// Hides reports whether a row of the file, of a generation up to Durable, must be ignored because it lies before the
+// metric's cut-off or in the range of a deletion that is not yet applied to the file.
+func (p *Pinned) Hides(id catalog.MetricID, at int64) bool {
 	if at < p.cutoffs[id] {
 		return true
 	}
@@ -70,17 +70,17 @@ func (p *Pinned) resolve(columns []pinnedColumn) ([]Point, []Effect) {
 		return nil, nil
 	}
 	m := p.list.MetricOf(columns[0].series)
-	dead := deadOf(p.deletions, m)
-	_, to := everything()
+	dead := tombstonesOf(p.deletions, m)
+	_, to := allTime()
 	for i := range columns {
 		c := &columns[i]
-		p.work.add(&c.column, p.cutoffs[m], to, deadFrom(dead, c.last))
+		p.work.add(&c.column, p.cutoffs[m], to, tombstonesFrom(dead, c.last))
 	}
 	return p.work.resolve(false)
 }
 
 // Walk calls use for every series with samples in memory, in the order of their keys. The samples are sorted by time,
-// ties in log order, and valid until use returns. An error of use stops the iteration. One goroutine at a time may call
+// ties in log order, and valid until use returns. An error from use stops the iteration. One goroutine at a time may call
 // it.
 func (p *Pinned) Walk(use func(id catalog.SeriesID, points []Point) error) error {
 	p.sorted = false
@@ -141,7 +141,7 @@ type Digest struct{ hash hash.Hash }
 
 const digestVersion = 2
 
-// NewDigest returns the digest of nothing yet.
+// NewDigest returns an empty digest.
 func NewDigest() Digest {
 	d := Digest{hash: sha256.New()}
 	d.hash.Write([]byte{digestVersion})
@@ -164,7 +164,7 @@ func (d Digest) Sum() [sha256.Size]byte { return [sha256.Size]byte(d.hash.Sum(ni
 // value bits, big-endian. A negative zero counts as zero, because the files of some replicas may lose the sign.
 type PointsDigest struct{ hash hash.Hash }
 
-// NewPointsDigest returns the digest of no samples yet.
+// NewPointsDigest returns an empty digest.
 func NewPointsDigest() PointsDigest { return PointsDigest{hash: sha256.New()} }
 
 // Add adds the next samples.

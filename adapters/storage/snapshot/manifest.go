@@ -1,5 +1,5 @@
-// Package snapshot has the parts of snapshots that all storage adapters share: the Manifest that identifies one, a
-// Checker for received data, and Kept, the bounded set of snapshots that other nodes can read.
+// Package snapshot holds the snapshot code shared by all storage adapters: the Manifest that identifies a snapshot, a
+// Checker for received data, and Registry, the bounded set of snapshots that other nodes can read.
 package snapshot
 
 import (

@@ -78,34 +78,34 @@ func TestChecker(t *testing.T) {
 	}
 }
 
-// shelf counts removed snapshots. The goroutine of a timer may call it.
-type shelf struct {
+// removalCounter counts removed snapshots. It may be called from a timer's goroutine.
+type removalCounter struct {
 	mu struct {
 		sync.Mutex
 		removed map[uint64]int
 	}
 }
 
-func newShelf() *shelf {
-	f := &shelf{}
+func newRemovalCounter() *removalCounter {
+	f := &removalCounter{}
 	f.mu.removed = map[uint64]int{}
 	return f
 }
 
-func (f *shelf) remove(index uint64) {
+func (f *removalCounter) remove(index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.removed[index]++
 }
 
 // removed returns how often the snapshot was removed.
-func (f *shelf) removed(index uint64) int {
+func (f *removalCounter) removed(index uint64) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.mu.removed[index]
 }
 
-func (f *shelf) add(k *Kept, index uint64) []byte {
+func (f *removalCounter) add(k *Registry, index uint64) []byte {
 	m := manifestAt(index)
 	k.Add(m, outbound.AppliedState{Index: index}, 1, Source{
 		Open:   func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader([]byte("data"))), nil },
@@ -114,15 +114,15 @@ func (f *shelf) add(k *Kept, index uint64) []byte {
 	return m.Encode()
 }
 
-func TestKeptIsBounded(t *testing.T) {
-	k, f := NewKept(), newShelf()
+func TestRegistryIsBounded(t *testing.T) {
+	k, f := NewRegistry(), newRemovalCounter()
 	first, second := f.add(k, 1), f.add(k, 2)
 	reading, err := k.Open(3, first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.MakeRoom(3); err != nil || f.removed(2) != 1 || f.removed(1) != 0 {
-		t.Fatalf("MakeRoom=%v, removed 1: %d, 2: %d, want only the second, that nobody reads", err, f.removed(1), f.removed(2))
+	if err := k.EnsureCapacity(3); err != nil || f.removed(2) != 1 || f.removed(1) != 0 {
+		t.Fatalf("EnsureCapacity=%v, removed 1: %d, 2: %d, want only the second, that nobody reads", err, f.removed(1), f.removed(2))
 	}
 	if _, err := k.Open(3, second); fault.KindOf(err) != fault.NotFound {
 		t.Fatalf("Open of a removed one: %v, want NotFound", err)
@@ -131,12 +131,12 @@ func TestKeptIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.MakeRoom(3); fault.KindOf(err) != fault.Exhausted {
-		t.Fatalf("MakeRoom while all are read: %v, want Exhausted", err)
+	if err := k.EnsureCapacity(3); fault.KindOf(err) != fault.Exhausted {
+		t.Fatalf("EnsureCapacity while all are read: %v, want Exhausted", err)
 	}
 	k.Release(3, first)
-	if err := k.MakeRoom(3); err != nil || f.removed(1) != 0 {
-		t.Fatalf("MakeRoom after a release=%v, want room; removed under its reader: %d", err, f.removed(1))
+	if err := k.EnsureCapacity(3); err != nil || f.removed(1) != 0 {
+		t.Fatalf("EnsureCapacity after a release=%v, want nil; removed under its reader: %d", err, f.removed(1))
 	}
 	k.ReleaseAll(3)
 	if f.removed(1) != 0 || f.removed(4) != 0 {
@@ -163,14 +163,14 @@ func TestKeptIsBounded(t *testing.T) {
 	}
 }
 
-func TestKeptExpires(t *testing.T) {
+func TestIdleSnapshotsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, f := NewKept(), newShelf()
+		k, f := NewRegistry(), newRemovalCounter()
 		defer k.Close()
 		manifest := f.add(k, 1)
 		wait := func(parts int) {
 			t.Helper()
-			time.Sleep(time.Duration(parts) * UnusedMax / 4) // Of fake time.
+			time.Sleep(time.Duration(parts) * IdleTimeout / 4) // Of fake time.
 			synctest.Wait()
 		}
 		wait(3)

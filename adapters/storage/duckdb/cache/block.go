@@ -13,23 +13,23 @@ type Content interface {
 	Hours | Chunks | rawdata.Column
 }
 
-// Version identifies the samples that a block has: those of generations up to Generation, when the file's count of changes
-// to earlier samples was Changes.
+// Version identifies the samples in a block: those of generations up to Generation, as of when the file's count of
+// changes to earlier samples was Changes.
 type Version struct {
 	Generation uint64
 	Changes    uint64
-	Sparse     uint64 // for Hours: identifies the runs that have none, see shardfile.Extent.SparseIn
+	Sparse     uint64 // for Hours: identifies the runs without rollups, see shardfile.Extent.SparseIn
 }
 
-// Validity says what a block is worth to its user.
+// Validity says whether a reader can use a block.
 type Validity uint8
 
 const (
-	// Outdated blocks are of no use to anybody any more.
+	// Outdated blocks can no longer be used by any query.
 	Outdated Validity = iota
-	// Newer blocks are of use to later questions.
+	// Newer blocks can be used only by later queries.
 	Newer
-	// Valid blocks have exactly the samples that are wanted.
+	// Valid blocks hold exactly the samples that the reader needs.
 	Valid
 )
 
@@ -76,7 +76,7 @@ func (b *Block[T]) Version() Version { return b.version }
 // Bytes returns the memory in use.
 func (b *Block[T]) Bytes() int64 { return b.bytes }
 
-// Samples returns the number of samples, hours or packs.
+// Samples returns the number of samples, hours or chunks.
 func (b *Block[T]) Samples() int64 { return b.samples }
 
 // Len returns the number of series that the block has.
@@ -105,8 +105,8 @@ func (c *Cursor[T]) Find(id catalog.SeriesID) (item *T, known bool) {
 	return &b.items[i], true
 }
 
-// Knows reports whether the block has data about each of ids, ascending.
-func (b *Block[T]) Knows(ids []catalog.SeriesID) bool {
+// Covers reports whether the block has data about each of ids, which must be sorted.
+func (b *Block[T]) Covers(ids []catalog.SeriesID) bool {
 	if b.all {
 		return true
 	}

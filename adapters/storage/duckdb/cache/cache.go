@@ -11,7 +11,7 @@ import (
 type Key struct {
 	Owner  uint64 // the file, unique in this process
 	Metric catalog.MetricID
-	Day    int64 // begin of the window, in days since 1970
+	Day    int64 // start of the window, in days since 1970
 	Days   int64 // width of the window
 	kind   kind
 }
@@ -36,11 +36,11 @@ func kindOf[T Content]() kind {
 	return columns
 }
 
-// shareMax bounds a block, and all running reads together, to this part of the cache, so that one query cannot evict
-// everything else.
-const shareMax = 4
+// A single block, and all running reads together, may use at most 1/limitDivisor of the cache, so that one query cannot
+// evict everything else.
+const limitDivisor = 4
 
-// touchesMax bounds the windows that the cache remembers without having their blocks.
+// touchesMax bounds the windows that the cache tracks without holding their blocks.
 const touchesMax = 4096
 
 // Cache keeps blocks. Together with running reads they stay below a number of bytes; the least recently used block is
@@ -51,7 +51,7 @@ type Cache struct {
 	mu struct {
 		sync.Mutex
 		blocks  map[Key]*list.Element
-		recent  *list.List // of *kept, the most recently used in front
+		recent  *list.List // of *entry, most recently used first
 		bytes   int64      // of blocks
 		reading int64      // reserved for running reads
 		touched map[Key]tooLarge
@@ -62,10 +62,10 @@ type Cache struct {
 // tooLarge describes a query whose columns were too many for the cache. The zero value means that there was none.
 type tooLarge struct {
 	columns  int64  // number of columns
-	removals uint64 // the file's count then; later there may be fewer samples
+	removals uint64 // the file's removal count at the time
 }
 
-type kept struct {
+type entry struct {
 	key   Key
 	block block
 }
@@ -100,12 +100,12 @@ func (c *Cache) Stats() Stats {
 
 // Get returns the block of key if it is valid and has data about ids, ascending; otherwise nil. It evicts an outdated
 // block.
-func Get[T Content](c *Cache, key Key, ids []catalog.SeriesID, worth func(Version) Validity) *Block[T] {
+func Get[T Content](c *Cache, key Key, ids []catalog.SeriesID, validity func(Version) Validity) *Block[T] {
 	key.kind = kindOf[T]()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b, _ := find[T](c, key, worth)
-	if b == nil || !b.Knows(ids) {
+	b, _ := find[T](c, key, validity)
+	if b == nil || !b.Covers(ids) {
 		c.mu.stats.Misses++
 		return nil
 	}
@@ -114,16 +114,16 @@ func Get[T Content](c *Cache, key Key, ids []catalog.SeriesID, worth func(Versio
 	return b
 }
 
-// find returns the valid block of key, or nil. newer means that there is one for later questions. The caller holds the
-// lock.
-func find[T Content](c *Cache, key Key, worth func(Version) Validity) (b *Block[T], newer bool) {
+// find returns the valid block of key, or nil. newer means that the cached block is only valid for later queries. The
+// caller holds the lock.
+func find[T Content](c *Cache, key Key, validity func(Version) Validity) (b *Block[T], newer bool) {
 	e, ok := c.mu.blocks[key]
 	if !ok {
 		return nil, false
 	}
-	k, _ := e.Value.(*kept)
+	k, _ := e.Value.(*entry)
 	b, _ = k.block.(*Block[T])
-	switch worth(b.version) {
+	switch validity(b.version) {
 	case Valid:
 		return b, false
 	case Newer:
@@ -135,26 +135,26 @@ func find[T Content](c *Cache, key Key, worth func(Version) Validity) (b *Block[
 }
 
 // Put adds b. It joins b with the block of key if that is valid and the result is not too large.
-func Put[T Content](c *Cache, key Key, b *Block[T], worth func(Version) Validity) {
+func Put[T Content](c *Cache, key Key, b *Block[T], validity func(Version) Validity) {
 	key.kind = kindOf[T]()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old, newer := find[T](c, key, worth)
+	old, newer := find[T](c, key, validity)
 	if newer {
 		return
 	}
 	if old != nil {
-		if joined := union(old, b); joined.bytes <= c.bytesMax/shareMax {
+		if joined := union(old, b); joined.bytes <= c.bytesMax/limitDivisor {
 			b = joined
 		}
 	}
 	if e, ok := c.mu.blocks[key]; ok {
 		c.drop(e)
 	}
-	if b.bytes > c.bytesMax/shareMax || !c.makeRoom(b.bytes) {
+	if b.bytes > c.bytesMax/limitDivisor || !c.evictFor(b.bytes) {
 		return
 	}
-	c.mu.blocks[key] = c.mu.recent.PushFront(&kept{key: key, block: b})
+	c.mu.blocks[key] = c.mu.recent.PushFront(&entry{key: key, block: b})
 	c.mu.bytes += b.bytes
 }
 
@@ -162,7 +162,7 @@ func Put[T Content](c *Cache, key Key, b *Block[T], worth func(Version) Validity
 func (c *Cache) Reserve(bytes int64) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.reading+bytes > c.bytesMax/shareMax || !c.makeRoom(bytes) {
+	if c.mu.reading+bytes > c.bytesMax/limitDivisor || !c.evictFor(bytes) {
 		return nil, false
 	}
 	c.mu.reading += bytes
@@ -188,7 +188,8 @@ func (c *Cache) Touched(key Key) bool {
 	return false
 }
 
-// RememberTooLarge records that a query with so many columns, key's among them, was too large for the cache.
+// RememberTooLarge records that a query with the given number of columns, including those of key, was too large for the
+// cache.
 func (c *Cache) RememberTooLarge(key Key, removals uint64, columns int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,8 +207,9 @@ func (c *Cache) TooLarge(key Key, removals uint64, columns int64) bool {
 	return known.columns > 0 && known.columns <= columns && known.removals == removals
 }
 
-// makeRoom evicts blocks until bytes more fit. It returns false if they cannot. The caller holds the lock.
-func (c *Cache) makeRoom(bytes int64) bool {
+// evictFor evicts blocks until the given number of bytes fits. It returns false if that is impossible. The caller holds
+// the lock.
+func (c *Cache) evictFor(bytes int64) bool {
 	if c.mu.reading+bytes > c.bytesMax {
 		return false
 	}
@@ -219,7 +221,7 @@ func (c *Cache) makeRoom(bytes int64) bool {
 }
 
 func (c *Cache) drop(e *list.Element) {
-	k, _ := e.Value.(*kept)
+	k, _ := e.Value.(*entry)
 	c.mu.recent.Remove(e)
 	delete(c.mu.blocks, k.key)
 	c.mu.bytes -= k.block.Bytes()

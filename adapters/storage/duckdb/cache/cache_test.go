@@ -36,9 +36,9 @@ func blockOf(v cache.Version, value float64, n int, ids ...catalog.SeriesID) *ca
 	return cache.NewBlock(v, ids, items, false)
 }
 
-// TestCacheAnswersWhatItWasTold draws puts and gets and compares the results with what was put last. The limit is so
-// low that blocks are evicted.
-func TestCacheAnswersWhatItWasTold(t *testing.T) {
+// TestGetReturnsLastPut draws random puts and gets, and compares each result with the last put. The limit is low enough
+// for evictions.
+func TestGetReturnsLastPut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.Int64Range(0, 40_000).Draw(t, "limit")
 		c := cache.New(limit)
@@ -115,19 +115,19 @@ func TestCacheKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestOlderQueriesLeaveNewerBlocks: a question with an earlier view neither gets a newer block nor removes it.
+// TestOlderQueriesLeaveNewerBlocks checks that a query with an earlier view neither gets nor evicts a newer block.
 func TestOlderQueriesLeaveNewerBlocks(t *testing.T) {
 	c, key, ids := cache.New(1<<20), cache.Key{Owner: 1}, []catalog.SeriesID{0}
 	newer := func(cache.Version) cache.Validity { return cache.Newer }
 	version := cache.Version{Generation: 2}
 	cache.Put(c, key, blockOf(version, 2, 10, 0), is(version))
 	if cache.Get[rawdata.Column](c, key, ids, newer) != nil {
-		t.Error("an earlier question got a newer block")
+		t.Error("an earlier query got a newer block")
 	}
 	cache.Put(c, key, blockOf(cache.Version{Generation: 1}, 1, 10, 0), newer)
 	b := cache.Get[rawdata.Column](c, key, ids, is(version))
 	if b == nil || b.Version() != version {
-		t.Error("an earlier question removed the newer block")
+		t.Error("an earlier query removed the newer block")
 	}
 }
 
@@ -138,7 +138,7 @@ func TestReserve(t *testing.T) {
 	}
 	release, ok := c.Reserve(1000)
 	if !ok {
-		t.Fatal("a share was refused")
+		t.Fatal("a reservation was rejected")
 	}
 	if _, again := c.Reserve(1); again {
 		t.Error("more than a share was reserved in all")
@@ -161,7 +161,7 @@ func TestTooLargeIsRemembered(t *testing.T) {
 	c := cache.New(1 << 20)
 	key := cache.Key{Owner: 1, Metric: 2, Day: 3, Days: 1}
 	if c.TooLarge(key, 7, 100) {
-		t.Error("a question that was never asked is too large")
+		t.Error("a query that was never run is too large")
 	}
 	c.Touched(key)
 	c.RememberTooLarge(key, 7, 100)

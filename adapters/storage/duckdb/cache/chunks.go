@@ -7,20 +7,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// Chunks has the packs of one series in one window of time, still compressed. It is immutable.
+// Chunks has the chunks of one series in one window of time, still compressed. It is immutable.
 type Chunks struct {
 	entries []chunkEntry
 	data    []byte
 }
 
-// chunkEntry is a pack without pointers, which the garbage collector would have to follow.
+// chunkEntry is a chunk without pointers, which the garbage collector would have to follow.
 type chunkEntry struct {
 	shardfile.Span
 	gen, row    int64
 	size, count int32
 }
 
-// NewChunks copies packs.
+// NewChunks copies chunks.
 func NewChunks(chunks []shardfile.Chunk) Chunks {
 	size := 0
 	for i := range chunks {
@@ -35,7 +35,7 @@ func NewChunks(chunks []shardfile.Chunk) Chunks {
 	return kept
 }
 
-// All yields the packs in the order in which they were given.
+// All yields the chunks in the order in which they were given.
 func (p *Chunks) All() iter.Seq[shardfile.Chunk] {
 	return func(yield func(shardfile.Chunk) bool) {
 		data := p.data

@@ -1,11 +1,11 @@
 // Package cache keeps data of shard files in memory, so that queries need no SQL.
 //
-// Recent has the newest samples of a file, packed.
+// Recent holds the newest chunks of a file.
 //
-// Cache maps a Key (file, metric, window of time) to a Block, which has the samples (rawdata.Column, Chunks) or hourly partials
-// (Hours) of some series there. A caller looks a block up with Get. If it is missing the caller calls Reserve, reads the
-// data and calls Put. Blocks carry a Version; callers decide with it whether a block is still valid. DESIGN.md describes
-// how queries use it.
+// Cache maps a Key (file, metric, time window) to a Block, which holds the samples (rawdata.Column, Chunks) or hourly
+// partials (Hours) of some series in that window. A caller looks a block up with Get. On a miss it calls Reserve, reads
+// the data and calls Put. Blocks carry a Version, by which callers decide whether a block is still valid. DESIGN.md
+// describes how queries use the cache.
 package cache
 
 import (

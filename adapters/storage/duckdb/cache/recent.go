@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// Recent is a copy of the newest packs of a file: all with samples from From on, as of a version. It is immutable. Merges keep the
-// samples, so it stays valid.
+// Recent is an immutable copy of the newest chunks of a file: all that have samples at or after From, as of a version.
+// Compaction preserves samples, so it does not invalidate the copy.
 type Recent struct {
 	Version
 	From     int64
@@ -21,33 +21,33 @@ type Recent struct {
 	segments []*segment
 }
 
-// segment has the packs that were read together.
+// segment has the chunks that were read together.
 type segment struct {
-	times  shardfile.Span
-	series []shardfile.Place // ascending
-	begins []uint32          // in packs, for each of series and behind the last
-	chunks []byte            // those of a series in log order, each behind its first and last time (see roughly) and its generation as a uvarint
+	times   shardfile.Span
+	series  []shardfile.Place // ascending
+	offsets []uint32          // offsets in chunks: one per series, and the end
+	chunks  []byte            // per series in log order, each prefixed by its first and last coarseTime and its generation (uvarint)
 }
 
 const (
-	// segmentsMax bounds the segments of a Recent, each of which a question searches.
+	// segmentsMax bounds the segments of a Recent, each of which a query searches.
 	segmentsMax = 64
 	// recentBytesMax bounds a Recent.
 	recentBytesMax = math.MaxInt32
-	// chunkBytes is about the most that a pack takes besides its data.
+	// chunkBytes is roughly the maximum overhead of a chunk.
 	chunkBytes = 24
 )
 
-// errFull means that a Recent has no room for more.
-var errFull = errors.New("no room for more recent samples")
+// errFull means that a Recent has reached its capacity.
+var errFull = errors.New("recent chunk cache is full")
 
-// With returns r with the packs of a source, which are those of all later generations up to this one.
+// With returns r extended by the chunks of source, which must be those of all later generations up to generation.
 func (r *Recent) With(ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64) (*Recent, error) {
 	if len(r.segments) == segmentsMax {
 		return nil, errFull
 	}
 	next := *r
-	read := gathering{times: shardfile.Span{From: math.MaxInt64, To: math.MinInt64}}
+	read := segmentBuilder{times: shardfile.Span{From: math.MaxInt64, To: math.MinInt64}}
 	err := source.Each(ctx, func(p *shardfile.Chunk) error {
 		if p.To < r.From {
 			return nil
@@ -61,75 +61,76 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 	if err != nil {
 		return nil, err
 	}
-	if next.Generation = generation; len(read.places) > 0 {
+	if next.Generation = generation; len(read.refs) > 0 {
 		next.segments = append(slices.Clip(r.segments), read.segment())
 	}
 	return &next, nil
 }
 
-// gathering has packs as a segment has them, but in the order in which they were read.
-type gathering struct {
+// segmentBuilder holds chunks in the segment format, in the order in which they were read.
+type segmentBuilder struct {
 	times  shardfile.Span
 	chunks []byte
-	places []gathered
+	refs   []chunkRef
 }
 
-// gathered says where a pack belongs, and where it is in gathering.chunks.
-type gathered struct {
+// chunkRef identifies a chunk and locates it in segmentBuilder.chunks.
+type chunkRef struct {
 	of         shardfile.Place
 	gen, row   int64
 	begin, end uint32
 }
 
-func (g *gathering) add(p *shardfile.Chunk) {
+func (g *segmentBuilder) add(p *shardfile.Chunk) {
 	begin := len(g.chunks)
-	g.chunks = binary.LittleEndian.AppendUint64(withRoom(g.chunks, chunkBytes+len(p.Data)), uint64(roughly(p.From))<<32|uint64(uint32(roughly(p.To))))
+	g.chunks = binary.LittleEndian.AppendUint64(reserve(g.chunks, chunkBytes+len(p.Data)), uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
 	g.times, g.chunks = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
-	g.places = append(withRoom(g.places, 1), gathered{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
+	g.refs = append(reserve(g.refs, 1), chunkRef{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
 }
 
-// withRoom returns s with room for n more. It doubles, where append would leave four times the result as garbage.
-func withRoom[T any](s []T, n int) []T {
+// reserve returns s with capacity for n more items. It doubles the capacity, whereas append would produce four times
+// the final size in garbage.
+func reserve[T any](s []T, n int) []T {
 	if cap(s)-len(s) >= n {
 		return s
 	}
 	return slices.Grow(s, max(n, len(s)))
 }
 
-func (g *gathering) segment() *segment {
-	slices.SortFunc(g.places, func(a, b gathered) int {
+func (g *segmentBuilder) segment() *segment {
+	slices.SortFunc(g.refs, func(a, b chunkRef) int {
 		return cmp.Or(cmp.Compare(a.of, b.of), cmp.Compare(a.gen, b.gen), cmp.Compare(a.row, b.row))
 	})
-	isFirst := func(i int) bool { return i == 0 || g.places[i].of != g.places[i-1].of }
+	isFirst := func(i int) bool { return i == 0 || g.refs[i].of != g.refs[i-1].of }
 	series := 0
-	for i := range g.places {
+	for i := range g.refs {
 		if isFirst(i) {
 			series++
 		}
 	}
-	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), begins: make([]uint32, 0, series+1), chunks: make([]byte, 0, len(g.chunks))}
-	for i, p := range g.places {
+	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0, series+1), chunks: make([]byte, 0, len(g.chunks))}
+	for i, p := range g.refs {
 		if isFirst(i) {
-			s.series, s.begins = append(s.series, p.of), append(s.begins, uint32(len(s.chunks)))
+			s.series, s.offsets = append(s.series, p.of), append(s.offsets, uint32(len(s.chunks)))
 		}
 		s.chunks = append(s.chunks, g.chunks[p.begin:p.end]...)
 	}
-	s.begins = append(s.begins, uint32(len(s.chunks)))
+	s.offsets = append(s.offsets, uint32(len(s.chunks)))
 	return s
 }
 
-// roughly returns a time in steps of some two minutes. With it most packs are skipped unread.
-func roughly(at int64) int32 { return int32(min(max(at>>27, math.MinInt32), math.MaxInt32)) }
+// coarseTime returns a time in units of about two minutes, which suffices to skip most chunks without reading them.
+func coarseTime(at int64) int32 { return int32(min(max(at>>27, math.MinInt32), math.MaxInt32)) }
 
 // Has reports whether r, which may be nil, has all samples of a version from a time on.
 func (r *Recent) Has(v Version, from int64) bool {
 	return r != nil && r.Changes == v.Changes && r.Generation >= v.Generation && r.From <= from
 }
 
-// Each sets p to the packs of a series that may have samples in a span, up to a generation, and calls use for each. Their data
+// Each sets p to the chunks of a series that may have samples in a span, up to a generation, and calls use for each. Their data
 // stays valid.
 func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Chunk, use func() error) error {
-	from, to := roughly(in.From), roughly(in.To)
+	from, to := coarseTime(in.From), coarseTime(in.To)
 	for _, s := range r.segments {
 		if _, both := s.times.Intersect(in); !both {
 			continue
@@ -138,7 +139,7 @@ func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint
 		if !found {
 			continue
 		}
-		for rest := s.chunks[s.begins[i]:s.begins[i+1]]; len(rest) > 0; {
+		for rest := s.chunks[s.offsets[i]:s.offsets[i+1]]; len(rest) > 0; {
 			var data []byte
 			times := binary.LittleEndian.Uint64(rest)
 			gen, n := binary.Uvarint(rest[8:])

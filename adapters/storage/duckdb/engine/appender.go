@@ -14,11 +14,11 @@ type Appender struct {
 	appender mapping.Appender
 	chunk    mapping.DataChunk
 	types    []mapping.LogicalType
-	pending  int // rows that DuckDB has collected
+	pending  int // rows buffered by DuckDB
 }
 
-// pendingMax is how many rows DuckDB collects before it adds them to the table. By itself it collects 204,800, in memory that
-// is new to the process each time: with the samples of a flush that took a twentieth more processor time.
+// pendingMax is how many rows DuckDB buffers before it adds them to the table. By default it buffers 204,800, in
+// freshly allocated memory each time, which cost a flush 5 % more CPU time.
 const pendingMax = 1 << 15
 
 // RowsMax returns the number of rows in a batch.
@@ -51,8 +51,8 @@ func (b Batch) Int64s(column int) []int64 { return data[int64](b.chunk, column, 
 // Float64s returns the memory of a DOUBLE column for RowsMax rows.
 func (b Batch) Float64s(column int) []float64 { return data[float64](b.chunk, column, RowsMax()) }
 
-// SetText sets one value of a VARCHAR or BLOB column.
-func (b Batch) SetText(column, row int, text string) {
+// SetString sets one value of a VARCHAR or BLOB column.
+func (b Batch) SetString(column, row int, text string) {
 	mapping.VectorAssignStringElement(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)), mapping.IdxT(row), text)
 }
 
@@ -112,5 +112,5 @@ func (a *Appender) Close(ctx context.Context, keep bool) error {
 func (a *Appender) failure() error {
 	data := mapping.AppenderErrorData(a.appender)
 	defer mapping.DestroyErrorData(&data)
-	return a.conn.instance.note(newError(mapping.ErrorDataErrorType(data), mapping.ErrorDataMessage(data)))
+	return a.conn.instance.recordFatal(newError(mapping.ErrorDataErrorType(data), mapping.ErrorDataMessage(data)))
 }

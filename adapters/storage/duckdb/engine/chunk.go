@@ -21,13 +21,14 @@ func (c DataChunk) Int64s(column int) []int64 { return data[int64](c.chunk, colu
 // Float64s returns a DOUBLE column. It is valid as long as the chunk.
 func (c DataChunk) Float64s(column int) []float64 { return data[float64](c.chunk, column, c.rows) }
 
-// Text returns a copy of one value of a VARCHAR or BLOB column.
-func (c DataChunk) Text(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
+// StringAt returns a copy of one value of a VARCHAR or BLOB column.
+func (c DataChunk) StringAt(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
 
 // Blobs returns a VARCHAR or BLOB column. It is valid as long as the chunk.
 func (c DataChunk) Blobs(column int) []Blob { return data[Blob](c.chunk, column, c.rows) }
 
-// Blob is duckdb_string_t of duckdb.h. Up to 12 bytes follow the length; of more, 4 do, and then the address of all.
+// Blob is duckdb_string_t of duckdb.h. Up to 12 bytes are stored inline after the length. Longer values store a 4-byte
+// prefix and a pointer.
 type Blob struct {
 	length uint32
 	inline [12]byte
@@ -41,8 +42,7 @@ func (b *Blob) Bytes() []byte {
 	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.inline[4])), b.length) //nolint:gosec // see Blob
 }
 
-// data views a column's numbers in DuckDB's memory. The one place for it: going through the driver
-// boxes every value.
+// data returns a column's values in DuckDB's memory, without copying. The driver would box every value.
 func data[T any](chunk mapping.DataChunk, column, rows int) []T {
 	vector := mapping.DataChunkGetVector(chunk, mapping.IdxT(column))
 	return unsafe.Slice((*T)(mapping.VectorGetData(vector)), rows) //nolint:gosec // the column has T's type and rows values

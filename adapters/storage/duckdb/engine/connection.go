@@ -13,7 +13,7 @@ import (
 // forgets an interrupt that comes just before a statement starts.
 const interruptInterval = 20 * time.Millisecond
 
-// Conn is one connection. It is for one goroutine at a time.
+// Conn is a connection. It is not safe for concurrent use.
 type Conn struct {
 	instance   *Instance
 	conn       mapping.Connection
@@ -50,7 +50,7 @@ func (c *Conn) Close() {
 	mapping.Disconnect(&c.conn)
 }
 
-// guard runs call and interrupts it when ctx ends. It then returns the error of ctx.
+// guard runs call and interrupts it when ctx is canceled. It then returns the error of ctx.
 func (c *Conn) guard(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (c *Conn) Exec(ctx context.Context, sql string) error {
 		var result mapping.Result
 		defer mapping.DestroyResult(&result)
 		if mapping.Query(c.conn, sql, &result) == mapping.StateError {
-			return c.instance.note(newError(mapping.ResultErrorType(&result), mapping.ResultError(&result)))
+			return c.instance.recordFatal(newError(mapping.ResultErrorType(&result), mapping.ResultError(&result)))
 		}
 		return nil
 	})

@@ -51,13 +51,13 @@ func TestClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, rejected := range []string{
-		"SELECT * FROM read_text(" + engine.QuoteText(outside) + ")",
-		"SELECT * FROM read_csv(" + engine.QuoteText(outside) + ")",
-		"SELECT * FROM glob(" + engine.QuoteText(filepath.Dir(outside)+"/*") + ")",
-		"COPY (SELECT 1) TO " + engine.QuoteText(outside+".csv"),
-		"ATTACH " + engine.QuoteText(outside+".duckdb"),
-		"ATTACH " + engine.QuoteText(directory+"/../x.duckdb"),
-		"EXPORT DATABASE " + engine.QuoteText(filepath.Dir(outside)),
+		"SELECT * FROM read_text(" + engine.QuoteString(outside) + ")",
+		"SELECT * FROM read_csv(" + engine.QuoteString(outside) + ")",
+		"SELECT * FROM glob(" + engine.QuoteString(filepath.Dir(outside)+"/*") + ")",
+		"COPY (SELECT 1) TO " + engine.QuoteString(outside+".csv"),
+		"ATTACH " + engine.QuoteString(outside+".duckdb"),
+		"ATTACH " + engine.QuoteString(directory+"/../x.duckdb"),
+		"EXPORT DATABASE " + engine.QuoteString(filepath.Dir(outside)),
 		"INSTALL httpfs",
 		"LOAD httpfs",
 		"SET threads = 1",
@@ -66,12 +66,12 @@ func TestClosed(t *testing.T) {
 		"RESET allowed_directories",
 	} {
 		if err := c.Exec(t.Context(), rejected); err == nil {
-			t.Errorf("%s: done, want refused", rejected)
+			t.Errorf("%s: done, want rejected", rejected)
 		}
 	}
 	inside := filepath.Join(directory, "a.duckdb")
 	for _, allowed := range []string{
-		"ATTACH " + engine.QuoteText(inside) + " AS a (BLOCK_SIZE 65536)",
+		"ATTACH " + engine.QuoteString(inside) + " AS a (BLOCK_SIZE 65536)",
 		"CREATE TABLE a.t(x BIGINT)",
 		"CHECKPOINT a",
 		"DETACH a",
@@ -112,12 +112,12 @@ func TestOutOfMemory(t *testing.T) {
 	}
 }
 
-// TestAppend appends texts of all lengths in several batches, and once keeps them and once drops them.
+// TestAppend appends strings of all lengths in several batches, and once keeps them and once drops them.
 func TestAppend(t *testing.T) {
 	c, directory := open(t)
 	ctx := t.Context()
 	for _, statement := range []string{
-		"ATTACH " + engine.QuoteText(filepath.Join(directory, "a.duckdb")) + " AS a",
+		"ATTACH " + engine.QuoteString(filepath.Join(directory, "a.duckdb")) + " AS a",
 		"CREATE TABLE a.t(n BIGINT NOT NULL, f DOUBLE NOT NULL, s VARCHAR NOT NULL, b BLOB NOT NULL)",
 	} {
 		if err := c.Exec(ctx, statement); err != nil {
@@ -135,8 +135,8 @@ func TestAppend(t *testing.T) {
 			b, n := a.Batch(), min(rows-i, engine.RowsMax())
 			for row := range n {
 				b.Int64s(0)[row], b.Float64s(1)[row] = int64(i+row), float64(i+row)/4
-				b.SetText(2, row, text(i+row))
-				b.SetText(3, row, "\x00\xff")
+				b.SetString(2, row, text(i+row))
+				b.SetString(3, row, "\x00\xff")
 			}
 			if err := a.Append(ctx, n); err != nil {
 				t.Fatal(err)
@@ -150,7 +150,7 @@ func TestAppend(t *testing.T) {
 	seen := 0
 	err := c.Query(ctx, "SELECT n, f, s, b FROM a.t ORDER BY n", nil, func(chunk engine.DataChunk) error {
 		for row := range chunk.Rows() {
-			n, f, s, b := chunk.Int64s(0)[row], chunk.Float64s(1)[row], chunk.Text(2, row), chunk.Text(3, row)
+			n, f, s, b := chunk.Int64s(0)[row], chunk.Float64s(1)[row], chunk.StringAt(2, row), chunk.StringAt(3, row)
 			if n != int64(seen) || f != float64(seen)/4 || s != text(seen) || b != "\x00\xff" {
 				t.Fatalf("row %d: %d %v %q %q", seen, n, f, s, b)
 			}
@@ -163,8 +163,8 @@ func TestAppend(t *testing.T) {
 	}
 }
 
-// TestStatementsAreKept runs more statements than a connection caches, twice, and one with wrong arguments.
-func TestStatementsAreKept(t *testing.T) {
+// TestStatementsAreCached runs more statements than a connection caches, twice, and one with wrong arguments.
+func TestStatementsAreCached(t *testing.T) {
 	c, _ := open(t)
 	for i := range 200 {
 		got := int64(-1)
@@ -221,7 +221,7 @@ func TestStatementsSeeNewRows(t *testing.T) {
 	defer second.Close()
 	ctx := t.Context()
 	for _, statement := range []string{
-		"ATTACH " + engine.QuoteText(filepath.Join(directory, "a.duckdb")) + " AS a",
+		"ATTACH " + engine.QuoteString(filepath.Join(directory, "a.duckdb")) + " AS a",
 		"CREATE TABLE a.t(n BIGINT NOT NULL, gen BIGINT NOT NULL)",
 		"CHECKPOINT a",
 	} {

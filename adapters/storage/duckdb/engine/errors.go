@@ -12,7 +12,7 @@ type Error struct {
 	message string
 }
 
-// classPrefixes identify the class of errors that are only text.
+// classPrefixes identify the class of errors that DuckDB reports only as a message.
 var classPrefixes = []struct {
 	prefix string
 	class  mapping.ErrorType

@@ -8,7 +8,7 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// TestFatal: after a fatal error every call is refused with it.
+// TestFatal: after a fatal error every call is rejected with it.
 func TestFatal(t *testing.T) {
 	i, err := Open(Options{
 		Directory: t.TempDir(), TempDirectory: filepath.Join(t.TempDir(), "temp"),
@@ -26,8 +26,8 @@ func TestFatal(t *testing.T) {
 	if err := c.Exec(t.Context(), "SELECT 1"); err != nil || i.Fatal() != nil {
 		t.Fatalf("before: %v, %v", err, i.Fatal())
 	}
-	first := i.note(newError(mapping.ErrorTypeFatal, "FATAL Error: fsync failed!"))
-	if later := i.note(newError(mapping.ErrorTypeFatal, "FATAL Error: another")); errors.Is(i.Fatal(), later) {
+	first := i.recordFatal(newError(mapping.ErrorTypeFatal, "FATAL Error: fsync failed!"))
+	if later := i.recordFatal(newError(mapping.ErrorTypeFatal, "FATAL Error: another")); errors.Is(i.Fatal(), later) {
 		t.Error("a later fatal error replaced the first")
 	}
 	if err := c.Exec(t.Context(), "SELECT 1"); !errors.Is(err, first) {

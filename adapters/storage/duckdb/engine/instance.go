@@ -1,8 +1,8 @@
 // Package engine calls one DuckDB instance through its C API.
 //
-// Open starts an Instance, which can reach no file outside its directory. Connect returns a Conn for one goroutine, which
-// runs statements, reads their results column by column, and appends rows in bulk. Close the connections first, then the
-// instance. Package duckdb decides what is asked; this package knows nothing of shards and samples.
+// Open starts an Instance, which cannot access files outside its directory. Connect returns a Conn for one goroutine,
+// which runs statements, reads their results column by column, and appends rows in bulk. Close the connections first,
+// then the instance. The statements come from package duckdb; this package knows nothing about shards or samples.
 package engine
 
 import (
@@ -43,13 +43,13 @@ func (o Options) settings() []string {
 		"SET threads = " + strconv.Itoa(o.Threads),
 		"SET write_buffer_row_group_count = 1",
 		setMemory(o.MemoryBytesMax),
-		"SET temp_directory = " + QuoteText(o.TempDirectory),
-		"SET max_temp_directory_size = " + QuoteText(strconv.FormatInt(o.TempBytesMax, 10)+"B"),
+		"SET temp_directory = " + QuoteString(o.TempDirectory),
+		"SET max_temp_directory_size = " + QuoteString(strconv.FormatInt(o.TempBytesMax, 10)+"B"),
 		"SET autoinstall_known_extensions = false",
 		"SET autoload_known_extensions = false",
 		"SET allow_community_extensions = false",
 		"SET allow_persistent_secrets = false",
-		"SET allowed_directories = [" + QuoteText(o.Directory) + "]",
+		"SET allowed_directories = [" + QuoteString(o.Directory) + "]",
 		"SET enable_external_access = false",
 		"SET allowed_configs = ['memory_limit']", // see Shrink
 		"SET lock_configuration = true",
@@ -57,7 +57,7 @@ func (o Options) settings() []string {
 }
 
 func setMemory(bytes int64) string {
-	return "SET memory_limit = " + QuoteText(strconv.FormatInt(bytes, 10)+"B")
+	return "SET memory_limit = " + QuoteString(strconv.FormatInt(bytes, 10)+"B")
 }
 
 // Instance is one DuckDB with an in-memory main database, to which files are attached.
@@ -115,9 +115,9 @@ func (i *Instance) Shrink(ctx context.Context) {
 	}
 	defer c.Close()
 	ctx = context.WithoutCancel(ctx)
-	_ = c.Exec(ctx, setMemory(shrunkBytes)) // It fails if more is in use, and evicts the rest all the same.
+	_ = c.Exec(ctx, setMemory(shrunkBytes)) // If more is in use it fails, but still evicts the rest.
 	if err := c.Exec(ctx, setMemory(i.memoryBytesMax)); err != nil {
-		_ = i.note(newError(mapping.ErrorTypeFatal, "restore the limit of memory: "+err.Error()))
+		_ = i.recordFatal(newError(mapping.ErrorTypeFatal, "restore the memory limit: "+err.Error()))
 	}
 }
 
@@ -138,18 +138,18 @@ func (i *Instance) injected(statement string) error {
 		return nil
 	}
 	if message := i.fault(statement); message != "" {
-		return i.note(newError(mapping.ErrorTypeInvalid, message))
+		return i.recordFatal(newError(mapping.ErrorTypeInvalid, message))
 	}
 	return nil
 }
 
-// note records the first fatal error.
-func (i *Instance) note(e *Error) *Error {
+// recordFatal records e if it is the first fatal error, and returns it.
+func (i *Instance) recordFatal(e *Error) *Error {
 	if e.IsFatal() {
 		i.fatal.CompareAndSwap(nil, e)
 	}
 	return e
 }
 
-// QuoteText returns text as a SQL literal, for the few statements that take no parameters.
-func QuoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+// QuoteString returns text as an SQL literal, for the few statements that take no parameters.
+func QuoteString(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -13,7 +13,7 @@ const statementsMax = 64
 
 // statements caches prepared statements by text. The least recently used one is evicted first.
 type statements struct {
-	byText map[string]*list.Element
+	bySQL  map[string]*list.Element
 	recent *list.List // of *prepared, the most recently used in front
 }
 
@@ -23,7 +23,7 @@ type prepared struct {
 }
 
 func (s *statements) init() {
-	s.byText, s.recent = map[string]*list.Element{}, list.New()
+	s.bySQL, s.recent = map[string]*list.Element{}, list.New()
 }
 
 func (s *statements) clear() {
@@ -34,7 +34,7 @@ func (s *statements) clear() {
 
 func (s *statements) drop(e *list.Element) {
 	if p, ok := s.recent.Remove(e).(*prepared); ok {
-		delete(s.byText, p.text)
+		delete(s.bySQL, p.text)
 		mapping.DestroyPrepare(&p.statement)
 	}
 }
@@ -44,7 +44,7 @@ func (s *statements) drop(e *list.Element) {
 // counts and extremes of whole tables in the plan, which become stale. So they are not cached.
 func (c *Conn) prepare(text string) (statement mapping.PreparedStatement, done func(), err error) {
 	s := &c.statements
-	if e, ok := s.byText[text]; ok {
+	if e, ok := s.bySQL[text]; ok {
 		s.recent.MoveToFront(e)
 		p, _ := e.Value.(*prepared)
 		return p.statement, func() {}, nil
@@ -52,7 +52,7 @@ func (c *Conn) prepare(text string) (statement mapping.PreparedStatement, done f
 	if mapping.Prepare(c.conn, text, &statement) == mapping.StateError {
 		message := mapping.PrepareError(statement)
 		mapping.DestroyPrepare(&statement)
-		return statement, nil, c.instance.note(newError(mapping.ErrorTypeInvalid, message))
+		return statement, nil, c.instance.recordFatal(newError(mapping.ErrorTypeInvalid, message))
 	}
 	if mapping.NParams(statement) == 0 {
 		return statement, func() { mapping.DestroyPrepare(&statement) }, nil
@@ -60,12 +60,12 @@ func (c *Conn) prepare(text string) (statement mapping.PreparedStatement, done f
 	if s.recent.Len() >= statementsMax {
 		s.drop(s.recent.Back())
 	}
-	s.byText[text] = s.recent.PushFront(&prepared{text: text, statement: statement})
+	s.bySQL[text] = s.recent.PushFront(&prepared{text: text, statement: statement})
 	return statement, func() {}, nil
 }
 
 // Query runs a statement with parameters, each an int64, float64, string, []byte or []int64. It calls use, which may be
-// nil, for each chunk of the result; a chunk is valid until use returns. An error of use stops the query.
+// nil, for each data chunk of the result; a data chunk is valid until use returns. An error from use stops the query.
 func (c *Conn) Query(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
@@ -101,7 +101,7 @@ func (c *Conn) execute(
 			return fmt.Errorf("bind: %w", err)
 		}
 		if run(statement, result) == mapping.StateError {
-			return c.instance.note(newError(mapping.ResultErrorType(result), mapping.ResultError(result)))
+			return c.instance.recordFatal(newError(mapping.ResultErrorType(result), mapping.ResultError(result)))
 		}
 		return nil
 	})

@@ -9,18 +9,18 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// Stream is Query for results of any size: DuckDB goes on reading while use takes the rows, so these are never in memory
-// together. An error may come after some rows. use must not use the connection.
+// Stream is Query for results of any size: DuckDB produces rows as use consumes them, so the result is never in memory
+// as a whole. An error may follow some rows. use must not use the connection.
 func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	err := c.stream(ctx, text, args, use)
 	if err == nil {
 		return nil
 	}
-	// DuckDB ends a query whose rows were not all taken, and its transaction, which holds the files, with the next statement.
+	// A partially consumed query and its transaction hold the files open until the next statement runs.
 	end := c.Exec(context.WithoutCancel(ctx), "SELECT 1")
 	var failed *Error
 	aborted := errors.As(end, &failed) && failed.class == mapping.ErrorTypeTransaction // the caller's transaction, which rolls back
-	if end == nil || aborted || errors.Is(end, ErrRejected) {                          // An instance that refuses is closed, and its files with it.
+	if end == nil || aborted || errors.Is(end, ErrRejected) {                          // A failed instance is closed, and its files with it.
 		return err
 	}
 	return errors.Join(err, fmt.Errorf("end the query: %w", end))
@@ -29,7 +29,7 @@ func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(Dat
 func (c *Conn) stream(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
-	// DuckDB calls this function deprecated, and has no other for it.
+	// This function is deprecated, but DuckDB offers no replacement.
 	err := c.execute(ctx, text, args, bindings.ExecutePreparedStreaming, &result)
 	for more := true; more && err == nil; {
 		more, err = c.next(ctx, &result, use)
@@ -37,7 +37,7 @@ func (c *Conn) stream(ctx context.Context, text string, args []any, use func(Dat
 	return err
 }
 
-// next has DuckDB read on to the next chunk.
+// next fetches the next data chunk.
 func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(DataChunk) error) (more bool, err error) {
 	var chunk mapping.DataChunk
 	err = c.guard(ctx, func() error {
@@ -45,7 +45,7 @@ func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(DataCh
 			return nil
 		}
 		if message := mapping.ResultError(result); message != "" {
-			return c.instance.note(newError(mapping.ResultErrorType(result), message))
+			return c.instance.recordFatal(newError(mapping.ResultErrorType(result), message))
 		}
 		return nil
 	})

@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 )
 
-// TestStream reads more than the instance may have in memory, stops in the middle, and gets an error after some rows. The
-// connection is of use after each.
+// TestStream reads more than the instance's memory limit, stops midway, and gets an error after some rows. The
+// connection must remain usable after each case.
 func TestStream(t *testing.T) {
 	c, _ := open(t)
 	rows, sum := int64(0), int64(0)

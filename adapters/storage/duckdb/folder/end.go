@@ -5,14 +5,14 @@ import (
 	"os"
 )
 
-// DuckDB's file has three headers of a page, then blocks.
+// A DuckDB file consists of three headers of one page each, followed by blocks.
 const (
 	pageBytes   = 4096
 	headerBytes = 3 * pageBytes
 )
 
-// ReleaseEnd gives the file system back what a file has behind its blocks, which take that many bytes. Nobody may write to the
-// file meanwhile.
+// ReleaseEnd truncates a file after its blocks, whose total size in bytes is given. The file must not be written to
+// during the call.
 func (f Dir) ReleaseEnd(generation uint64, blocks int64) error {
 	info, err := os.Stat(f.File(generation))
 	if err == nil && info.Size() > headerBytes+blocks {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestReleaseEnd cuts off what a file has behind its blocks, once.
+// TestReleaseEnd truncates a file after its blocks, once.
 func TestReleaseEnd(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
 	const blocks = 1 << 16

@@ -36,7 +36,7 @@ const (
 
 	receivedName     = "RECEIVED"
 	receivingName    = "receiving"
-	pinPrefix        = "snapshot-"
+	snapshotPrefix   = "snapshot-"
 	quarantinePrefix = "quarantine-"
 	destroyedSuffix  = ".destroyed"
 
@@ -44,20 +44,21 @@ const (
 	FileMode   = 0o600
 )
 
-// pointerForm is version 1 of the pointer: a line of text with the generation and the xxHash64 of the text before it.
-const pointerForm = "raftmetrics shard pointer v1 generation %d "
+// pointerFormat is version 1 of the pointer: a line of text with the generation, followed by the xxHash64 of the
+// preceding text.
+const pointerFormat = "raftmetrics shard pointer v1 generation %d "
 
 // ErrPointer means that the pointer is invalid.
 var ErrPointer = errors.New("the pointer file is corrupt")
 
 func encodePointer(generation uint64) []byte {
-	body := fmt.Sprintf(pointerForm, generation)
+	body := fmt.Sprintf(pointerFormat, generation)
 	return fmt.Appendf(nil, "%s%016x\n", body, xxhash.Sum64String(body))
 }
 
 func decodePointer(text []byte) (uint64, error) {
 	var generation uint64
-	if _, err := fmt.Sscanf(string(text), pointerForm, &generation); err != nil || string(encodePointer(generation)) != string(text) {
+	if _, err := fmt.Sscanf(string(text), pointerFormat, &generation); err != nil || string(encodePointer(generation)) != string(text) {
 		return 0, ErrPointer
 	}
 	return generation, nil
@@ -76,7 +77,7 @@ func (f Dir) Receiving() string { return filepath.Join(f.Path, receivingName) }
 
 // Snapshot returns the path for a copy of the shard's file that other nodes read. serial is unique in the process.
 func (f Dir) Snapshot(serial uint64) string {
-	return filepath.Join(f.Path, pinPrefix+strconv.FormatUint(serial, 10))
+	return filepath.Join(f.Path, snapshotPrefix+strconv.FormatUint(serial, 10))
 }
 
 // Current returns the valid generation, or 0 if the shard was never created. If the pointer is missing but there is
@@ -193,7 +194,7 @@ func (f Dir) RemoveLog(generation uint64) error {
 	return remove(f.Path, func(name string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// remove removes what is in a directory under the chosen names. It is durable on return.
+// remove deletes the chosen entries of a directory. It is durable on return.
 func remove(directory string, chosen func(name string) bool) error {
 	entries, err := os.ReadDir(directory)
 	if err != nil {
@@ -209,11 +210,11 @@ func remove(directory string, chosen func(name string) bool) error {
 	return Sync(directory)
 }
 
-// openingsMax is how many openings in a row may end with the process before the file counts as corrupt. Some of them
-// may have been killed for other reasons.
+// openingsMax is how many consecutive times the process may die while opening the file before the file counts as
+// corrupt. The process may also have been killed for other reasons.
 const openingsMax = 5
 
-// MarkOpening counts an opening, and returns ErrOpenings if too many before it did not return.
+// MarkOpening records an attempt to open the file. It returns ErrOpenings if too many previous attempts never returned.
 func (f Dir) MarkOpening() error {
 	text, err := os.ReadFile(filepath.Join(f.Path, openingName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

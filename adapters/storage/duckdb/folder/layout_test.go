@@ -33,8 +33,8 @@ func TestPointer(t *testing.T) {
 	}
 }
 
-// TestPathsAreNoPatterns removes files in a directory whose name would be a pattern for others.
-func TestPathsAreNoPatterns(t *testing.T) {
+// TestPathsAreNotGlobs removes files in a directory whose name, as a glob, would match other directories.
+func TestPathsAreNotGlobs(t *testing.T) {
 	f := Dir{filepath.Join(t.TempDir(), "disk[1]")}
 	if err := Make(f.Path); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestPathsAreNoPatterns(t *testing.T) {
 	}
 }
 
-func TestReceivedNote(t *testing.T) {
+func TestReceivedMarker(t *testing.T) {
 	w := Received{Generation: 12, Manifest: snapshot.Manifest{
 		Format: snapshot.FormatDuckDB, Shard: 3, Index: 7, Term: 2, Bytes: 4096, SHA256: [32]byte{5},
 	}}

@@ -12,9 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 )
 
-// receivedForm is version 1 of the note about a received snapshot: a line of text with the generation of its file, its
-// manifest in hexadecimal and the xxHash64 of the text before it.
-const receivedForm = "raftmetrics received snapshot v1 generation %d manifest %x "
+// receivedFormat is version 1 of the marker file of a received snapshot: a line of text with the generation of its
+// file, its manifest in hexadecimal, and the xxHash64 of the preceding text.
+const receivedFormat = "raftmetrics received snapshot v1 generation %d manifest %x "
 
 // Received is a received snapshot that is not installed yet.
 type Received struct {
@@ -23,14 +23,14 @@ type Received struct {
 }
 
 func (w Received) encode() []byte {
-	body := fmt.Sprintf(receivedForm, w.Generation, w.Manifest.Encode())
+	body := fmt.Sprintf(receivedFormat, w.Generation, w.Manifest.Encode())
 	return fmt.Appendf(nil, "%s%016x\n", body, xxhash.Sum64String(body))
 }
 
 func decodeReceived(text []byte) (Received, bool) {
 	var w Received
 	var manifest []byte
-	if _, err := fmt.Sscanf(string(text), receivedForm, &w.Generation, &manifest); err != nil {
+	if _, err := fmt.Sscanf(string(text), receivedFormat, &w.Generation, &manifest); err != nil {
 		return Received{}, false
 	}
 	var err error
@@ -38,7 +38,8 @@ func decodeReceived(text []byte) (Received, bool) {
 	return w, err == nil && string(w.encode()) == string(text)
 }
 
-// Received returns the received snapshot, if there is one. A corrupt note counts as none: the snapshot is sent again.
+// Received returns the received snapshot, if there is one. A corrupt marker file is treated as absent, so the snapshot
+// is sent again.
 func (f Dir) Received() (Received, bool, error) {
 	text, err := os.ReadFile(filepath.Join(f.Path, receivedName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -59,8 +60,8 @@ func (f Dir) Received() (Received, bool, error) {
 	return w, true, nil
 }
 
-// Accept turns the file at Receiving into the received snapshot, and removes an earlier one unless it is current. The
-// file counts once the note is written; without it Clean removes the file.
+// Accept turns the file at Receiving into the received snapshot, and removes an earlier one unless it is current.
+// Writing the marker file commits this; without the marker, Clean removes the file.
 func (f Dir) Accept(m snapshot.Manifest, current uint64) error {
 	before, replaced, err := f.Received()
 	if err != nil {
@@ -91,19 +92,19 @@ func (f Dir) RemoveOutdated(index uint64) error {
 	if err != nil || !ok || w.Manifest.Index > index {
 		return err
 	}
-	return f.reject(w)
+	return f.discard(w)
 }
 
-// FinishInstall removes the note of the installed snapshot and the file of the replaced generation. If that fails, the
-// next opening does it.
+// FinishInstall removes the marker file of the installed snapshot and the file of the replaced generation. If that
+// fails, they are removed when the shard is next opened.
 func (f Dir) FinishInstall(replaced uint64) {
 	_ = os.Remove(filepath.Join(f.Path, receivedName))
 	_ = os.Remove(f.File(replaced))
 	_ = f.RemoveLog(replaced)
 }
 
-// reject removes a received snapshot, its note first.
-func (f Dir) reject(w Received) error {
+// discard removes a received snapshot, starting with its marker file.
+func (f Dir) discard(w Received) error {
 	if err := os.Remove(filepath.Join(f.Path, receivedName)); err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func (f Dir) Quarantine() error {
 		switch {
 		case strings.HasPrefix(name, quarantinePrefix):
 			old = append(old, path)
-		case strings.HasPrefix(name, pinPrefix), name == receivingName, name == openingName:
+		case strings.HasPrefix(name, snapshotPrefix), name == receivingName, name == openingName:
 			if err := os.Remove(path); err != nil {
 				return err
 			}

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// What DuckDB does not need at the end of a block it fills with zeros.
+	// DuckDB pads the unused end of a block with zeros.
 	blockBytes = 1 << 16
 	// zerosFileMax bounds the files in which ReleaseZeros looks for zeros. In larger ones they are a small part.
 	zerosFileMax = 64 << 20
@@ -18,9 +18,9 @@ const (
 	keepSize, punchHole = 1, 2 // of fallocate(2)
 )
 
-// ReleaseZeros gives the file system back the space of those pages at the end of blocks that have only zeros. A small file
-// has more of them than data. They are read as zeros still. Nobody may write to the file meanwhile. Where files cannot have
-// holes nothing happens.
+// ReleaseZeros punches holes for the all-zero pages at the end of blocks. In a small file they take more space than the
+// data. They still read as zeros. The file must not be written to during the call. On file systems without sparse files
+// it does nothing.
 func (f Dir) ReleaseZeros(generation uint64) error {
 	file, err := os.OpenFile(f.File(generation), os.O_RDWR, 0)
 	if err != nil {

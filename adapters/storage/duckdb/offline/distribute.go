@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// foundedAt is the position in the log of a shard that a Distributor fills: behind the first entry of every log.
-var foundedAt = outbound.AppliedState{Index: 2, Term: 1}
+// initialState is the log position of a shard that a Distributor fills: just after the first entry of every log.
+var initialState = outbound.AppliedState{Index: 2, Term: 1}
 
 // Distributor distributes the samples of shards over those of another placement. It is not safe for concurrent use.
 type Distributor struct {
@@ -46,7 +46,7 @@ func NewDistributor(ctx context.Context, options duckdb.Options, placement shard
 	return d, nil
 }
 
-// Add adds the samples of a shard, of which data is the file. Deleted and expired ones are left out.
+// Add adds the samples of a shard whose file is read from data. Deleted and expired samples are omitted.
 func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(d.scratch)) }()
 	if err := os.MkdirAll(d.scratch, 0o700); err != nil {
@@ -70,18 +70,18 @@ func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err
 
 // distribute appends samples to the shards that their series belong to.
 func (d *Distributor) distribute(ctx context.Context, c outbound.Columns) error {
-	homes, places := make([]*outbound.Columns, len(c.Keys)), make([]uint32, len(c.Keys))
+	targets, places := make([]*outbound.Columns, len(c.Keys)), make([]uint32, len(c.Keys))
 	for i, key := range c.Keys {
 		series, err := metric.ParseSeriesKey(key)
 		if err != nil {
 			return fmt.Errorf("read series %q: %w", key, err)
 		}
-		homes[i] = &d.parts[d.placement.Of(series)]
-		places[i] = uint32(len(homes[i].Keys))
-		homes[i].Keys = append(homes[i].Keys, key)
+		targets[i] = &d.parts[d.placement.Of(series)]
+		places[i] = uint32(len(targets[i].Keys))
+		targets[i].Keys = append(targets[i].Keys, key)
 	}
 	for i, series := range c.Series {
-		part := homes[series]
+		part := targets[series]
 		part.Series = append(part.Series, places[series])
 		part.Timestamps, part.Values = append(part.Timestamps, c.Timestamps[i]), append(part.Values, c.Values[i])
 	}
@@ -99,7 +99,7 @@ func (d *Distributor) distribute(ctx context.Context, c outbound.Columns) error 
 }
 
 func (d *Distributor) append(ctx context.Context, id shard.ID, c outbound.Columns) error {
-	c.Limits.Shard = math.MaxInt32 // They were accepted once.
+	c.Limits.Shard = math.MaxInt32 // These series have already been accepted.
 	if err := d.target.Append(ctx, id, c); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (d *Distributor) append(ctx context.Context, id shard.ID, c outbound.Column
 }
 
 func (d *Distributor) flush(ctx context.Context, id shard.ID) error {
-	d.target.Cut(id, foundedAt)
+	d.target.Cut(id, initialState)
 	_, err := d.target.Flush(ctx, id)
 	return err
 }

@@ -1,5 +1,5 @@
-// Package offline reads, checks and moves the shard files of data directories that no process uses. Restoring a backup
-// and recovering what a disaster left begin with it.
+// Package offline reads, verifies and moves the shard files of data directories that are not in use. Backup restore and
+// disaster recovery build on it.
 package offline
 
 import (
@@ -96,7 +96,7 @@ func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (fi
 		if err != nil {
 			return err
 		}
-		state, err := shardfile.ReadThrough(ctx, f.conn, catalog, format)
+		state, err := shardfile.Verify(ctx, f.conn, catalog, format)
 		if err != nil {
 			return err
 		}
@@ -120,12 +120,12 @@ func (f *Files) withoutLog(path string) (readable string, done func() error, err
 	if err != nil {
 		return "", nil, err
 	}
-	defer func() { _ = from.Close() }() // It was only read.
+	defer func() { _ = from.Close() }() // Read-only file.
 	readable = filepath.Join(f.options.Scratch, "copy"+strconv.Itoa(f.attached))
 	return readable, func() error { return os.Remove(readable) }, write(readable, from)
 }
 
-// ChangeCluster gives the shard in a data directory to a new cluster.
+// ChangeCluster reassigns a shard in a data directory to a new cluster.
 func (f *Files) ChangeCluster(ctx context.Context, directory string, id shard.ID, from, to string) error {
 	paths, err := Paths(directory, id)
 	if err != nil {

@@ -139,7 +139,7 @@ func TestACorruptFileIsFound(t *testing.T) {
 	}
 }
 
-func TestSamplesAreDistributedAnew(t *testing.T) {
+func TestSamplesAreRedistributed(t *testing.T) {
 	paths, err := offline.Paths(written(t), 0)
 	must(t, err)
 	file, err := os.Open(paths[0])

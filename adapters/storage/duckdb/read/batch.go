@@ -12,28 +12,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// A file has its packs by day, and PromQL needs them by series. So a scan loads the packs of as many series as fit into
-// a batch, still compressed, and then decodes one series at a time.
+// A file stores chunks by day, but PromQL needs them by series. A scan therefore loads the still compressed chunks of
+// as many series as fit into a batch, and then decodes one series at a time.
 
 const (
-	// batchBytesMin and batchBytesMax bound the size of a batch. DuckDB reads the neighbours of every pack, so each
-	// further batch costs about as much as the first. A single series may need more, which it takes from the query.
+	// batchBytesMin and batchBytesMax bound the size of a batch. DuckDB reads the neighbours of every chunk, so each
+	// further batch costs about as much as the first. A single series may need more, which is charged to the query.
 	batchBytesMin, batchBytesMax = 6 << 20, 32 << 20
-	// batchChunkBytes is the memory of a pack in a batch, without its data.
+	// batchChunkBytes is the memory of a chunk in a batch, without its data.
 	batchChunkBytes = int(unsafe.Sizeof(linkedChunk{}))
-	// sampleBytesAbout is the memory of a usual sample in a batch.
-	sampleBytesAbout = 2
+	// typicalSampleBytes is the size of a typical sample in a batch.
+	typicalSampleBytes = 2
 )
 
-// batchBytes returns the size of a batch: all that may be in use together take a quarter as much as the cache.
+// batchBytes returns the size of a batch, such that all concurrent batches together take a quarter of the cache size.
 func (s *Reader) batchBytes() int {
 	return min(max(int(s.cacheBytesMax)/4/cap(s.uncached), batchBytesMin), batchBytesMax)
 }
 
-// errBatchFull ends the loading of too many series.
+// errBatchFull aborts a load that has too many series.
 var errBatchFull = errors.New("the batch is full")
 
-// batch has the packs of some series of one file.
+// batch has the chunks of some series of one file.
 type batch struct {
 	series []batchSeries
 	chunks []linkedChunk
@@ -41,13 +41,13 @@ type batch struct {
 	taken  int // bytes beyond the size of a batch
 }
 
-// batchSeries is a list of packs in the order in which they were read.
+// batchSeries is a list of chunks in the order in which they were read.
 type batchSeries struct {
 	rawdata.Summary
-	first, last int32 // indexes of packs, if there are samples
+	first, last int32 // indexes of chunks, if there are samples
 }
 
-// linkedChunk is a pack without pointers, which the garbage collector would have to follow.
+// linkedChunk is a chunk without pointers, which the garbage collector would have to follow.
 type linkedChunk struct {
 	shardfile.Span
 	gen, row   int64
@@ -56,15 +56,15 @@ type linkedChunk struct {
 	next       int32 // of the same series
 }
 
-// reset empties the batch for so many series.
+// reset empties the batch and prepares it for the given number of series.
 func (b *batch) reset(series int) {
 	b.series, b.chunks, b.data = append(b.series[:0], make([]batchSeries, series)...), b.chunks[:0], b.data[:0]
 }
 
 func (b *batch) bytes() int { return len(b.data) + len(b.chunks)*batchChunkBytes }
 
-// keep appends a pack to the list of its series, whose summary does not have it yet.
-func (b *batch) keep(s *batchSeries, f *found) {
+// add appends a chunk to the list of its series. The series' summary must not include the chunk yet.
+func (b *batch) add(s *batchSeries, f *foundChunk) {
 	index := int32(len(b.chunks))
 	if s.Samples == 0 {
 		s.first = index
@@ -78,7 +78,7 @@ func (b *batch) keep(s *batchSeries, f *found) {
 	b.data = append(b.data, f.Data...)
 }
 
-// appendChunks appends the packs of a series, all of which were kept.
+// appendChunks appends the chunks of a series, all of which must have been added.
 func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfile.Chunk {
 	for i, more := s.first, s.Samples > 0; more; i, more = b.chunks[i].next, i != s.last {
 		p := &b.chunks[i]
@@ -90,7 +90,7 @@ func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfi
 // skipFunc reports whether the samples of a series in a span are not needed.
 type skipFunc func(id catalog.SeriesID, s shardfile.Span) bool
 
-// scan adds the series of a selection from its file, or from cached packs. skip may be nil.
+// scan adds the series of a selection from its file, or from cached chunks. skip may be nil.
 func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc) error {
 	if len(all.spans) == 0 {
 		return c.addRecent(ctx, &all)
@@ -103,10 +103,10 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 			return c.inWorkspace(ctx, func() error { return c.addCachedChunks(ctx, &all, w.blocks[0], skip) })
 		}
 		missing, _ := w.missingSelections([]selection{all})
-		caching = w.missing < len(w.windows[0]) || c.reader.askedBefore(missing)
+		caching = w.missing < len(w.windows[0]) || c.reader.queriedBefore(missing)
 	}
 	ids := all.ids
-	size := c.fitting(len(ids), int(samplesAbout([]selection{all}))*sampleBytesAbout)
+	size := c.seriesPerBatch(len(ids), int(estimateSamples([]selection{all}))*typicalSampleBytes)
 	for len(ids) > 0 && !c.to.isDone(c.selector) {
 		size = min(size, len(ids))
 		bytes := 0
@@ -120,7 +120,7 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 		case err != nil:
 			return err
 		default:
-			ids, size = ids[size:], min(4*size, c.fitting(size, bytes))
+			ids, size = ids[size:], min(4*size, c.seriesPerBatch(size, bytes))
 		}
 	}
 	return nil
@@ -128,13 +128,13 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 
 // workspace is the large memory of a scan.
 type workspace struct {
-	batch    batch
-	unpacker unpacker
+	batch   batch
+	decoder decoder
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
 
-// inWorkspace calls scan once the store has a workspace free. So scans that wait hold no large memory.
+// inWorkspace waits for a free workspace and calls scan, so that waiting scans hold no large buffers.
 func (c *sampleCollector) inWorkspace(ctx context.Context, scan func() error) error {
 	release, err := c.reader.awaitUncached(ctx)
 	if err != nil {
@@ -142,9 +142,9 @@ func (c *sampleCollector) inWorkspace(ctx context.Context, scan func() error) er
 	}
 	defer release()
 	w, _ := workspaces.Get().(*workspace)
-	c.batch, c.unpacker, w.unpacker = &w.batch, w.unpacker, c.unpacker
+	c.batch, c.decoder, w.decoder = &w.batch, w.decoder, c.decoder
 	err = scan()
-	c.batch, c.unpacker, w.unpacker = nil, w.unpacker, c.unpacker
+	c.batch, c.decoder, w.decoder = nil, w.decoder, c.decoder
 	if w.batch.taken == 0 && c.longest == freeSamples {
 		workspaces.Put(w)
 	}
@@ -152,8 +152,8 @@ func (c *sampleCollector) inWorkspace(ctx context.Context, scan func() error) er
 	return err
 }
 
-// fitting returns how many series fill most of a batch, if count of them take so many bytes.
-func (c *sampleCollector) fitting(count, bytes int) int {
+// seriesPerBatch returns how many series fill most of a batch, given that count of them take the given bytes.
+func (c *sampleCollector) seriesPerBatch(count, bytes int) int {
 	return max(1, count*(c.reader.batchBytes()/8*7)/max(1, bytes))
 }
 
@@ -184,18 +184,19 @@ func (c *sampleCollector) needs(id catalog.SeriesID, s shardfile.Span, skip skip
 	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
 }
 
-// load replaces the batch by the needed packs of a selection. Of a series that the receiver defers it keeps only some.
+// load replaces the batch with the needed chunks of a selection. For a series that the receiver defers, it keeps only
+// some chunks.
 func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) error {
 	const growth = 1 << 20
 	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
-	return c.reader.eachChunk(ctx, []selection{p}, func(f *found) error {
+	return c.reader.eachChunk(ctx, []selection{p}, func(f *foundChunk) error {
 		if !c.needs(p.ids[f.index], f.Span, skip) {
 			return nil
 		}
 		s := &b.series[f.index]
 		if s.Samples == 0 || !c.to.defers(s.Samples) {
-			b.keep(s, f)
+			b.add(s, f)
 		}
 		s.Add(f.summary())
 		switch excess := b.bytes() - most; {

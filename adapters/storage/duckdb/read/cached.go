@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// sampleBytes bounds the memory of a sample while it is read: its pack, the list of its series, and the column.
+// sampleBytes bounds the memory of a sample while it is read: its chunk, the list of its series, and the column.
 const sampleBytes = 3 * 16
 
 // lookup is the result of looking selections up in the cache.
@@ -28,7 +28,7 @@ func newLookup[T cache.Content](s *Reader, selections []selection) *lookup[T] {
 		w.windows[i] = p.windows()
 		w.blocks[i] = make([]*cache.Block[T], len(w.windows[i]))
 		for k, win := range w.windows[i] {
-			if w.blocks[i][k] = cache.Get[T](s.cache, p.key(win), p.ids, sees[T](&p.source, win)); w.blocks[i][k] == nil {
+			if w.blocks[i][k] = cache.Get[T](s.cache, p.key(win), p.ids, validityFor[T](&p.source, win)); w.blocks[i][k] == nil {
 				w.missing++
 			}
 		}
@@ -77,11 +77,11 @@ func (w *lookup[T]) missingSelections(selections []selection) (missing []selecti
 
 // fill adds blocks that were read for windows of the i-th selection, and stores them in the cache.
 func (w *lookup[T]) fill(s *Reader, p *selection, i int, windows []shardfile.Window, blocks []*cache.Block[T]) error {
-	if !p.shard.Kept(p.since) {
+	if !p.shard.Unchanged(p.since) {
 		return ErrRewritten
 	}
 	for k, win := range windows {
-		cache.Put(s.cache, p.key(win), blocks[k], sees[T](&p.source, win))
+		cache.Put(s.cache, p.key(win), blocks[k], validityFor[T](&p.source, win))
 		for j := range w.windows[i] {
 			if w.windows[i][j] == win {
 				w.blocks[i][j] = blocks[k]
@@ -109,7 +109,7 @@ func (s *Reader) hours(ctx context.Context, selections []selection) ([][]*cache.
 	defer release()
 	workers := s.workers(rowsMax(hoursTable, missing), len(missing))
 	err := inParallel(ctx, workers, func(ctx context.Context, n int) error {
-		return s.fetchHours(ctx, w, share(missing, n, workers), share(of, n, workers))
+		return s.fetchHours(ctx, w, partition(missing, n, workers), partition(of, n, workers))
 	})
 	if err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func (p *selection) hoursMax() (n int64) {
 	return n
 }
 
-// samples returns the samples of selections, by selection and window. It returns nil if they were never asked for
+// samples returns the samples of selections, by selection and window. It returns nil if they have not been queried
 // before or are too many for the cache.
 func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
 	if blocks, err := s.fewRecent(ctx, selections); blocks != nil || err != nil {
@@ -155,7 +155,7 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 	if w.missing == 0 {
 		return w.blocks, nil
 	}
-	if s.cacheBytesMax == 0 || areRecent(selections) && !fillWindows(selections) {
+	if s.cacheBytesMax == 0 || areRecent(selections) && !needsMostOfWindows(selections) {
 		return nil, nil
 	}
 	if err := s.fetchFew(ctx, w, selections); err != nil {
@@ -165,7 +165,7 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 	if len(missing) == 0 {
 		return w.blocks, nil
 	}
-	if !s.askedBefore(missing) || s.knownTooLarge(missing) {
+	if !s.queriedBefore(missing) || s.knownTooLarge(missing) {
 		return nil, nil
 	}
 	counts, err := s.count(ctx, missing)
@@ -201,7 +201,7 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 		if fetched[i] {
 			continue
 		}
-		// There was no room next to the others.
+		// It did not fit while the others were being read.
 		if err := fetch(ctx, i); err != nil || !fetched[i] {
 			return nil, err
 		}
@@ -209,12 +209,12 @@ func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cach
 	return w.blocks, nil
 }
 
-// unpackedMax is about how many samples a question unpacks anew each time, in a tenth of a millisecond, and unpackedColumn how many
-// more for each column that it need not look up instead.
-const unpackedMax, unpackedColumn = 1 << 15, 256
+// decodedMax is roughly how many samples a query decodes each time instead of caching them, in about 0.1 ms.
+// decodedPerColumn is the extra allowance for each cache lookup that this saves.
+const decodedMax, decodedPerColumn = 1 << 15, 256
 
-// fewRecent returns the samples in the spans of selections in one block each, if they are in memory, and so few that unpacking
-// them for each question costs little. Otherwise it returns nil.
+// fewRecent returns the samples in the spans of selections, in one block each, if they are in memory and few enough to
+// decode for every query. Otherwise it returns nil.
 func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
 	if !areFewRecent(selections) {
 		return nil, nil
@@ -224,16 +224,16 @@ func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*ca
 
 // areFewRecent reports whether fewRecent is likely to return samples.
 func areFewRecent(selections []selection) bool {
-	return areRecent(selections) && samplesAbout(selections) <= min(fewSamples, unpackedMax+unpackedColumn*columnsMax(selections))
+	return areRecent(selections) && estimateSamples(selections) <= min(fewSamples, decodedMax+decodedPerColumn*columnsMax(selections))
 }
 
-// fillWindows reports whether selections need most samples of their windows, which the cache keeps whole.
-func fillWindows(selections []selection) bool {
+// needsMostOfWindows reports whether selections need most samples of their windows, which are cached whole.
+func needsMostOfWindows(selections []selection) bool {
 	var needed, all float64
 	for i := range selections {
 		p := &selections[i]
 		for _, s := range p.spans {
-			needed += p.extent.RowsAbout(s)
+			needed += p.extent.EstimateRows(s)
 		}
 		for _, w := range p.windows() {
 			all += float64(p.extent.RowsIn(w))
@@ -242,8 +242,8 @@ func fillWindows(selections []selection) bool {
 	return 2*needed > all
 }
 
-// askedBefore reports whether an earlier query needed all missing windows, and records that this one does.
-func (s *Reader) askedBefore(missing []selection) bool {
+// queriedBefore reports whether an earlier query needed all missing windows, and records that this one does.
+func (s *Reader) queriedBefore(missing []selection) bool {
 	again := true
 	for i := range missing {
 		for _, w := range missing[i].windows() {
@@ -284,8 +284,8 @@ func (s *Reader) rememberTooLarge(missing []selection) {
 	}
 }
 
-// fetch reads the samples of gap, as many windows at a time as the cache has room for. ok is false if there is no room
-// for a single window.
+// fetch reads the samples of gap, as many windows at a time as fit into the cache. ok is false if not even one window
+// fits.
 func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *selection, i int, count int64) (ok bool, err error) {
 	windows := gap.windows()
 	for step := len(windows); len(windows) > 0; {
@@ -317,7 +317,7 @@ func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *sele
 	return true, nil
 }
 
-// count returns the number of samples in the hours or packs that overlap selections, by selection and series.
+// count returns the number of samples in the hours or chunks that overlap selections, by selection and series.
 func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, error) {
 	if !areRecent(selections) {
 		if c := newCountStatement(selections); c != nil {
@@ -325,7 +325,7 @@ func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, 
 		}
 	}
 	counts := perSeries[int64](selections)
-	return counts, s.eachChunk(ctx, selections, func(f *found) error {
+	return counts, s.eachChunk(ctx, selections, func(f *foundChunk) error {
 		counts[f.selection][f.index] += int64(f.Count)
 		return nil
 	})

@@ -8,10 +8,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// chunkBlock has the cached packs of a metric in one window of a file.
+// chunkBlock has the cached chunks of a metric in one window of a file.
 type chunkBlock = cache.Block[cache.Chunks]
 
-// cacheChunks returns the packs of a selection by window. It reads the windows that the cache lacks and adds them to it,
+// cacheChunks returns the chunks of a selection by window. It reads the windows that the cache lacks and adds them to it,
 // unless they are more than a batch.
 func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chunkBlock, error) {
 	w := newLookup[cache.Chunks](c.reader, []selection{p})
@@ -21,8 +21,8 @@ func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chun
 	if len(missing) == 0 {
 		return w.blocks[0], nil
 	}
-	err := c.reader.eachChunk(ctx, missing, func(f *found) error {
-		b.keep(&b.series[f.index], f)
+	err := c.reader.eachChunk(ctx, missing, func(f *foundChunk) error {
+		b.add(&b.series[f.index], f)
 		b.series[f.index].Add(f.summary())
 		if b.bytes() > most {
 			return errBatchFull
@@ -50,7 +50,7 @@ func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chun
 	return w.blocks[0], w.fill(c.reader, gap, 0, windows, blocksOf(gap, windows, items))
 }
 
-// addCachedChunks adds the series of a selection. blocks has their packs by window.
+// addCachedChunks adds the series of a selection. blocks has their chunks by window.
 func (c *sampleCollector) addCachedChunks(ctx context.Context, p *selection, blocks []*chunkBlock, skip skipFunc) error {
 	windows := cursors(blocks)
 	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {

@@ -10,12 +10,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// isRecent reports whether the packs of a span are in memory.
+// isRecent reports whether the chunks of a span are in memory.
 func (p *selection) isRecent(s shardfile.Span) bool {
 	return p.recent.Has(cache.Version{Generation: p.durable, Changes: p.since.Changes}, s.From)
 }
 
-// areRecent reports whether all packs of selections are in memory.
+// areRecent reports whether all chunks of selections are in memory.
 func areRecent(selections []selection) bool {
 	for i := range selections {
 		if p := &selections[i]; len(p.spans) > 0 && !p.isRecent(p.spans[0]) {
@@ -25,18 +25,18 @@ func areRecent(selections []selection) bool {
 	return true
 }
 
-// found is a pack of a selected series, narrowed to one of the selection's spans.
-type found struct {
+// foundChunk is a chunk of a selected series, narrowed to one of the selection's spans.
+type foundChunk struct {
 	shardfile.Chunk
 	whole            shardfile.Span // before it was narrowed
 	selection, index int            // index is that of the series in the selection's ids
-	lasts            bool           // the data stays valid
+	isStable         bool           // the data stays valid after the callback
 }
 
-// eachChunk calls use with the packs of selections, in any order: from memory, and the others with one statement for each form.
-func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*found) error) error {
+// eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for each form.
+func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
 	var statements [len(shardfile.Forms)]chunksStatement
-	f := &found{lasts: true}
+	f := &foundChunk{isStable: true}
 	for i := range selections {
 		p := &selections[i]
 		for _, span := range p.spans {
@@ -68,8 +68,8 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 	return nil
 }
 
-// eachRecent sets f to each pack in memory that has samples in span, and calls use.
-func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *found, use func(*found) error) error {
+// eachRecent sets f to each chunk in memory that has samples in span, and calls use.
+func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foundChunk, use func(*foundChunk) error) error {
 	for k, id := range p.ids {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -83,15 +83,15 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 }
 
 // eachRecentOf is eachRecent for one series.
-func (p *selection) eachRecentOf(id catalog.SeriesID, span shardfile.Span, f *found, use func(*found) error) error {
-	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error { return f.pass(span, use) })
+func (p *selection) eachRecentOf(id catalog.SeriesID, span shardfile.Span, f *foundChunk, use func(*foundChunk) error) error {
+	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error { return f.emit(span, use) })
 }
 
-// summary describes the samples of the pack in its narrowed span.
-func (f *found) summary() rawdata.Summary { return summaryOf(f.Count, f.whole, f.Span) }
+// summary describes the samples of the chunk in its narrowed span.
+func (f *foundChunk) summary() rawdata.Summary { return summaryOf(f.Count, f.whole, f.Span) }
 
-// summaryOf describes a piece of a pack as if its samples were evenly spread. Counting the whole pack for every piece
-// would keep a reader from ever finding pieces that are small enough.
+// summaryOf describes part of a chunk, assuming evenly spaced samples. If every part counted as the whole chunk, a
+// reader could never find parts that are small enough.
 func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
 	if piece != whole {
 		count = int(math.Ceil(float64(count) * float64(piece.To-piece.From+1) / float64(whole.To-whole.From+1)))
@@ -99,8 +99,8 @@ func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
 	return rawdata.Summary{Samples: count, First: piece.From, Last: piece.To}
 }
 
-// pass narrows the pack to a span, and calls use if something is left.
-func (f *found) pass(span shardfile.Span, use func(*found) error) error {
+// emit narrows the chunk to a span, and calls use unless the result is empty.
+func (f *foundChunk) emit(span shardfile.Span, use func(*foundChunk) error) error {
 	var some bool
 	f.whole = f.Span
 	if f.Span, some = f.Intersect(span); !some {
@@ -112,19 +112,19 @@ func (f *found) pass(span shardfile.Span, use func(*found) error) error {
 // chunksStatement reads the runs of one form.
 type chunksStatement struct {
 	parts  []selection // with one span each
-	of     []int       // the selections that these are of
+	of     []int       // the index of each part's selection
 	oldest []int64     // the first generation that each needs
 }
 
-func (st chunksStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*found) error) error {
+func (st chunksStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*foundChunk) error) error {
 	series := newFinder(st.parts)
-	var f found
+	var f foundChunk
 	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) { return st.sql(form) }, form.Scanner(func(p *shardfile.Chunk) error {
 		if !series.find(p.Of) {
 			return nil
 		}
-		f = found{Chunk: *p, selection: st.of[series.selection], index: series.index}
-		return f.pass(st.parts[series.selection].spans[0], use)
+		f = foundChunk{Chunk: *p, selection: st.of[series.selection], index: series.index}
+		return f.emit(st.parts[series.selection].spans[0], use)
 	}))
 }
 

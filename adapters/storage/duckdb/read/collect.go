@@ -24,12 +24,12 @@ type sampleCollector struct {
 	selector int
 	windows  rawdata.Windows
 	to       receiver
-	// cachesChunks is set if a scan uses the cache of packs.
+	// cachesChunks is set if a scan uses the cache of chunks.
 	cachesChunks bool
 	memory       *outbound.MemoryScope
-	longest      int // the most samples of a series that memory accounts for
+	longest      int // the longest series charged to memory, in samples
 
-	unpacker
+	decoder
 	batch        *batch // while the collector has a workspace
 	chunks       []shardfile.Chunk
 	columns      []rawdata.Column
@@ -37,7 +37,7 @@ type sampleCollector struct {
 	stored, both []memtable.Point
 }
 
-// freeSamples is the length up to which the memory for the current series is not taken from the query: a month at 10 s.
+// freeSamples is the series length up to which buffers are not charged to the query: a month at 10 s.
 const freeSamples = 1 << 18
 
 var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }}
@@ -46,12 +46,12 @@ var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }
 func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
-	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*sampleBytesAbout <= s.cacheBytesMax/2 && !p.isPiece
+	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 && !p.isPiece
 	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }
 
-// close keeps the collector's memory for the next one, unless it has grown beyond what is free.
+// close returns the collector to the pool, unless its buffers have grown beyond freeSamples.
 func (c *sampleCollector) close() {
 	c.memory.Release()
 	if c.longest > freeSamples {
@@ -63,8 +63,8 @@ func (c *sampleCollector) close() {
 	sampleCollectors.Put(c)
 }
 
-// hold takes the memory for a series of so many samples. The next series uses it again.
-func (c *sampleCollector) hold(samples int) error {
+// reserve charges the memory for a series of the given length. The next series reuses it.
+func (c *sampleCollector) reserve(samples int) error {
 	more := max(0, samples-c.longest)
 	c.longest += more
 	return c.memory.Take(int64(more) * rawdata.SampleBytes)
@@ -89,11 +89,11 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, blocks [][]*
 	return nil
 }
 
-// addRecent adds the series of a selection whose packs are in memory.
+// addRecent adds the series of a selection whose chunks are in memory.
 func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
-	var f found
+	var f foundChunk
 	var stored rawdata.Summary
-	keep := func(f *found) error {
+	keep := func(f *foundChunk) error {
 		if c.windows.Overlap(f.From, f.To) {
 			c.chunks = append(c.chunks, f.Chunk)
 			stored.Add(f.summary())
@@ -115,7 +115,7 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 	return nil
 }
 
-// addChunks adds a series whose stored samples are in c.packs. If the receiver defers it, their summary is enough.
+// addChunks adds a series whose stored samples are in c.chunks. If the receiver defers it, their summary is enough.
 func (c *sampleCollector) addChunks(ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -126,10 +126,10 @@ func (c *sampleCollector) addChunks(ctx context.Context, p *selection, id catalo
 		}
 		return c.to.series(ctx, c.selector, p, id, rawdata.Series{Deferred: stored})
 	}
-	if err := c.hold(stored.Samples); err != nil {
+	if err := c.reserve(stored.Samples); err != nil {
 		return err
 	}
-	if err := c.unpack(c.chunks, c.windows); err != nil {
+	if err := c.decode(c.chunks, c.windows); err != nil {
 		return err
 	}
 	return c.finish(ctx, p, id, c.columns[:0])
@@ -163,7 +163,8 @@ func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []
 	return nil
 }
 
-// finish passes a series on. Its stored samples are either in columns or in c.samples, and get those of the memtable.
+// finish merges a series' stored samples, which are either in columns or in c.samples, with those of the memtable and
+// passes it to the receiver.
 func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.SeriesID, columns []rawdata.Column) error {
 	recent, effects := p.view.Points(id, &c.points)
 	if len(recent) > 0 && c.reaches(columns, recent[0].At) {
@@ -177,12 +178,12 @@ func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.S
 		c.samples.Reset()
 	}
 	memtable.AppendSamples(&c.samples, recent)
-	if err := c.hold(c.samples.Len()); err != nil {
+	if err := c.reserve(c.samples.Len()); err != nil {
 		return err
 	}
 	switch {
 	case c.samples.Len() == 0:
-	case c.to.keeps():
+	case c.to.retainsColumns():
 		columns = append(columns, rawdata.NewColumn(c.samples.Times, slices.Clone(c.samples.Values)))
 	default:
 		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))
@@ -191,7 +192,7 @@ func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.S
 	if len(columns) == 0 {
 		return nil
 	}
-	if c.to.keeps() {
+	if c.to.retainsColumns() {
 		columns = slices.Clone(columns)
 	}
 	return c.to.series(ctx, c.selector, p, id, rawdata.Series{Columns: columns})

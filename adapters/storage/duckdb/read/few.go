@@ -16,9 +16,9 @@ const (
 	fewSamples = 1 << 17
 )
 
-// fetchFew reads missing windows of metrics with few samples, as those with few series: as many metrics with one statement as
-// make sense, and caches them. A statement over all files costs more than reading so much. So it is not worth one to count
-// the samples first, nor to wait for the second question. What is too much stays missing.
+// fetchFew reads and caches the missing windows of metrics with few samples, such as those with few series, batching
+// several metrics per statement. The overhead of a statement over all files exceeds the cost of reading so little, so
+// it pays neither to count the samples first nor to wait for a second query. Windows that are too large remain missing.
 func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], selections []selection) error {
 	most := s.fewSamples()
 	if most == 0 {
@@ -31,7 +31,7 @@ func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], select
 		for n < len(missing) && missing[n].query.Metric() == missing[0].query.Metric() {
 			n++
 		}
-		columns, samples := columnsMax(missing[:n]), samplesAbout(missing[:n])
+		columns, samples := columnsMax(missing[:n]), estimateSamples(missing[:n])
 		if columns <= fewColumns && samples <= most && !s.knownTooLarge(missing[:n]) {
 			if next.columns+columns > fewColumns || next.samples+samples > most {
 				if err := s.readFew(ctx, w, next, most); err != nil {
@@ -50,30 +50,31 @@ func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], select
 // fewSamples returns the bound for the samples of one statement.
 func (s *Reader) fewSamples() int64 { return min(fewSamples, s.cacheBytesMax/8/sampleBytes) }
 
-// fewRead is what one statement shall read.
+// fewRead describes what one statement reads.
 type fewRead struct {
 	gaps             []selection
-	of               []int // their indexes in the question's selections
+	of               []int // their indexes in the query's selections
 	columns, samples int64
 }
 
-// samplesAbout estimates the samples in the selections' first spans: as if all series of a file had as many.
-func samplesAbout(selections []selection) (n int64) {
+// estimateSamples estimates the samples in the selections' first spans, assuming that all series of a file have equally
+// many.
+func estimateSamples(selections []selection) (n int64) {
 	for i := range selections {
 		p := &selections[i]
-		n += int64(p.extent.RowsAbout(p.spans[0]) * float64(len(p.ids)) / float64(max(1, p.view.Series().Len())))
+		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, p.view.Series().Len())))
 	}
 	return n
 }
 
-// samplesMost returns how many samples are read where so many were estimated.
-func samplesMost(about int64) int64 { return 2*about + 1024 }
+// samplesLimit returns the read limit for an estimated number of samples.
+func samplesLimit(about int64) int64 { return 2*about + 1024 }
 
 func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fewRead, most int64) error {
 	if len(what.gaps) == 0 {
 		return nil
 	}
-	most = min(most, samplesMost(what.samples))
+	most = min(most, samplesLimit(what.samples))
 	release, ok := s.cache.Reserve(most * sampleBytes)
 	if !ok {
 		return nil
@@ -91,7 +92,7 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fe
 	for i := range chunks {
 		for _, n := range files[i].of {
 			gap := &what.gaps[n]
-			blocks, err := gap.unpack(gap.windows(), func(k int) []shardfile.Chunk {
+			blocks, err := gap.decode(gap.windows(), func(k int) []shardfile.Chunk {
 				at, _ := slices.BinarySearch(files[i].ids, gap.ids[k])
 				return chunks[i][at]
 			})
@@ -106,14 +107,14 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fe
 	return nil
 }
 
-// gathered is what a statement reads of a file in one range of time, for several selections.
-type gathered struct {
+// fileRead is what a statement reads from one file in one time range, on behalf of several selections.
+type fileRead struct {
 	selection
 	of []int // indexes of the selections
 }
 
 // gather joins selections of the same files and times, each of which has one span, ascending by shard.
-func gather(selections []selection) (files []gathered) {
+func gather(selections []selection) (files []fileRead) {
 	type part struct {
 		of      shard.ID
 		span    shardfile.Span
@@ -124,9 +125,9 @@ func gather(selections []selection) (files []gathered) {
 		p := &selections[i]
 		key := part{of: p.shard.ID(), span: p.spans[0], durable: p.durable}
 		at, joins := known[key]
-		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) { // Packs in memory are found by metric.
+		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) { // Chunks in memory are found by metric.
 			known[key] = len(files)
-			at, files = len(files), append(files, gathered{selection: *p})
+			at, files = len(files), append(files, fileRead{selection: *p})
 			files[at].ids, files[at].metrics.all = nil, true
 		}
 		file, id := &files[at], p.metric
@@ -136,7 +137,7 @@ func gather(selections []selection) (files []gathered) {
 		}
 		file.ids, file.of = append(file.ids, p.ids...), append(file.of, i)
 	}
-	slices.SortStableFunc(files, func(a, b gathered) int { return cmp.Compare(a.shard.ID(), b.shard.ID()) })
+	slices.SortStableFunc(files, func(a, b fileRead) int { return cmp.Compare(a.shard.ID(), b.shard.ID()) })
 	for i := range files {
 		slices.Sort(files[i].ids)
 		files[i].ids = slices.Compact(files[i].ids)

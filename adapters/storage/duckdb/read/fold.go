@@ -15,7 +15,7 @@ import (
 func (r *collector) fold(ctx context.Context, t table, selections []selection) error {
 	workers := r.workers(rowsMax(t, selections), len(selections), selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
-		part := share(selections, w, workers)
+		part := partition(selections, w, workers)
 		if t == samplesTable {
 			return r.foldSamples(ctx, part, b)
 		}
@@ -31,7 +31,7 @@ func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (
 		return false, nil
 	}
 	samples := 0 // These series may have far more than others.
-	err = r.reader.eachChunk(ctx, selections, func(f *found) error {
+	err = r.reader.eachChunk(ctx, selections, func(f *foundChunk) error {
 		if samples += f.Count; samples > fewSamples {
 			return errTooMany
 		}
@@ -44,8 +44,8 @@ func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (
 }
 
 func (r *collector) foldSamples(ctx context.Context, selections []selection, b *aggregate.Builder) error {
-	u, _ := unpackers.Get().(*unpacker)
-	defer unpackers.Put(u)
+	u, _ := decoders.Get().(*decoder)
+	defer decoders.Put(u)
 	f := &folding{finder: newFinder(selections), query: r.query, builder: b, scratch: &u.samples}
 	return r.reader.eachChunk(ctx, selections, f.addChunk)
 }
@@ -69,7 +69,7 @@ func (f *folding) sql() (text string, args []any) {
 
 func (f *folding) add(chunk engine.DataChunk) error {
 	return f.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
-		err := f.enter()
+		err := f.selectFold()
 		if err == nil {
 			_, err = f.fold.AddBucket(metric.Timestamp(start), part)
 		}
@@ -77,20 +77,20 @@ func (f *folding) add(chunk engine.DataChunk) error {
 	})
 }
 
-func (f *folding) addChunk(p *found) error {
+func (f *folding) addChunk(p *foundChunk) error {
 	some, err := p.Samples(f.scratch)
 	if err != nil || some.Len() == 0 {
 		return err
 	}
 	f.selection, f.index, f.number = p.selection, p.index, seriesNumber(p.selection, int64(p.index))
-	if err := f.enter(); err != nil {
+	if err := f.selectFold(); err != nil {
 		return err
 	}
 	return f.fold.AddAll(some.Times, some.Values)
 }
 
-// enter makes sure that the fold is that of the present series' group.
-func (f *folding) enter() (err error) {
+// selectFold switches to the fold of the current series' group.
+func (f *folding) selectFold() (err error) {
 	if f.fold != nil && (f.of == f.number || len(f.query.GroupBy()) == 0) {
 		return nil
 	}

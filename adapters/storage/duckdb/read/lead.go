@@ -14,11 +14,11 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 	for i := range sources {
 		src := sources[i]
 		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalog.SeriesID, take func(catalog.SeriesID, []rawdata.Column)) error {
-			// The view is newer than the source, and so may be what is in the file.
+			// The view is newer than the source, and the file's content may be too.
 			earlier := newSource(src.watched, src.query.Earlier(), past)
 			part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
-			to := &leading{answering: answering{result: make(rawdata.Result, 1)}, take: take}
-			return s.passGroup(ctx, []samplesPart{part}, to)
+			to := &leadReceiver{resultReceiver: resultReceiver{result: make(rawdata.Result, 1)}, take: take}
+			return s.readGroup(ctx, []samplesPart{part}, to)
 		})
 		if err != nil {
 			return fmt.Errorf("read shard %d before the range: %w", src.shard.ID(), err)
@@ -27,15 +27,15 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 	return nil
 }
 
-// leading is the receiver that passes the series of one shard to take, instead of keeping them.
-type leading struct {
-	answering
+// leadReceiver passes the series of one shard to take instead of retaining them.
+type leadReceiver struct {
+	resultReceiver
 	take func(catalog.SeriesID, []rawdata.Column)
 }
 
-func (l *leading) defers(int) bool { return false }
+func (l *leadReceiver) defers(int) bool { return false }
 
-func (l *leading) series(_ context.Context, _ int, _ *selection, id catalog.SeriesID, found rawdata.Series) error {
+func (l *leadReceiver) series(_ context.Context, _ int, _ *selection, id catalog.SeriesID, found rawdata.Series) error {
 	l.take(id, found.Columns)
 	return nil
 }

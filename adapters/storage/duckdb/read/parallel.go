@@ -12,7 +12,8 @@ import (
 // parallelMin is the number of samples or rows from which several goroutines read.
 const parallelMin = 1 << 17
 
-// workers returns how many goroutines read so many samples or rows, which can be divided into parts.
+// workers returns the number of goroutines for reading the given samples or rows, which can be split into at most
+// parts.
 func (s *Reader) workers(rows int64, parts int) int {
 	if rows < parallelMin {
 		return 1
@@ -33,16 +34,16 @@ func inParallel(ctx context.Context, workers int, read func(ctx context.Context,
 	return g.Wait()
 }
 
-// share returns the worker's part of all, one of equal ones.
-func share[T any](all []T, worker, workers int) []T {
+// partition returns the worker's part when all is split evenly.
+func partition[T any](all []T, worker, workers int) []T {
 	return all[len(all)*worker/workers : len(all)*(worker+1)/workers]
 }
 
-// branchGroupsMax bounds the groups of an answer that several workers build: each group takes memory in the branch of a
-// worker and in the whole answer.
+// branchGroupsMax bounds the groups of a result that is built in parallel, since each group takes memory both in a
+// worker's branch and in the merged result.
 const branchGroupsMax = 1 << 17
 
-// workers is Store.workers for a part of the answer.
+// workers is Reader.workers for a part of the result.
 func (r *collector) workers(rows int64, parts int, selections []selection) int {
 	if len(r.query.GroupBy()) > 0 {
 		series := 0
@@ -56,7 +57,7 @@ func (r *collector) workers(rows int64, parts int, selections []selection) int {
 	return r.reader.workers(rows, parts)
 }
 
-// inBranches is inParallel for workers that add to the answer, each to a builder of its own.
+// inBranches is inParallel for workers that add to the result, each through its own builder.
 func (r *collector) inBranches(ctx context.Context, workers int, add func(ctx context.Context, worker int, b *aggregate.Builder) error) error {
 	if workers == 1 {
 		return add(ctx, 0, r.builder)

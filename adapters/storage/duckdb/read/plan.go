@@ -12,13 +12,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// collector adds the samples of shards to the answer of one attempt. Recent samples come from memory (memtable.View), stored
-// ones from the first of these that has them and fits the question:
+// collector adds the samples of shards to the result of one attempt. Recent samples come from memory (memtable.View).
+// Stored samples come from the first of these sources that has them and suits the query:
 //
-//   - the newest packs, which are in memory, if the question needs few (packs.go);
-//   - hours or samples in the cache, which few statements fill (cached.go, few.go);
+//   - the newest chunks, which are in memory, if the query needs few (chunks.go);
+//   - cached hours or samples, which a few statements fill (cached.go, few.go);
 //   - rollups or samples in the files, folded as they are read (fold.go);
-//   - where order matters, samples in the files, series by series (uncached.go).
+//   - if order matters, samples in the files, series by series (uncached.go).
 type collector struct {
 	reader  *Reader
 	query   aggregate.Query
@@ -33,7 +33,7 @@ func (r *collector) collect(ctx context.Context, sources []source) error {
 		src := &sources[i]
 		plain, single := src.selections()
 		if len(single.ids) < len(src.view.Selected()) || len(single.ids) == 0 {
-			if err := src.view.AddSome(ctx, r.builder, single.ids); err != nil {
+			if err := src.view.AddExcept(ctx, r.builder, single.ids); err != nil {
 				return fmt.Errorf("read shard %d: %w", src.shard.ID(), err)
 			}
 		} else if _, known := src.view.Metric(); known {
@@ -100,9 +100,9 @@ func (r *collector) addCached(ctx context.Context, selections []selection) (done
 // chooseRollup returns the rollup table whose buckets fit the query's windows, and their width; 0 if there is none.
 func chooseRollup(q aggregate.Query, selections []selection) (t table, width int64) {
 	switch {
-	case wholeIn(q.Window(), shardfile.HourMicros, selections):
+	case bucketsFitWindows(q.Window(), shardfile.HourMicros, selections):
 		return hoursTable, shardfile.HourMicros
-	case !wholeIn(q.Window(), shardfile.MinuteMicros, selections):
+	case !bucketsFitWindows(q.Window(), shardfile.MinuteMicros, selections):
 		return table{}, 0
 	}
 	for _, p := range selections {
@@ -115,8 +115,8 @@ func chooseRollup(q aggregate.Query, selections []selection) (t table, width int
 	return minutesTable, shardfile.MinuteMicros
 }
 
-// wholeIn reports whether each of the buckets of a rollup that selections need lies in one window.
-func wholeIn(w aggregate.Window, width int64, selections []selection) bool {
+// bucketsFitWindows reports whether each rollup bucket that selections need lies within one window.
+func bucketsFitWindows(w aggregate.Window, width int64, selections []selection) bool {
 	for _, p := range selections {
 		for _, s := range p.spans {
 			if inside, ok := s.Intersect(p.extent.All); ok && !w.Whole(width, metric.Timestamp(inside.From), metric.Timestamp(inside.To)) {
@@ -156,7 +156,7 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	switch {
 	case blocks != nil:
 		var hours [][]*cache.Block[cache.Hours]
-		if !overlay && bucketsHelp(r.query) && haveHours(selections) && !areFewRecent(selections) {
+		if !overlay && canUseBuckets(r.query) && haveHours(selections) && !areFewRecent(selections) {
 			if hours, err = r.reader.hours(ctx, selections); err != nil {
 				return err
 			}
@@ -168,8 +168,8 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	return r.fold(ctx, samplesTable, selections)
 }
 
-// bucketsHelp reports whether an hour's partial may replace its samples, see aggregate.Fold.AddBucket.
-func bucketsHelp(q aggregate.Query) bool {
+// canUseBuckets reports whether an hour's partial may replace its samples; see aggregate.Fold.AddBucket.
+func canUseBuckets(q aggregate.Query) bool {
 	return q.Window().Whole(shardfile.HourMicros, q.Range().From(), q.Range().To()) && q.Detail()&^aggregate.DetailNarrow == 0 &&
 		(q.Detail() != 0 || !q.Where().IsZero())
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestChooseRollup lists which table answers which query.
+// TestChooseRollup lists which table serves which query.
 func TestChooseRollup(t *testing.T) {
 	name, err := metric.New("m")
 	if err != nil {

@@ -9,33 +9,33 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// Pushdown answers a query for functions of ranges from shards, ascending. Each goroutine decodes one series at a time. It
-// returns ErrRewritten if rows were removed meanwhile.
+// Pushdown evaluates range functions on shards, which must be sorted. Each goroutine decodes one series at a time. It
+// returns ErrRewritten if rows were removed in the meantime.
 func (s *Reader) Pushdown(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Result, error) {
-	to := newSweeping(q)
-	if err := s.pass(ctx, shards, q.Samples(), hold, to); err != nil {
+	to := newPushdownReceiver(q)
+	if err := s.readInto(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
 	}
 	return to.builder.Answer(), nil
 }
 
-// sweeping is the receiver that adds series to a builder.
-type sweeping struct {
+// pushdownReceiver adds series to a rangefunc.Builder.
+type pushdownReceiver struct {
 	query   rangefunc.Query
 	builder *rangefunc.Builder
 	tags    catalog.Parts
 	rollups seriesRollups // of the series that are being scanned and have not been added yet
 }
 
-func newSweeping(q rangefunc.Query) *sweeping {
-	return &sweeping{query: q, builder: rangefunc.NewBuilder(q)}
+func newPushdownReceiver(q rangefunc.Query) *pushdownReceiver {
+	return &pushdownReceiver{query: q, builder: rangefunc.NewBuilder(q)}
 }
 
-func (w *sweeping) keeps() bool          { return false }
-func (w *sweeping) defers(int) bool      { return false }
-func (w *sweeping) isDone(part int) bool { return w.builder.IsRejected(part) }
+func (w *pushdownReceiver) retainsColumns() bool { return false }
+func (w *pushdownReceiver) defers(int) bool      { return false }
+func (w *pushdownReceiver) isDone(part int) bool { return w.builder.IsRejected(part) }
 
-func (w *sweeping) newest(part int, found []rawdata.Series) error {
+func (w *pushdownReceiver) newest(part int, found []rawdata.Series) error {
 	for i := range found {
 		series := rangefunc.Series{Tags: found[i].Series.Tags(), Columns: found[i].Columns}
 		if err := w.add(part, series, func() error { return nil }); err != nil {
@@ -45,7 +45,7 @@ func (w *sweeping) newest(part int, found []rawdata.Series) error {
 	return nil
 }
 
-func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
+func (w *pushdownReceiver) series(ctx context.Context, part int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
 	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
 	delete(w.rollups, id)
 	return w.add(part, series, func() error { return context.Cause(ctx) })
@@ -53,7 +53,7 @@ func (w *sweeping) series(ctx context.Context, part int, p *selection, id catalo
 
 var pushdownScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}
 
-func (w *sweeping) add(part int, s rangefunc.Series, ended func() error) error {
+func (w *pushdownReceiver) add(part int, s rangefunc.Series, ended func() error) error {
 	scratch, _ := pushdownScratch.Get().(*rangefunc.Scratch)
 	err := w.builder.Add(part, s, scratch, ended)
 	if rawdata.LenOf(s.Columns) <= freeSamples {
@@ -62,14 +62,14 @@ func (w *sweeping) add(part int, s rangefunc.Series, ended func() error) error {
 	return err
 }
 
-func (w *sweeping) scan(ctx context.Context, c *sampleCollector, p *selection) error {
+func (w *pushdownReceiver) scan(ctx context.Context, c *sampleCollector, p *selection) error {
 	if w.query.UsesRollups(c.selector) {
 		return w.scanRollups(ctx, c, p)
 	}
 	return c.scan(ctx, *p, nil)
 }
 
-func (w *sweeping) fork() (_ receiver, join func()) {
-	other := newSweeping(w.query)
+func (w *pushdownReceiver) fork() (_ receiver, join func()) {
+	other := newPushdownReceiver(w.query)
 	return other, func() { w.builder.Merge(other.builder.Answer()) }
 }

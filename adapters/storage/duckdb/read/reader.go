@@ -1,10 +1,10 @@
-// Package read answers questions from what shards have in memory and in their files, in three steps:
+// Package read executes queries on the memtables and files of shards, in three steps:
 //
-//	select   which series and times of each shard the question needs, and in which form (source.go, selection.go, plan.go)
-//	load     from the cache, or with few statements from the files (packs.go, cached.go, few.go, load.go, uncached.go)
-//	fold     into the answer: what is in memory (scan.go), or rows as they are read (fold.go)
+//	select   the series, times and form that the query needs from each shard (source.go, selection.go, plan.go)
+//	load     from the cache, or with a few statements from the files (chunks.go, cached.go, few.go, load.go, uncached.go)
+//	fold     into the result: data in memory (scan.go), or rows as they are read (fold.go)
 //
-// ../cache/DESIGN.md has the reasons.
+// ../cache/DESIGN.md explains the design.
 package read
 
 import (
@@ -28,21 +28,22 @@ type Shard interface {
 	// Owner identifies the file's content in the cache. A shard that is opened again has another owner.
 	Owner() uint64
 	Memtable() *memtable.Table
-	// Extent is that of the file's runs as of the newest flush or merge. Taken after a view, it has all that the view needs.
+	// Extent returns the extent of the file's runs as of the last flush or compaction. If it is taken after a view, it
+	// covers everything that the view needs.
 	Extent() *shardfile.Extent
-	// Recent returns the newest packs of the file, or nil.
+	// Recent returns the newest chunks of the file, or nil.
 	Recent() *cache.Recent
 	// Catalog names the file in a statement.
 	Catalog() string
-	// Watch returns the present state of the file's rows. With hold none is removed until release is called.
+	// Watch returns the current state of the file's rows. With hold, no row is removed until release is called.
 	Watch(hold bool) (now Rows, release func())
-	// Kept reports whether no row was removed since Watch returned then.
-	Kept(then Rows) bool
+	// Unchanged reports whether no row has been removed since Watch returned then.
+	Unchanged(then Rows) bool
 }
 
 // Rows identifies a state of a file in which no rows were removed.
 type Rows struct {
-	Removals uint64 // of rows, also by merges, which keep the samples
+	Removals uint64 // counts row removals, including compactions, which preserve samples
 	Changes  uint64 // number of times that the file may have lost samples
 }
 
@@ -54,7 +55,7 @@ type Files interface {
 	Stream(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.DataChunk) error) error
 }
 
-// Reader answers questions. It is safe for concurrent use.
+// Reader executes queries. It is safe for concurrent use.
 type Reader struct {
 	files         Files
 	cache         *cache.Cache
@@ -64,7 +65,7 @@ type Reader struct {
 	recentHits    atomic.Uint64
 }
 
-// New returns a reader that keeps up to cacheBytesMax bytes of decoded samples, and uses up to so many threads for a question.
+// New returns a reader that caches up to cacheBytesMax bytes of samples and uses at most the given threads per query.
 func New(files Files, cacheBytesMax int64, threads int) *Reader {
 	return &Reader{
 		files: files, cache: cache.New(cacheBytesMax), cacheBytesMax: cacheBytesMax, threads: threads,
@@ -78,17 +79,18 @@ func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 	return stats.Hits + s.recentHits.Load(), stats.Misses, stats.Bytes
 }
 
-// ErrRewritten fails an answer during which rows were removed.
+// ErrRewritten is returned by a query during which rows were removed.
 var ErrRewritten = fault.New(fault.Unavailable, "shard_rewritten", "stored samples were rewritten meanwhile; try again").
 	WithRetryAfter(time.Second)
 
 // Attempt says how to read.
 type Attempt struct {
-	Alone bool // each file by itself, to identify one that makes DuckDB fail
-	Hold  bool // no rows are removed meanwhile
+	PerFile bool // read each file separately, to identify one that makes DuckDB fail
+	Hold    bool // block row removals during the read
 }
 
-// Partials answers an aggregate query from shards, ascending. It returns ErrRewritten if rows were removed meanwhile.
+// Partials executes an aggregate query on shards, which must be sorted. It returns ErrRewritten if rows were removed in
+// the meantime.
 func (s *Reader) Partials(ctx context.Context, shards []Shard, q aggregate.Query, how Attempt) (aggregate.Table, error) {
 	all, release := watch(shards, how.Hold)
 	defer release()
@@ -110,7 +112,7 @@ func (s *Reader) Partials(ctx context.Context, shards []Shard, q aggregate.Query
 		return b.Table(), all.unchanged()
 	}
 	step := len(sources)
-	if how.Alone {
+	if how.PerFile {
 		step = 1
 	}
 	for group := range slices.Chunk(sources, max(1, step)) {

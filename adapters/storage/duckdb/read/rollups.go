@@ -14,9 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// PromQL must get exactly what its engine computes from samples. So a row of hours stands in for them only if it is
-// plain (shardfile.PlainSQL) and the only data of its series in that hour: another row, or the memtable, may have a
-// sample in the same millisecond or one that is not finite. All other hours are read as samples.
+// PromQL must get exactly what its engine would compute from samples. An hourly rollup therefore replaces the samples
+// only if it is plain (shardfile.PlainSQL) and the only data of its series in that hour: another row, or the memtable,
+// may have a sample in the same millisecond or a non-finite one. All other hours are read as samples.
 
 // rollupRowsMax bounds the rollups that a scan holds at once, unless one series has more.
 const rollupRowsMax = 1 << 16
@@ -24,7 +24,7 @@ const rollupRowsMax = 1 << 16
 // seriesRollups has the usable rollups of series, ascending.
 type seriesRollups map[catalog.SeriesID][]rangefunc.Rollup
 
-// cover reports whether the rollups of a series stand in for all of a span.
+// cover reports whether the rollups of a series cover a whole span.
 func (all seriesRollups) cover(id catalog.SeriesID, s shardfile.Span) bool {
 	first, last := shardfile.FloorTo(s.From, shardfile.HourMicros), shardfile.FloorTo(s.To, shardfile.HourMicros)
 	rollups := all[id]
@@ -35,8 +35,8 @@ func (all seriesRollups) cover(id catalog.SeriesID, s shardfile.Span) bool {
 
 func compareStart(r rangefunc.Rollup, start int64) int { return cmp.Compare(r.Start, start) }
 
-// scanRollups adds the series of a selection from their rollups, and from samples where these do not serve.
-func (w *sweeping) scanRollups(ctx context.Context, c *sampleCollector, all *selection) error {
+// scanRollups adds the series of a selection from their rollups, and from samples where rollups are unusable.
+func (w *pushdownReceiver) scanRollups(ctx context.Context, c *sampleCollector, all *selection) error {
 	whole, edges := all.extent.Cut(all.spans, shardfile.HourMicros)
 	if len(whole) == 0 {
 		return c.scan(ctx, *all, nil)
@@ -64,7 +64,7 @@ func (w *sweeping) scanRollups(ctx context.Context, c *sampleCollector, all *sel
 
 // loadRollups sets w.rollups to the usable ones of p's series in spans of whole hours. It returns the hours in which
 // some series has others.
-func (w *sweeping) loadRollups(ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span) ([]shardfile.Span, error) {
+func (w *pushdownReceiver) loadRollups(ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span) ([]shardfile.Span, error) {
 	p.spans, p.isBatch = whole, true
 	st := &rollupsStatement{finder: newFinder([]selection{p}), rows: make([][]rangefunc.Rollup, len(p.ids))}
 	if err := c.reader.runStatement(ctx, st.selections, st); err != nil {

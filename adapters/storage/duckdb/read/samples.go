@@ -11,10 +11,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Samples answers a query for samples from shards, ascending. It returns ErrRewritten if rows were removed meanwhile.
+// Samples executes a raw sample query on shards, which must be sorted. It returns ErrRewritten if rows were removed in
+// the meantime.
 func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, hold bool) (rawdata.Result, error) {
-	to := &answering{result: make(rawdata.Result, len(q.Selectors())), budget: &sharedBudget{budget: q.Budget()}}
-	if err := s.pass(ctx, shards, q, hold, to); err != nil {
+	to := &resultReceiver{result: make(rawdata.Result, len(q.Selectors())), budget: &sharedBudget{budget: q.Budget()}}
+	if err := s.readInto(ctx, shards, q, hold, to); err != nil {
 		return nil, err
 	}
 	return to.result, nil
@@ -22,9 +23,9 @@ func (s *Reader) Samples(ctx context.Context, shards []Shard, q rawdata.Query, h
 
 // receiver takes the series that have samples, by the index of their selector.
 type receiver interface {
-	// keeps reports whether columns must stay valid after the call that they are passed in.
-	keeps() bool
-	// defers reports whether a summary is enough for a series of so many samples. Once true, it stays so.
+	// retainsColumns reports whether columns must stay valid after the call that passes them.
+	retainsColumns() bool
+	// defers reports whether a summary is enough for a series of the given length. Once true, it stays true.
 	defers(samples int) bool
 	// isDone reports whether the selector's further series are not needed.
 	isDone(selector int) bool
@@ -38,14 +39,14 @@ type receiver interface {
 	fork() (_ receiver, join func())
 }
 
-// groupSeriesMax is about how many series the selectors select that are read together.
+// groupSeriesMax is roughly the number of series whose selectors are read together.
 const groupSeriesMax = 1 << 16
 
-// pass passes what a query selects to a receiver.
-func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold bool, to receiver) error {
+// readInto passes what a query selects to a receiver.
+func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, hold bool, to receiver) error {
 	watched, release := watch(shards, hold)
 	defer release()
-	var group []samplesPart // All their views come first, so that they are of almost the same moment.
+	var group []samplesPart // Their views are taken first, so that they are almost simultaneous.
 	series := 0
 	for i, selector := range q.Selectors() {
 		part, err := watched.part(ctx, selector)
@@ -57,7 +58,7 @@ func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold
 		if series < groupSeriesMax && i < len(q.Selectors())-1 {
 			continue
 		}
-		if err := s.passGroup(ctx, group, to); err != nil {
+		if err := s.readGroup(ctx, group, to); err != nil {
 			return err
 		}
 		group, series = nil, 0
@@ -65,8 +66,8 @@ func (s *Reader) pass(ctx context.Context, shards []Shard, q rawdata.Query, hold
 	return watched.unchanged()
 }
 
-// passGroup passes the series of some selectors on. What those of few samples need of the files is read together.
-func (s *Reader) passGroup(ctx context.Context, parts []samplesPart, to receiver) error {
+// readGroup passes the series of several selectors to the receiver. Selectors with few samples share their file reads.
+func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver) error {
 	var stored []selection
 	for i := range parts {
 		stored = append(stored, s.cacheable(&parts[i])...)
@@ -85,7 +86,7 @@ func (s *Reader) passGroup(ctx context.Context, parts []samplesPart, to receiver
 		n := len(s.cacheable(p))
 		blocks, err := s.blocksOf(ctx, p, w.blocks[:n])
 		if err == nil {
-			err = s.passShards(ctx, p, blocks, to)
+			err = s.readShards(ctx, p, blocks, to)
 		}
 		if err != nil {
 			return err
@@ -95,7 +96,7 @@ func (s *Reader) passGroup(ctx context.Context, parts []samplesPart, to receiver
 	return nil
 }
 
-// blocksOf returns the cached samples of each selection of a part, or nil for those that are read from packs. found
+// blocksOf returns the cached samples of each selection of a part, or nil for those that are read from chunks. found
 // has the blocks of the cacheable selections, as far as they were in the cache.
 func (s *Reader) blocksOf(ctx context.Context, p *samplesPart, found [][]*sampleBlock) (_ [][]*sampleBlock, err error) {
 	incomplete := func(of []*sampleBlock) bool { return len(of) == 0 || slices.Contains(of, nil) }
@@ -114,8 +115,8 @@ func (s *Reader) blocksOf(ctx context.Context, p *samplesPart, found [][]*sample
 	return blocks, err
 }
 
-// passShards passes the series of a part on, in the order of their shards. Large shards are read in parallel.
-func (s *Reader) passShards(ctx context.Context, p *samplesPart, blocks [][]*sampleBlock, to receiver) error {
+// readShards passes the series of a part to the receiver in shard order. Large shards are read in parallel.
+func (s *Reader) readShards(ctx context.Context, p *samplesPart, blocks [][]*sampleBlock, to receiver) error {
 	workers := s.workers(p.samples, len(p.others))
 	receivers, joins := make([]receiver, workers), make([]func(), workers)
 	receivers[0] = to
@@ -125,7 +126,7 @@ func (s *Reader) passShards(ctx context.Context, p *samplesPart, blocks [][]*sam
 	err := inParallel(ctx, workers, func(ctx context.Context, w int) error {
 		c := s.newSampleCollector(p, receivers[w])
 		defer c.close()
-		return c.add(ctx, share(p.others, w, workers), share(blocks, w, workers))
+		return c.add(ctx, partition(p.others, w, workers), partition(blocks, w, workers))
 	})
 	if err != nil {
 		return err
@@ -136,8 +137,8 @@ func (s *Reader) passShards(ctx context.Context, p *samplesPart, blocks [][]*sam
 	return nil
 }
 
-// answering is the receiver that makes an answer.
-type answering struct {
+// resultReceiver builds a rawdata.Result.
+type resultReceiver struct {
 	result rawdata.Result
 	budget *sharedBudget
 }
@@ -160,11 +161,11 @@ func (b *sharedBudget) admit(s *rawdata.Series) error {
 	return b.budget.Admit(s)
 }
 
-func (a *answering) keeps() bool             { return true }
-func (a *answering) defers(samples int) bool { return a.budget.defers(samples) }
-func (a *answering) isDone(int) bool         { return false }
+func (a *resultReceiver) retainsColumns() bool    { return true }
+func (a *resultReceiver) defers(samples int) bool { return a.budget.defers(samples) }
+func (a *resultReceiver) isDone(int) bool         { return false }
 
-func (a *answering) newest(selector int, found []rawdata.Series) error {
+func (a *resultReceiver) newest(selector int, found []rawdata.Series) error {
 	a.result[selector] = found
 	for i := range found {
 		if err := a.budget.admit(&found[i]); err != nil {
@@ -174,19 +175,19 @@ func (a *answering) newest(selector int, found []rawdata.Series) error {
 	return nil
 }
 
-func (a *answering) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
+func (a *resultReceiver) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
 	found.Series, _ = p.view.Series().At(id)
 	err := a.budget.admit(&found)
 	a.result[selector] = append(a.result[selector], found)
 	return err
 }
 
-func (a *answering) scan(ctx context.Context, c *sampleCollector, p *selection) error {
+func (a *resultReceiver) scan(ctx context.Context, c *sampleCollector, p *selection) error {
 	return c.scan(ctx, *p, nil)
 }
 
-func (a *answering) fork() (_ receiver, join func()) {
-	other := &answering{result: make(rawdata.Result, len(a.result)), budget: a.budget}
+func (a *resultReceiver) fork() (_ receiver, join func()) {
+	other := &resultReceiver{result: make(rawdata.Result, len(a.result)), budget: a.budget}
 	return other, func() { a.result.Merge(other.result) }
 }
 
@@ -197,8 +198,8 @@ type samplesPart struct {
 	memory   aggregate.Allowance // of the query
 	newest   []rawdata.Series    // where the newest sample is enough
 	others   []selection         // by shard; they may have no spans
-	samples  int64               // an estimate of those that others have in files
-	isPiece  bool                // of a long read, which is not worth caching
+	samples  int64               // estimated samples of others in the files
+	isPiece  bool                // part of a long read, which is not worth caching
 }
 
 func (p *samplesPart) seriesCount() int {
@@ -245,12 +246,12 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p
 			p.others = append(p.others, other)
 		}
 	}
-	p.samples, p.isPiece = samplesAbout(withSpans(p.others)), len(selector.Keys) > 0
+	p.samples, p.isPiece = estimateSamples(withSpans(p.others)), len(selector.Keys) > 0
 	return p, nil
 }
 
 // cacheableSamplesMax bounds the samples of a selector that are cached decoded. More would evict the samples of many
-// small queries, and are decoded from their packs in about the time that it takes to copy them.
+// small queries, and are decoded from their chunks in about the time that it takes to copy them.
 func (s *Reader) cacheableSamplesMax() int64 { return min(1<<20, s.cacheBytesMax/rawdata.SampleBytes) }
 
 // cachesSamples reports whether a part is read through the cache of decoded samples.
@@ -258,7 +259,7 @@ func (s *Reader) cachesSamples(p *samplesPart) bool {
 	return p.samples < s.cacheableSamplesMax() && !p.isPiece
 }
 
-// cacheable returns the selections that need something of their files, unless all of that is in memory or too much.
+// cacheable returns the selections that need data from their files, unless all of it is in memory or it is too large.
 func (s *Reader) cacheable(p *samplesPart) []selection {
 	if !s.cachesSamples(p) || areRecent(p.others) {
 		return nil

@@ -14,8 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// stepMax is the number of samples that are added at once and between two checks of the context. So many fit into the
-// processor's nearest cache.
+// stepMax is the number of samples added at once, between two checks of the context. They fit into the L1 cache.
 const stepMax = 2048
 
 // decoded is decoded data of selections, by selection and window.
@@ -29,11 +28,11 @@ type decoded struct {
 func (r *collector) scan(ctx context.Context, in decoded, overlay bool) error {
 	workers := r.workers(samplesIn(in), runtime.GOMAXPROCS(0), in.selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
-		return newScanner(r.query, b, overlay).share(ctx, in, w, workers)
+		return newScanner(r.query, b, overlay).addPartition(ctx, in, w, workers)
 	})
 }
 
-// samplesIn estimates the samples of the selected series: as if all in a block had as many.
+// samplesIn estimates the samples of the selected series, assuming that all series in a block have equally many.
 func samplesIn(in decoded) (n int64) {
 	for i, of := range in.samples {
 		for _, b := range of {
@@ -64,8 +63,8 @@ func newScanner(q aggregate.Query, b *aggregate.Builder, overlay bool) *scanner 
 	return &scanner{query: q, builder: b, overlay: overlay}
 }
 
-// share adds the n-th of equal shares of the series.
-func (s *scanner) share(ctx context.Context, in decoded, n, of int) error {
+// addPartition adds the n-th of several equal partitions of the series.
+func (s *scanner) addPartition(ctx context.Context, in decoded, n, of int) error {
 	for i := range in.selections {
 		p := &in.selections[i]
 		columns := cursors(in.samples[i])
@@ -73,7 +72,7 @@ func (s *scanner) share(ctx context.Context, in decoded, n, of int) error {
 		if in.hours != nil {
 			hours = cursors(in.hours[i])
 		}
-		for _, id := range share(p.ids, n, of) {
+		for _, id := range partition(p.ids, n, of) {
 			err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
 				if c, _ = columns[w].Find(id); c != nil && hours != nil {
 					h, _ = hours[w].Find(id)

@@ -49,8 +49,8 @@ func TestScanStops(t *testing.T) {
 	}
 }
 
-// TestScanOverlays merges stored columns with samples in memory, in any relation to each other, and compares the result
-// with one list of all samples. The details it asks for depend on the order.
+// TestScanOverlays merges stored columns with memtable samples in every possible interleaving, and compares the result
+// with a single list of all samples. The requested details depend on the order.
 func TestScanOverlays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q, series := scanQuery(t, aggregate.QuerySpec{Detail: aggregate.DetailEnds | aggregate.DetailSteps})

@@ -34,8 +34,8 @@ type statement interface {
 	add(chunk engine.DataChunk) error
 }
 
-// filtering is how a statement selects series. It is the same for all of its files, which keeps the number of different
-// texts, and so of prepared statements, small.
+// filtering is how a statement selects series. It is the same for all of its files, which keeps the number of distinct
+// SQL strings, and thus of prepared statements, small.
 type filtering uint8
 
 const (
@@ -161,7 +161,8 @@ func (a *parameters) where(p *selection, f filtering) string {
 	return text
 }
 
-// few returns placeholders for ids. It repeats the last id up to a power of two, to keep the number of texts small.
+// few returns placeholders for ids. It repeats the last ID up to a power of two, to keep the number of distinct
+// statements small.
 func few[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string {
 	names := make([]string, 0, fewMax)
 	for n := 1; len(names) < len(ids); n *= 2 {

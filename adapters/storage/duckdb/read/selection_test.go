@@ -8,15 +8,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
-// TestFewTextsForFewSeries checks that every series is selected, and that there are few different texts.
-func TestFewTextsForFewSeries(t *testing.T) {
-	texts := map[string]bool{}
+// TestFewStatementsForFewSeries checks that every series is selected, with few distinct statements.
+func TestFewStatementsForFewSeries(t *testing.T) {
+	statements := map[string]bool{}
 	var ids []catalog.SeriesID
 	for n := range catalog.SeriesID(fewMax) {
 		ids = append(ids, 3*n)
 		var a parameters
 		text := few(&a, ids)
-		texts[text] = true
+		statements[text] = true
 		if got, want := len(a), strings.Count(text, "$"); got != want {
 			t.Errorf("%d series: %d parameters in %q", n+1, got, text)
 		}
@@ -31,7 +31,7 @@ func TestFewTextsForFewSeries(t *testing.T) {
 			}
 		}
 	}
-	if len(texts) != 7 {
-		t.Errorf("%d texts, want 7", len(texts))
+	if len(statements) != 7 {
+		t.Errorf("%d statements, want 7", len(statements))
 	}
 }

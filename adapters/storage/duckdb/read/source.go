@@ -79,7 +79,7 @@ func seriesIn(sources []source) (n int) {
 // unchanged returns ErrRewritten if rows were removed since the shards are watched.
 func (all watchedShards) unchanged() error {
 	for _, w := range all {
-		if !w.shard.Kept(w.since) {
+		if !w.shard.Unchanged(w.since) {
 			return ErrRewritten
 		}
 	}
@@ -95,9 +95,9 @@ func versionIn[T cache.Content](src *source, w shardfile.Window) cache.Version {
 	return v
 }
 
-// sees returns the test whether a cached block of the window has exactly the rows that belong to the source. Blocks
-// newer than the view are refused: they may contain a later flush of samples that the view has in memory.
-func sees[T cache.Content](src *source, w shardfile.Window) func(cache.Version) cache.Validity {
+// validityFor returns a function that tests whether a cached block of the window has exactly the rows of the source.
+// Blocks newer than the view are rejected, since they may contain a later flush of samples that the view has in memory.
+func validityFor[T cache.Content](src *source, w shardfile.Window) func(cache.Version) cache.Validity {
 	want := versionIn[T](src, w)
 	return func(v cache.Version) cache.Validity {
 		switch {

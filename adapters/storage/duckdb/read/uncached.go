@@ -10,13 +10,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// uncachedSamplesMax bounds the samples read at once for a query that needs them in order and that the cache cannot answer.
-// One series in one window may exceed it.
+// uncachedSamplesMax bounds the samples read at once for a query that needs them in order and cannot be served from the
+// cache. One series in one window may exceed it.
 const uncachedSamplesMax = 1 << 19
 
-// uncachedSteps returns how many such steps, and batches of a scan (batch.go), may run at once. Their memory belongs to
-// no query, so it follows the size of the cache, and thereby that of the machine. Where there is room, one query
-// cannot take all.
+// uncachedSteps returns how many uncached steps and scan batches (batch.go) may run at once. Their memory is not
+// charged to any query, so it scales with the cache size, and thus with the machine. With enough memory, one query
+// cannot take all slots.
 func uncachedSteps(cacheBytesMax int64, threads int) int {
 	const stepBytes = 16 << 20
 	return max(2, min(2*threads, int(cacheBytesMax/stepBytes)))
@@ -29,10 +29,10 @@ func (r *collector) scanUncached(ctx context.Context, selections []selection, ov
 		return err
 	}
 	var step []selection
-	room := int64(uncachedSamplesMax)
+	budget := int64(uncachedSamplesMax)
 	flush := func() error {
 		err := r.uncachedStep(ctx, step, overlay)
-		step, room = nil, uncachedSamplesMax
+		step, budget = nil, uncachedSamplesMax
 		return err
 	}
 	for i := range selections {
@@ -40,7 +40,7 @@ func (r *collector) scanUncached(ctx context.Context, selections []selection, ov
 		first := 0
 		for k := range p.ids {
 			n := counts[i][k]
-			if n > room && (k > first || len(step) > 0) {
+			if n > budget && (k > first || len(step) > 0) {
 				if k > first {
 					step = append(step, p.withSeries(p.ids[first:k]))
 				}
@@ -50,7 +50,7 @@ func (r *collector) scanUncached(ctx context.Context, selections []selection, ov
 				first = k
 			}
 			if n <= uncachedSamplesMax {
-				room -= n
+				budget -= n
 				continue
 			}
 			if err := r.uncachedSeries(ctx, p.withSeries(p.ids[k:k+1]), overlay); err != nil {

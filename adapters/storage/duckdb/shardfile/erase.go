@@ -17,16 +17,16 @@ import (
 // eraser removes samples from a file, in one transaction, and updates rollups and runs. The row counts of runs stay
 // exact; their first and last times become bounds.
 type eraser struct {
-	ctx      context.Context //nolint:containedctx // lives for one transaction
-	conn     *engine.Conn
-	database string
-	format   Format
-	runs     map[runKey]*Run
-	erased   int64 // number of samples
-	renewed  bool  // runs were merged
+	ctx       context.Context //nolint:containedctx // lives for one transaction
+	conn      *engine.Conn
+	database  string
+	format    Format
+	runs      map[runKey]*Run
+	erased    int64 // number of samples
+	compacted bool  // runs were compacted
 }
 
-// runKey identifies a run by its generation and the begin of its window.
+// runKey identifies a run by its generation and the start of its window.
 type runKey struct{ gen, since int64 }
 
 func (r Run) key() runKey { return runKey{r.Gen, r.span().From} }
@@ -64,7 +64,7 @@ func (e *eraser) runsIn(s Span) (runs []Run) {
 
 // finish updates the table of runs.
 func (e *eraser) finish() error {
-	if e.erased == 0 && !e.renewed {
+	if e.erased == 0 && !e.compacted {
 		return nil
 	}
 	if err := e.conn.Exec(e.ctx, "DELETE FROM "+e.database+".runs"); err != nil {
@@ -93,21 +93,21 @@ func (e *eraser) countRemoved(key runKey, rows int64) error {
 	return nil
 }
 
-// replaceRuns records that old runs were merged.
-func (e *eraser) replaceRuns(old, merged []Run) error {
+// replaceRuns records that the old runs were compacted.
+func (e *eraser) replaceRuns(old, compacted []Run) error {
 	before, after := int64(0), int64(0)
 	for _, r := range old {
 		key := r.key()
 		before += e.runs[key].Rows
 		delete(e.runs, key)
 	}
-	for _, r := range merged {
+	for _, r := range compacted {
 		after += r.Rows
 		e.runs[r.key()] = &r
 	}
-	e.renewed = true
+	e.compacted = true
 	if before != after {
-		return fmt.Errorf("%d rows were merged into %d: %w", before, after, ErrContent)
+		return fmt.Errorf("%d rows were compacted into %d: %w", before, after, ErrContent)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 			continue
 		}
 		selected, metrics := ofMetrics(x.Metrics)
-		if err := e.erase(joined(spans, 0), selected, metrics); err != nil {
+		if err := e.erase(coalesce(spans, 0), selected, metrics); err != nil {
 			return err
 		}
 		spans = nil

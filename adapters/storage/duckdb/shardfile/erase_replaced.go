@@ -10,25 +10,25 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 )
 
-// replacer removes the rows of a file that newer samples replace. It records which of those samples are unchanged: the
-// file has exactly one sample with their time, and an equal value.
+// replacer removes the rows of a file that newer samples replace. It records which of those samples are no-ops, because
+// the file has exactly one sample with the same timestamp and an equal value.
 type replacer struct {
 	*eraser
 	list      catalog.List
 	stored    []Span      // see spans
 	batch     []replacing // by series and time
 	sorter    Sorter
-	unchanged []bool // of all replacing samples, in the order of the calls of series
+	unchanged []bool // one per replacing sample, in the order they were added
 }
 
-// spans returns the times of the file's samples, ascending and apart from each other.
+// spans returns the time ranges of the file's samples, sorted and disjoint.
 func (e *eraser) spans() []Span {
 	var all []Span
 	for _, r := range e.runsIn(Always) {
 		all = append(all, Span{From: r.From, To: r.To})
 	}
 	slices.SortFunc(all, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	return joined(all, 0)
+	return coalesce(all, 0)
 }
 
 // replacing is a sample that replaces others.
@@ -38,8 +38,8 @@ type replacing struct {
 	ordinal int
 }
 
-// Samples are looked up when a series ends and there are replacingMin, since each time the series is written anew, or else when
-// there are replacingMax.
+// A batch is looked up at the end of a series once it has replacingMin samples, since every lookup rewrites the series,
+// and otherwise at replacingMax.
 const replacingMin, replacingMax = 1 << 16, 1 << 20
 
 // series adds the replacing samples of the next series; its parameters are those of memtable.EachResolved.
@@ -83,8 +83,9 @@ func (r *replacer) flush() error {
 	return err
 }
 
-// replaced returns the times at which the batch replaces samples of a series' packs, and notes where it changes nothing.
-func (r *replacer) replaced(chunks []Chunk) (doomed []Span, err error) {
+// replaced returns the times at which the batch replaces samples in a series' chunks, and records the replacements that
+// change nothing.
+func (r *replacer) replaced(chunks []Chunk) (removed []Span, err error) {
 	from := func(series Place) int {
 		return sort.Search(len(r.batch), func(i int) bool { return r.batch[i].series >= series })
 	}
@@ -108,8 +109,8 @@ func (r *replacer) replaced(chunks []Chunk) (doomed []Span, err error) {
 	})
 	for _, b := range found {
 		if !r.unchanged[b.ordinal] {
-			doomed = append(doomed, Span{From: b.point.At, To: b.point.At})
+			removed = append(removed, Span{From: b.point.At, To: b.point.At})
 		}
 	}
-	return doomed, err
+	return removed, err
 }

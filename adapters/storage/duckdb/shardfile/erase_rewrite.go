@@ -9,22 +9,23 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 )
 
-// Single samples are removed by writing all others of their series and run anew, with their rollups. So these keep their order.
+// Individual samples are removed by rewriting the rest of their series and run, including the rollups. This preserves
+// the order of the remaining samples.
 
 // remainder is the samples of one series and run, some of which are removed.
 type remainder struct {
-	run    *Run
-	chunks []Chunk
-	doomed []Span // ascending and disjoint
+	run     *Run
+	chunks  []Chunk
+	removed []Span // ascending and disjoint
 }
 
-// removeFrom removes samples of a source. doom gets the packs of a series, and returns the times to remove, ascending and
-// disjoint.
-func (e *eraser) removeFrom(from Source, doom func([]Chunk) ([]Span, error)) error {
+// removeFrom removes samples from a source. choose receives the chunks of a series and returns the spans to remove,
+// sorted and disjoint.
+func (e *eraser) removeFrom(from Source, choose func([]Chunk) ([]Span, error)) error {
 	parts, _, err := from.Parts(e.ctx)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		var left []remainder
-		if left, err = e.remainders(parts[i], doom); err == nil {
+		if left, err = e.remainders(parts[i], choose); err == nil {
 			err = e.deleteSeries(left)
 		}
 		if err == nil {
@@ -35,20 +36,20 @@ func (e *eraser) removeFrom(from Source, doom func([]Chunk) ([]Span, error)) err
 }
 
 // remainders returns those series and runs of a part that may lose samples.
-func (e *eraser) remainders(part Source, doom func([]Chunk) ([]Span, error)) (left []remainder, err error) {
+func (e *eraser) remainders(part Source, choose func([]Chunk) ([]Span, error)) (left []remainder, err error) {
 	series, err := part.Series(e.ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, all := range series {
-		doomed, err := doom(all)
+		removed, err := choose(all)
 		if err != nil {
 			return nil, err
 		}
 		slices.SortFunc(all, func(a, b Chunk) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
-		for _, chunks := range neighbours(all, (*Chunk).run) {
-			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(doomed, p.Span) }) {
-				left = append(left, remainder{run: e.runs[chunks[0].run()], chunks: chunks, doomed: doomed})
+		for _, chunks := range groupAdjacent(all, (*Chunk).run) {
+			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(removed, p.Span) }) {
+				left = append(left, remainder{run: e.runs[chunks[0].run()], chunks: chunks, removed: removed})
 			}
 		}
 	}
@@ -56,7 +57,7 @@ func (e *eraser) remainders(part Source, doom func([]Chunk) ([]Span, error)) (le
 	return left, nil
 }
 
-// overlaps reports whether one of spans, ascending and disjoint, has a time of s.
+// overlaps reports whether any of spans, which are sorted and disjoint, overlaps s.
 func overlaps(spans []Span, s Span) bool {
 	i, _ := slices.BinarySearchFunc(spans, s.From, func(s Span, at int64) int { return cmp.Compare(s.To, at) })
 	return i < len(spans) && spans[i].From <= s.To
@@ -91,7 +92,7 @@ func (e *eraser) deleteSeries(left []remainder) error {
 	return nil
 }
 
-// rewrite writes the samples of left that are not doomed.
+// rewrite writes the samples of left that are not being removed.
 func (e *eraser) rewrite(left []remainder) (err error) {
 	w := newRunWriter(e.ctx, e.conn, e.database)
 	defer func() { _, err = w.close(err) }()
@@ -104,7 +105,7 @@ func (e *eraser) rewrite(left []remainder) (err error) {
 		err := sorter.Each(l.chunks, func(s chunk.Samples) error {
 			kept.Reset()
 			for i, at := range s.Times {
-				if !overlaps(l.doomed, Span{From: at, To: at}) {
+				if !overlaps(l.removed, Span{From: at, To: at}) {
 					kept.Add(at, s.Values[i])
 				}
 			}

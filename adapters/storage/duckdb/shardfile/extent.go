@@ -11,7 +11,7 @@ import (
 // Span is a range of time in microseconds, both ends included.
 type Span struct{ From, To int64 }
 
-// Always has the times of all samples.
+// Always is the span that contains every sample.
 var Always = Span{From: math.MinInt64, To: math.MaxInt64}
 
 // Intersect returns the intersection of s and o. ok is false if it is empty.
@@ -20,7 +20,7 @@ func (s Span) Intersect(o Span) (both Span, ok bool) {
 	return both, both.From <= both.To
 }
 
-// With returns the least span that has s and o.
+// With returns the smallest span that contains s and o.
 func (s Span) With(o Span) Span { return Span{From: min(s.From, o.From), To: max(s.To, o.To)} }
 
 // Without returns spans, ascending and disjoint, without hole.
@@ -37,8 +37,8 @@ func Without(spans []Span, hole Span) []Span {
 	return left
 }
 
-// joined joins spans, ascending by their first times, that overlap or begin up to gap after the end of one before.
-func joined(spans []Span, gap int64) (apart []Span) {
+// coalesce merges spans, sorted by start, that overlap or are at most gap apart.
+func coalesce(spans []Span, gap int64) (apart []Span) {
 	for _, s := range spans {
 		if last := len(apart) - 1; last >= 0 && s.From <= apart[last].To+gap {
 			apart[last].To = max(apart[last].To, s.To)
@@ -49,11 +49,11 @@ func joined(spans []Span, gap int64) (apart []Span) {
 	return apart
 }
 
-// Within returns few pieces of spans, ascending and disjoint, that have all their times which are needed. A statement
-// finds packs by day, and plans each span by itself: so it joins pieces that are less than a day apart, or many.
+// Within returns a few sorted, disjoint pieces of spans that cover all needed times in them. A statement finds chunks
+// by day and plans each span separately, so pieces are merged if they are less than a day apart or too many.
 func Within(spans, needed []Span) (pieces []Span) {
 	slices.SortFunc(needed, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	needed = joined(needed, DayMicros)
+	needed = coalesce(needed, DayMicros)
 	if n := len(needed); n > unrolledMax {
 		needed = []Span{{From: needed[0].From, To: needed[n-1].To}}
 	}
@@ -67,7 +67,7 @@ func Within(spans, needed []Span) (pieces []Span) {
 	return pieces
 }
 
-// Extent says which times a file has samples for, as far as its runs show that. It is immutable.
+// Extent describes the time ranges in which a file has samples, as far as its runs show. It is immutable.
 type Extent struct {
 	runs     []Run
 	All      Span     // from the first to the last sample
@@ -76,7 +76,7 @@ type Extent struct {
 	unrolled []Span   // hours in which sparse runs may have samples; ascending and apart, at most unrolledMax
 }
 
-// unrolledMax bounds the spans that questions by hours read samples for.
+// unrolledMax bounds the spans for which an hourly query reads raw samples.
 const unrolledMax = 8
 
 // Window is a range of whole days. Every run lies in one window.
@@ -118,7 +118,8 @@ func NewExtent(runs []Run) *Extent {
 	return e
 }
 
-// Of returns the extent for questions about a metric: runs without hours count only if they may have its samples.
+// Of returns the extent for queries of one metric. Runs without hourly rollups count only if they may contain its
+// samples.
 func (e *Extent) Of(metric int64) *Extent {
 	if len(e.sparse) == 0 {
 		return e
@@ -134,8 +135,8 @@ func (e *Extent) Of(metric int64) *Extent {
 	return &of
 }
 
-// SparseIn identifies the runs of a window that have no hours: while it stays the same and no run is added, so do the hours
-// of the other runs. It is 0 if all have hours.
+// SparseIn returns a fingerprint of the runs of a window that have no hourly rollups, or 0 if there are none. As long
+// as it is unchanged and no run is added, the rollups of the other runs are unchanged too.
 func (e *Extent) SparseIn(w Window) (mark uint64) {
 	first, _ := slices.BinarySearchFunc(e.sparse, w.Span().From, func(r *Run, at int64) int { return cmp.Compare(r.From, at) })
 	for _, r := range e.sparse[first:] {
@@ -149,12 +150,12 @@ func (e *Extent) SparseIn(w Window) (mark uint64) {
 
 var markSeed = maphash.MakeSeed()
 
-// unrolledIn returns the hours of runs, ascending by their first times. It joins neighbouring ones, and all if they are many.
+// unrolledIn returns the hours of runs, ascending by their first times. It joins adjacent ones, and all if they are many.
 func unrolledIn(runs []*Run) (spans []Span) {
 	for _, r := range runs {
 		spans = append(spans, Span{From: FloorTo(r.From, HourMicros), To: FloorTo(r.To, HourMicros) + HourMicros - 1})
 	}
-	spans = joined(spans, DayMicros)
+	spans = coalesce(spans, DayMicros)
 	if n := len(spans); n > unrolledMax {
 		spans = []Span{{From: spans[0].From, To: spans[n-1].To}}
 	}
@@ -260,8 +261,9 @@ func (e *Extent) HasMinutes(s Span) bool {
 	return true
 }
 
-// RowsAbout estimates the number of samples in s: as if those of each run were evenly spread over its times.
-func (e *Extent) RowsAbout(s Span) (n float64) {
+// EstimateRows estimates the number of samples in s, assuming that each run's samples are evenly spread over its time
+// range.
+func (e *Extent) EstimateRows(s Span) (n float64) {
 	for i := range e.runs {
 		r := &e.runs[i]
 		if both, ok := s.Intersect(Span{From: r.From, To: r.To}); ok {
@@ -271,13 +273,14 @@ func (e *Extent) RowsAbout(s Span) (n float64) {
 	return n
 }
 
-// BeginOfLast estimates from when on the file has no more than so many samples: math.MinInt64 if it has no more at all.
-func (e *Extent) BeginOfLast(samples float64) int64 {
+// StartOfLast estimates the time from which the file has at most the given number of samples. It returns math.MinInt64
+// if the whole file has no more than that.
+func (e *Extent) StartOfLast(samples float64) int64 {
 	if float64(RowsOf(e.runs)) <= samples {
 		return math.MinInt64
 	}
 	return e.All.From + int64(sort.Search(int(e.All.To-e.All.From+1), func(i int) bool {
-		return e.RowsAbout(Span{From: e.All.From + int64(i), To: e.All.To}) <= samples
+		return e.EstimateRows(Span{From: e.All.From + int64(i), To: e.All.To}) <= samples
 	}))
 }
 
@@ -291,8 +294,8 @@ func (e *Extent) RowsIn(w Window) (n int64) {
 	return n
 }
 
-// aheadPart is the part of a file's samples that may lie in the future. If more do, the clock is behind.
-const aheadPart = 10
+// Up to 1/futureDivisor of a file's samples may lie in the future. If more do, the clock is assumed to be behind.
+const futureDivisor = 10
 
 // NewestBy returns the time of the newest sample, or now if only few samples lie after that.
 func (e *Extent) NewestBy(now int64) int64 {
@@ -302,7 +305,7 @@ func (e *Extent) NewestBy(now int64) int64 {
 			ahead += e.runs[i].Rows
 		}
 	}
-	if ahead*aheadPart > RowsOf(e.runs) {
+	if ahead*futureDivisor > RowsOf(e.runs) {
 		return e.All.To
 	}
 	return min(e.All.To, now)

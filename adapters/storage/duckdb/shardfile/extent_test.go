@@ -64,7 +64,7 @@ func TestOpenRangeNeedsNoEdges(t *testing.T) {
 	}
 }
 
-// TestHoursWithoutRollups checks that a question by hours reads samples only where runs have no hours.
+// TestHoursWithoutRollups checks that an hourly query reads samples only where runs have no hourly rollups.
 func TestHoursWithoutRollups(t *testing.T) {
 	run := func(day int64, hours bool) Run {
 		return Run{Gen: 1, Day: day, Days: 1, Rows: 1, From: day * DayMicros, To: (day+1)*DayMicros - 1, Rollups: Rollups{Hours: hours}}

@@ -53,7 +53,8 @@ type newest struct {
 	Newest
 }
 
-// negativeZero stands for one in the table newest, because DuckDB's compressions take it for a zero. No sample has this NaN.
+// negativeZero is the NaN that represents -0 in the table newest, because DuckDB's compression treats -0 as 0. No
+// sample has this NaN.
 var negativeZero = math.Float64frombits(math.Float64bits(metric.NaN) + 1)
 
 // writeNewest adds rows to the table newest.
@@ -85,7 +86,7 @@ func writeGenerations(ctx context.Context, c *engine.Conn, database string, stat
 	extent := memtable.ExtentOf(generations)
 	unchanged, err := eraseFor(e, generations, extent.Replacing)
 	if err != nil {
-		return false, fmt.Errorf("forget: %w", err)
+		return false, fmt.Errorf("erase: %w", err)
 	}
 	runs, observed, err := writeSamples(e, generations, extent, unchanged)
 	if err == nil {

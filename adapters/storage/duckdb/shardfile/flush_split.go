@@ -35,22 +35,22 @@ func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable
 	return runs, o.observed, err
 }
 
-// minutesDensityMin and hoursDensityMin are the average numbers of samples per minute and hour of a series from which these
-// are rolled up. With fewer, rollups take nearly as much space as the samples, or more, and save little time.
+// minutesDensityMin and hoursDensityMin are the minimum average samples per series and minute, or hour, for which
+// rollups are written. With fewer, rollups take about as much space as the samples, or more, and save little time.
 const (
 	minutesDensityMin = 30
 	hoursDensityMin   = 16
 )
 
-// isHourly reports whether samples are dense enough for hours.
+// isHourly reports whether the samples are dense enough for hourly rollups.
 func isHourly(e memtable.Extent) bool { return int64(e.Samples)*60 >= hoursDensityMin*e.SeriesMinutes }
 
-// windowSplitter writes a flush's samples window by window. Those of one window are written directly, the others are
-// copied and written later. So the usual flush, of one day, is not copied. The direct window is the one with the most
-// samples of the first series, since that is mostly the fullest one.
+// windowSplitter writes a flush's samples window by window. One window is written directly, and the others are buffered
+// and written later, so a typical flush of one day needs no copy. The direct window is the one with the most samples of
+// the first series, since that is usually the fullest.
 type windowSplitter struct {
 	writer   *runWriter
-	run      Run // what all runs have in common
+	run      Run // the fields shared by all runs
 	list     catalog.List
 	layout   layout
 	observed []newest
@@ -59,20 +59,20 @@ type windowSplitter struct {
 	scratch   []memtable.Point
 	samples   chunk.Samples
 
-	current Window // the one that is being written
-	begun   bool
-	later   map[Window]*laterWindow
+	current  Window // the one that is being written
+	begun    bool
+	deferred map[Window]*deferredWindow
 }
 
-// laterWindow has the samples of a window that is written later.
-type laterWindow struct {
+// deferredWindow buffers the samples of a window that is written later.
+type deferredWindow struct {
 	series []catalog.SeriesID
 	counts []int
 	points []memtable.Point
 }
 
 func newWindowSplitter(w *runWriter, list catalog.List, l layout) *windowSplitter {
-	return &windowSplitter{writer: w, list: list, layout: l, later: map[Window]*laterWindow{}}
+	return &windowSplitter{writer: w, list: list, layout: l, deferred: map[Window]*deferredWindow{}}
 }
 
 // resolved adds the next series without its unchanged samples.
@@ -113,14 +113,14 @@ func (o *windowSplitter) series(id catalog.SeriesID, points []memtable.Point) er
 				return err
 			}
 		} else {
-			o.keep(w, id, points[:n])
+			o.buffer(w, id, points[:n])
 		}
 		points = points[n:]
 	}
 	return nil
 }
 
-// firstWindow returns the begin of the window of points[0], and how many of points, ascending, lie in it.
+// firstWindow returns the start of the window of points[0], and how many of points, ascending, lie in it.
 func firstWindow(points []memtable.Point, width int64) (start int64, n int) {
 	start = FloorTo(points[0].At, width)
 	if points[len(points)-1].At < start+width {
@@ -148,7 +148,7 @@ func (o *windowSplitter) begin(w Window) error {
 }
 
 func (o *windowSplitter) write(id catalog.SeriesID, points []memtable.Point) error {
-	for some := range slices.Chunk(points, waitingMax) {
+	for some := range slices.Chunk(points, pendingMax) {
 		memtable.SetSamples(&o.samples, some)
 		if err := o.writer.add(PlaceOf(o.list.MetricOf(id), id), o.samples); err != nil {
 			return err
@@ -157,20 +157,20 @@ func (o *windowSplitter) write(id catalog.SeriesID, points []memtable.Point) err
 	return nil
 }
 
-func (o *windowSplitter) keep(in Window, id catalog.SeriesID, points []memtable.Point) {
-	w := o.later[in]
+func (o *windowSplitter) buffer(in Window, id catalog.SeriesID, points []memtable.Point) {
+	w := o.deferred[in]
 	if w == nil {
-		w = &laterWindow{}
-		o.later[in] = w
+		w = &deferredWindow{}
+		o.deferred[in] = w
 	}
 	w.series, w.counts, w.points = append(w.series, id), append(w.counts, len(points)), append(w.points, points...)
 }
 
-// finish writes the later windows.
+// finish writes the deferred windows.
 func (o *windowSplitter) finish() error {
-	for _, in := range slices.SortedFunc(maps.Keys(o.later), func(a, b Window) int { return cmp.Compare(a.Day, b.Day) }) {
-		w := o.later[in]
-		delete(o.later, in)
+	for _, in := range slices.SortedFunc(maps.Keys(o.deferred), func(a, b Window) int { return cmp.Compare(a.Day, b.Day) }) {
+		w := o.deferred[in]
+		delete(o.deferred, in)
 		if err := o.begin(in); err != nil {
 			return err
 		}

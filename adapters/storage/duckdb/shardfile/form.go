@@ -9,13 +9,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Form is how a run has its samples. Readers get Packs of both forms.
+// Form is the storage layout of a run's samples. Readers get Chunks in either form.
 type Form uint8
 
 const (
-	// AsPoints is a row for each sample, as all runs before FormatChunks have it, see pointWriter.
+	// AsPoints stores one row per sample, as all runs did before FormatChunks; see pointWriter.
 	AsPoints Form = iota
-	// AsChunks is a row for each pack.
+	// AsChunks stores one row per chunk.
 	AsChunks
 )
 
@@ -28,7 +28,7 @@ func (f Form) Table(database string) string {
 	return database + [...]string{AsPoints: ".points", AsChunks: ".packs"}[f]
 }
 
-// Columns returns the columns that a Scanner needs behind the first one, which is Pack.Of.
+// Columns returns the columns that a Scanner needs after the first one, which is Chunk.Of.
 func (f Form) Columns() string {
 	return "gen, since, rowid, " + [...]string{AsPoints: TimeSQL + ", value", AsChunks: "data"}[f]
 }
@@ -41,17 +41,17 @@ func (f Form) countSQL() string {
 	return [...]string{AsPoints: "count(*)", AsChunks: "sum(count)::BIGINT"}[f]
 }
 
-// Chunk is samples of one series and run, ascending by time, ties in log order.
+// Chunk holds samples of one series and run, sorted by time, with ties in log order.
 type Chunk struct {
-	Of       int64 // identifies the series, as the statement likes
+	Of       int64 // identifies the series; the statement defines how
 	Gen, Row int64 // the order of the log
-	Since    int64 // begin of the run's window
+	Since    int64 // start of the run's window
 	Span           // the times of the samples; a reader may narrow it to those that it wants
 	Count    int   // of all samples
 	Data     []byte
 }
 
-// SetData sets the data and what follows from it.
+// SetData sets the data and the fields derived from it.
 func (p *Chunk) SetData(data []byte) error {
 	h, err := chunk.HeadOf(data)
 	if err != nil {
@@ -61,15 +61,15 @@ func (p *Chunk) SetData(data []byte) error {
 	return nil
 }
 
-// Samples returns the samples in the pack's span, in the memory of scratch.
+// Samples returns the samples in the chunk's span, in the memory of scratch.
 func (p *Chunk) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
-	if err := scratch.Unpack(p.Data); err != nil {
+	if err := scratch.Decode(p.Data); err != nil {
 		return chunk.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
 	}
 	return scratch.Between(p.From, p.To), nil
 }
 
-// appendTo appends the samples in the pack's span, without some that lie between windows.
+// appendTo appends the samples in the chunk's span. It may skip samples between windows.
 func (p *Chunk) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
 	n := samples.Len()
 	if err := samples.AppendChunk(p.Data, windows); err != nil {
@@ -85,10 +85,10 @@ func (p *Chunk) appendTo(samples *chunk.Samples, windows rawdata.Windows) error 
 
 func (p *Chunk) run() runKey { return runKey{p.Gen, p.Since} }
 
-// compareLog orders packs as the log has their samples of one time.
+// compareLog orders chunks by the log order of their samples with equal timestamps.
 func compareLog(a, b *Chunk) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }
 
-// Scanner returns a receiver for rows with Columns, in any order. It calls use with packs that are valid until it returns.
+// Scanner returns a receiver for rows with Columns, in any order. It calls use with chunks that are valid until it returns.
 func (f Form) Scanner(use func(*Chunk) error) func(engine.DataChunk) error {
 	s := &scanner{use: use}
 	if f == AsPoints {
@@ -103,7 +103,7 @@ type scanner struct {
 	encoder chunk.Encoder
 }
 
-func (s *scanner) pass(p Chunk, data []byte) error {
+func (s *scanner) emit(p Chunk, data []byte) error {
 	s.current = p
 	if err := s.current.SetData(data); err != nil {
 		return err
@@ -114,14 +114,14 @@ func (s *scanner) pass(p Chunk, data []byte) error {
 func (s *scanner) chunks(chunk engine.DataChunk) error {
 	gens, since, rows, data := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Blobs(4)
 	for i, of := range chunk.Int64s(0) {
-		if err := s.pass(Chunk{Of: of, Gen: gens[i], Since: since[i], Row: rows[i]}, data[i].Bytes()); err != nil {
+		if err := s.emit(Chunk{Of: of, Gen: gens[i], Since: since[i], Row: rows[i]}, data[i].Bytes()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// points packs rows that are neighbours in their run.
+// points encodes consecutive rows of a run as chunks.
 func (s *scanner) points(chunk engine.DataChunk) error {
 	of, gens, since, rows, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4), chunk.Float64s(5)
 	for from, to := 0, 0; from < len(of); from = to {
@@ -130,7 +130,7 @@ func (s *scanner) points(chunk engine.DataChunk) error {
 			to++
 		}
 		for h, data := range s.encoder.Chunks(times[from:to], values[from:to]) {
-			if err := s.pass(p, data); err != nil {
+			if err := s.emit(p, data); err != nil {
 				return err
 			}
 			p.Row += int64(h.Count)

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// LoadSeries restores the stored series and metrics in table, under their numbers. It works in chunks, since the keys of
+// LoadSeries restores the stored series and metrics into table, under their IDs. It works in batches, since the keys of
 // a million series take several times the memory of the series.
 func LoadSeries(ctx context.Context, c *engine.Conn, database string, state State, table *memtable.Table) error {
 	if err := loadMetrics(ctx, c, database, table); err != nil {
@@ -24,7 +24,7 @@ func LoadSeries(ctx context.Context, c *engine.Conn, database string, state Stat
 	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+database+".series ORDER BY id", nil, func(chunk engine.DataChunk) error {
 		ids, keys = ids[:0], keys[:0]
 		for row, id := range chunk.Int64s(0) {
-			ids, keys = append(ids, catalog.SeriesID(id)), append(keys, chunk.Text(2, row))
+			ids, keys = append(ids, catalog.SeriesID(id)), append(keys, chunk.StringAt(2, row))
 			next = id + 1
 		}
 		metrics = chunk.Int64s(1)
@@ -54,7 +54,7 @@ func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *me
 		var ids []catalog.MetricID
 		var names []metric.Metric
 		for row, id := range chunk.Int64s(0) {
-			name, err := metric.New(chunk.Text(1, row))
+			name, err := metric.New(chunk.StringAt(1, row))
 			if err != nil {
 				return fmt.Errorf("metric %d: %w: %w", id, ErrContent, err)
 			}
@@ -94,15 +94,15 @@ func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *mem
 	return nil
 }
 
-// ReadThrough reads every column of every table, so that DuckDB checks all blocks, and returns the state.
-func ReadThrough(ctx context.Context, c *engine.Conn, database string, format Format) (State, error) {
+// Verify reads every column of every table, so that DuckDB checks all blocks, and returns the state.
+func Verify(ctx context.Context, c *engine.Conn, database string, format Format) (State, error) {
 	for _, t := range tables {
 		if !hasTable(format, t.name) {
 			continue
 		}
 		text := "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM " + database + "." + t.name
 		if err := c.Query(ctx, text, nil, nil); err != nil {
-			return State{}, fmt.Errorf("read through: %w", err)
+			return State{}, fmt.Errorf("verify: %w", err)
 		}
 	}
 	return ReadState(ctx, c, database)

@@ -16,8 +16,8 @@ const (
 	metricsRowsMax = 1 << 25
 )
 
-// LoadMetrics sets the metrics of those runs of a file that have no hours. known are earlier runs of the file, which are not
-// read again. If there are too many samples to read, the runs of the oldest generations get no list.
+// LoadMetrics sets the metrics of the runs that have no hourly rollups. known are earlier runs of the file, which are
+// not read again. If there are too many samples to read, the runs of the oldest generations get no list.
 func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, known []Run) error {
 	missing := withoutMetrics(runs, known)
 	if len(missing) == 0 {
@@ -47,7 +47,7 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 		switch {
 		case len(r.Metrics) > runMetricsMax:
 			r.Metrics = nil
-		case slices.Equal(r.Metrics, last): // as mostly: one list is enough
+		case slices.Equal(r.Metrics, last): // the common case: share the list
 			r.Metrics = last
 		default:
 			r.Metrics = slices.Clip(r.Metrics)
@@ -71,7 +71,7 @@ func withoutMetrics(runs, known []Run) (missing []*Run) {
 		if r.Hours {
 			continue
 		}
-		// A merged run has the key of its last part, and more rows. Otherwise runs only lose some.
+		// A compacted run has the key of its last input, but more rows. Otherwise runs only lose rows.
 		if old := before[r.key()]; old != nil && old.Rows >= r.Rows {
 			r.Metrics = old.Metrics
 			continue

@@ -4,7 +4,7 @@ import "github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 
 // pointWriter writes runs AsPoints.
 //
-// A sample's time is stored as a number of steps of length unit since the begin of its window: t + shift. t continues
+// A sample's time is stored as a number of steps of length unit since the start of its window: t + shift. t continues
 // from series to series (see stepCount), and shift corrects that, with one value for all samples of a series. So t has
 // no jumps between two series and compresses well.
 type pointWriter struct {
@@ -35,7 +35,7 @@ type stepCount struct{ last int64 }
 // steps as a window has microseconds.
 const stepCountMax = 1 << 61
 
-// shift counts a series' samples. It returns the difference between their steps since the window's begin and the count.
+// shift counts a series' samples. It returns the difference between their steps since the window's start and the count.
 func (c *stepCount) shift(times []int64, since, unit int64) int64 {
 	first, last := (times[0]-since)/unit, (times[len(times)-1]-since)/unit
 	next := c.last + 1
@@ -49,15 +49,15 @@ func (c *stepCount) shift(times []int64, since, unit int64) int64 {
 	return first - next
 }
 
-// unitFor returns the unit in which a series' times are stored. Series that are scraped at the same interval have other
-// units where each begins at a millisecond of its own. Then the count would grow by other numbers from series to series,
-// and its column take space. So regular series share a unit that divides their own.
+// unitFor returns the unit in which a series' times are stored. Series with the same scrape interval get different
+// units if each starts at its own millisecond offset. The count would then grow by different amounts per series, and
+// its column would take space. Regular series therefore share a unit that divides their own.
 func (w *pointWriter) unitFor(times []int64, since int64) int64 {
 	unit := unitOf(times, since)
 	if !isRegular(times) {
 		return unit
 	}
-	w.common = divisor(unit, w.common)
+	w.common = gcd(unit, w.common)
 	return w.common
 }
 
@@ -80,14 +80,14 @@ func unitOf(times []int64, since int64) int64 {
 	unit := HourMicros
 	for i := 0; i < len(times) && unit > 1; i++ {
 		if rest := (times[i] - since) % unit; rest != 0 {
-			unit = divisor(unit, rest)
+			unit = gcd(unit, rest)
 		}
 	}
 	return unit
 }
 
-// divisor returns the greatest common divisor (Euclid).
-func divisor(a, b int64) int64 {
+// gcd returns the greatest common divisor.
+func gcd(a, b int64) int64 {
 	for b != 0 {
 		a, b = b, a%b
 	}

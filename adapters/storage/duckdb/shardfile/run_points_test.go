@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestRegularSeriesShareAUnit checks that series which are scraped at a millisecond of their own take turns in one unit,
-// although none of their own units divides the other.
+// TestRegularSeriesShareAUnit checks that series scraped at different millisecond offsets share one unit, although
+// neither of their own units divides the other.
 func TestRegularSeriesShareAUnit(t *testing.T) {
 	scraped := func(phase int64) []int64 {
 		return []int64{phase, phase + 15_000_000, phase + 45_000_000}

@@ -16,11 +16,11 @@ const (
 	DayMicros    = 24 * HourMicros
 )
 
-// Run describes samples that a flush or merge has written together. They are of one window, sorted by metric, series,
-// time and log order.
+// Run describes samples that one flush or compaction wrote together. They belong to one window, and are sorted by
+// metric, series, time and log order.
 type Run struct {
 	Gen      int64 // the generation in all of its rows
-	Day      int64 // begin of the window, in days since 1970
+	Day      int64 // start of the window, in days since 1970
 	Days     int64 // width of the window: a power of two; Day is a multiple of it
 	Rows     int64 // number of samples
 	From, To int64 // times of the first and the last sample
@@ -29,14 +29,14 @@ type Run struct {
 	Metrics []int64 // of a run without hours, ascending, see LoadMetrics; nil means any
 }
 
-// Rollups says by what a run's samples are rolled up. Where minutes are, hours are, too.
+// Rollups says which rollups a run has. Minutes implies Hours.
 type Rollups struct{ Hours, Minutes bool }
 
-// The numbers of Rollups in the table of runs. Only runs AsChunks have rolledUpNot, and they add formStep.
+// The encoding of Rollups in the table runs. Only runs AsChunks can have rolledUpNone, and they add formStep.
 const (
 	rolledUpHours = iota
 	rolledUpMinutes
-	rolledUpNot
+	rolledUpNone
 	formStep
 )
 
@@ -47,7 +47,7 @@ func (r Rollups) number() int64 {
 	case r.Hours:
 		return rolledUpHours
 	}
-	return rolledUpNot
+	return rolledUpNone
 }
 
 // span returns the run's window.
@@ -57,32 +57,32 @@ const (
 	// windowsMax bounds the windows of one flush, besides single days of the present. If more days have samples, windows are
 	// wider.
 	windowsMax = 1024
-	// sparseDays is the width of windows for samples of many days, each of which has few. A run then has enough of a series to
-	// store and read it with little effort besides. sparseRowsMax bounds the samples that are expected in such a window.
+	// sparseDays is the window width for samples spread thinly over many days. A run then holds enough of each series
+	// to keep the overhead of storing and reading it low. sparseRowsMax bounds the samples expected in such a window.
 	sparseDays    = 32
 	sparseRowsMax = 1 << 20
-	// sparseSpanMin is the number of days that must have samples for that.
+	// sparseSpanMin is the minimum number of days with samples for wide windows.
 	sparseSpanMin = 3
-	// keptShare is the part of the time for which samples are kept that a window may have: what has expired stays in its file
-	// until DuckDB can drop its rows together.
-	keptShare = 8
+	// A window may span at most 1/retentionDivisor of the retention period, because expired samples stay in the file
+	// until DuckDB can drop their rows together.
+	retentionDivisor = 8
 )
 
 // layout says which windows the samples of a flush are written to.
 type layout struct {
 	days int64 // width of a window
-	// narrow has the begins, in days, of windows that are divided into single days: the present one, since questions about
-	// new samples use the cache, which keeps whole windows, and those in which the file has runs of single days, since runs
-	// of different widths are not merged.
+	// narrow holds the start days of windows that are split into single days. These are the current window, since
+	// queries for new samples use the cache, which holds whole windows, and the windows in which the file already has
+	// single-day runs, since runs of different widths are not compacted together.
 	narrow map[int64]bool
 }
 
-// layoutOf returns the layout for the samples of an extent in a file with these runs. If the clock, now, is wrong, other
-// windows are divided, no more.
+// layoutOf returns the layout for the samples of an extent in a file with the given runs. A wrong clock only causes
+// other windows to be split.
 func layoutOf(extent memtable.Extent, retention memtable.Retention, runs map[runKey]*Run, now int64) layout {
 	l := layout{days: 1, narrow: map[int64]bool{}}
 	if extent.Days >= sparseSpanMin && !isHourly(extent) && int64(extent.Samples/extent.Days)*sparseDays <= sparseRowsMax {
-		for l.days < sparseDays && 2*l.days*keptShare*DayMicros <= extent.Newest-int64(retention.Newest()) {
+		for l.days < sparseDays && 2*l.days*retentionDivisor*DayMicros <= extent.Newest-int64(retention.Newest()) {
 			l.days *= 2
 		}
 		for _, r := range runs {
@@ -129,7 +129,7 @@ func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, erro
 			runs = append(runs, Run{
 				Gen: chunk.Int64s(0)[row], Day: chunk.Int64s(1)[row], Days: chunk.Int64s(2)[row], Rows: chunk.Int64s(3)[row],
 				From: chunk.Int64s(4)[row], To: chunk.Int64s(5)[row],
-				Form: form, Rollups: Rollups{Hours: rolled != rolledUpNot, Minutes: rolled == rolledUpMinutes},
+				Form: form, Rollups: Rollups{Hours: rolled != rolledUpNone, Minutes: rolled == rolledUpMinutes},
 			})
 		}
 		return nil

@@ -48,14 +48,14 @@ func TestRunsWithoutMetrics(t *testing.T) {
 	known := []Run{{Gen: 1, Days: 1, Rows: 10, Metrics: of}, {Gen: 2, Days: 1, Rows: 10, Metrics: of}, {Gen: 4, Days: 1, Rows: 10, Rollups: Rollups{Hours: true}}}
 	runs := []Run{
 		{Gen: 1, Days: 1, Rows: 9},  // lost a row
-		{Gen: 2, Days: 1, Rows: 11}, // merged
+		{Gen: 2, Days: 1, Rows: 11}, // compacted
 		{Gen: 2, Day: 1, Days: 1, Rows: metricsRowsMax},
 		{Gen: 3, Days: 1, Rows: 1},
 		{Gen: 4, Days: 1, Rows: 10, Rollups: Rollups{Hours: true}},
 	}
 	missing := withoutMetrics(runs, known)
 	if len(missing) != 2 || missing[0] != &runs[3] || missing[1] != &runs[1] {
-		t.Errorf("reads those of %v, want the new one and the merged one, without the run that is too large", missing)
+		t.Errorf("reads those of %v, want the new one and the compacted one, without the run that is too large", missing)
 	}
 	if !slices.Equal(runs[0].Metrics, of) {
 		t.Errorf("metrics=%v, want the known ones", runs[0].Metrics)

@@ -1,12 +1,13 @@
-// Package shardfile defines the DuckDB file of one shard: its tables, and the steps that write, merge and delete
+// Package shardfile defines the DuckDB file of one shard: its tables, and the operations that write, compact and delete
 // samples in them.
 //
-// A file has samples in runs (Run), one per flush and window of time, with rollups by hour and minute, the catalogue of
-// series and the applied state (State). Readers get samples as Packs (Form, Source), and choose times with an Extent.
+// A file holds samples in runs (Run), one per flush and time window, with hourly and minute rollups, the series catalog
+// and the applied state (State). Readers get samples as Chunks (Form, Source), and choose time ranges with an Extent.
 //
-// All functions work on an attached file, which SQL knows as catalog. CreateTables fills a new one, ReadState,
-// LoadSeries, LoadNewest and LoadRuns read an existing one. WriteFlush and Merge run in a transaction of the caller,
-// which calls Checkpoint afterwards. Start reading at the tables below. The reasons for the format are in ../DESIGN.md.
+// All functions work on an attached file, given by its SQL database name. CreateTables initializes a new file;
+// ReadState, LoadSeries, LoadNewest and LoadRuns read an existing one. WriteFlush and Compact run in the caller's
+// transaction, after which the caller calls Checkpoint. Start reading at the tables below. ../DESIGN.md explains the
+// format.
 package shardfile
 
 import (
@@ -26,7 +27,7 @@ type Format int64
 const (
 	// formatWithoutPages is the format of release 301cb36. Opening such a file upgrades it.
 	formatWithoutPages Format = 3
-	// FormatPlain is what the members of a cluster of any format level read.
+	// FormatPlain can be read by cluster members of any format level.
 	FormatPlain Format = 4
 	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote format 5.
 	FormatChunks Format = 6
@@ -44,16 +45,16 @@ func (f Format) form() Form {
 // only this storage version compresses doubles in them.
 const NewFileOptions = "BLOCK_SIZE 65536, STORAGE_VERSION 'v1.5.0', " + groupOption
 
-// groupOption is how many rows DuckDB keeps in a group, which it skips as a whole. Each flush begins one, and a checkpoint
-// writes small neighbours anew until they fill one: with its default of 122,880 rows most flushes are written several times.
-// Files may have groups of any size.
+// groupOption sets the size of a row group, the unit that DuckDB skips. Each flush starts a new group, and a checkpoint
+// rewrites small adjacent groups until they fill one, so with the default of 122,880 rows most flushes would be written
+// several times. Files may have groups of any size.
 const groupOption = "ROW_GROUP_SIZE 20480"
 
 // repeated is the type of a column with long sequences of one value. Types name their compression where it is known,
 // because DuckDB would otherwise try all of them for each block at each checkpoint.
 const repeated = "BIGINT NOT NULL USING COMPRESSION rle"
 
-// near is the type of a column whose neighbouring values differ little, mostlyZero that of one with few other values.
+// near is the type of a column whose adjacent values differ little, mostlyZero that of one with few other values.
 const (
 	near       = "BIGINT NOT NULL USING COMPRESSION bitpacking"
 	mostlyZero = "DOUBLE NOT NULL USING COMPRESSION rle"
@@ -62,7 +63,8 @@ const (
 // random is the type of a column that cannot be compressed.
 const random = "BIGINT NOT NULL USING COMPRESSION uncompressed"
 
-// similar is the type of a column with long texts that are much alike, such as keys of series: half of what DuckDB chooses.
+// similar is the type of a column of long, similar strings, such as series keys. It takes half the space of DuckDB's
+// own choice.
 const similar = "VARCHAR NOT NULL USING COMPRESSION zstd"
 
 // tables are the tables of a shard's file. All numbers are BIGINT, so that parameters need no cast, which would prevent
@@ -85,12 +87,12 @@ var tables = []struct{ name, columns string }{
 	{"page_rows", "number " + repeated + ", bytes " + repeated + ", a " + random + ", b " + random + ", c " + random + ", d " + random},
 }
 
-// Attach attaches a file as catalog. Empty options open an existing file for writing.
+// Attach attaches a file under the name database. Empty options open an existing file for writing.
 func Attach(ctx context.Context, c *engine.Conn, file, database, options string) error {
 	if options == "" {
 		options = groupOption
 	}
-	return c.Exec(ctx, "ATTACH "+engine.QuoteText(file)+" AS "+database+" ("+options+")")
+	return c.Exec(ctx, "ATTACH "+engine.QuoteString(file)+" AS "+database+" ("+options+")")
 }
 
 // Detach detaches a file, if it is attached.
@@ -118,7 +120,7 @@ func CreateTables(ctx context.Context, c *engine.Conn, database, cluster string,
 	})
 }
 
-// create creates the tables that one format has and an earlier one, 0 for none, has not.
+// create creates the tables that format to has and format from lacks. from is 0 for a new file.
 func create(ctx context.Context, c *engine.Conn, database string, from, to Format) error {
 	for _, t := range tables {
 		if hasTable(from, t.name) || !hasTable(to, t.name) {
@@ -134,7 +136,7 @@ func create(ctx context.Context, c *engine.Conn, database string, from, to Forma
 // ErrContent means that the tables of a file contradict each other.
 var ErrContent = errors.New("the tables contradict each other")
 
-// CheckIdentity returns the format of a file. It refuses one of an unknown format, or of another cluster or shard.
+// CheckIdentity returns the format of a file. It rejects one of an unknown format, or of another cluster or shard.
 func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string, id shard.ID) (Format, error) {
 	format, of, number, err := identity(ctx, c, database)
 	switch {
@@ -150,12 +152,12 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 	return format, nil
 }
 
-// identity returns the format of a file, and whose it is.
+// identity returns the format, cluster and shard of a file.
 func identity(ctx context.Context, c *engine.Conn, database string) (format Format, cluster string, id int64, err error) {
 	rows := 0
 	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+database+".meta", nil, func(chunk engine.DataChunk) error {
 		rows += chunk.Rows()
-		format, cluster, id = Format(chunk.Int64s(0)[0]), chunk.Text(1, 0), chunk.Int64s(2)[0]
+		format, cluster, id = Format(chunk.Int64s(0)[0]), chunk.StringAt(1, 0), chunk.Int64s(2)[0]
 		return nil
 	})
 	if err == nil && rows != 1 {
@@ -195,8 +197,8 @@ func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shar
 	return Checkpoint(context.WithoutCancel(ctx), c, database)
 }
 
-// Upgrade brings a file from its format to a later one, in one transaction and a checkpoint. It only adds tables: samples stay as
-// they are until they are merged.
+// Upgrade converts a file to a later format, in one transaction and a checkpoint. It only adds tables; samples stay as
+// they are until they are compacted.
 func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Format) error {
 	if from >= to {
 		return nil
@@ -208,12 +210,12 @@ func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Form
 		return c.Query(ctx, "UPDATE "+database+".meta SET format = $1", []any{int64(to)}, nil)
 	})
 	if err != nil {
-		return fmt.Errorf("bring to format %d: %w", to, err)
+		return fmt.Errorf("upgrade to format %d: %w", to, err)
 	}
 	return Checkpoint(context.WithoutCancel(ctx), c, database)
 }
 
-// addedIn has the formats that have added tables.
+// addedIn maps tables to the format that introduced them.
 var addedIn = map[string]Format{"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks}
 
 // hasTable reports whether files of a format have a table.
@@ -237,7 +239,7 @@ func ReadState(ctx context.Context, c *engine.Conn, database string) (State, err
 	var records []string
 	err := c.Query(ctx, "SELECT record FROM "+database+".state", nil, func(chunk engine.DataChunk) error {
 		for row := range chunk.Rows() {
-			records = append(records, chunk.Text(0, row))
+			records = append(records, chunk.StringAt(0, row))
 		}
 		return nil
 	})

@@ -49,7 +49,7 @@ func addSeries(ctx context.Context, c *engine.Conn, database string, list catalo
 		for row, id := range added[first : first+rows] {
 			ids[row], metrics[row] = int64(id), int64(list.MetricOf(id))
 			key = list.AppendKey(key[:0], id)
-			b.SetText(2, row, string(key))
+			b.SetString(2, row, string(key))
 		}
 	})
 }
@@ -59,7 +59,7 @@ func addMetrics(ctx context.Context, c *engine.Conn, database string, list catal
 		ids := b.Int64s(0)
 		for row, id := range added[first : first+rows] {
 			ids[row] = int64(id)
-			b.SetText(1, row, list.Name(id).String())
+			b.SetString(1, row, list.Name(id).String())
 		}
 	})
 }
@@ -87,7 +87,7 @@ func removeSeries(ctx context.Context, c *engine.Conn, database string, list cat
 		"DELETE FROM " + database + ".metrics WHERE id NOT IN (SELECT metric_id FROM " + database + ".series)",
 	} {
 		if err := c.Exec(ctx, text); err != nil {
-			return fmt.Errorf("remove what belongs to removed series: %w", err)
+			return fmt.Errorf("remove rows of removed series: %w", err)
 		}
 	}
 	return nil

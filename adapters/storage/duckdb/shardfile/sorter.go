@@ -8,32 +8,32 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Sorter puts the samples of a series' packs in order. It keeps memory from call to call.
+// Sorter orders the samples of a series' chunks. It reuses its buffers between calls.
 type Sorter struct {
-	unpacked chunk.Samples
-	waiting  chunk.Samples // in order; the next pack may have earlier ones
-	origins  []*Chunk      // of waiting
+	decoded chunk.Samples
+	pending chunk.Samples // sorted; the next chunk may have earlier samples
+	origins []*Chunk      // the chunk of each pending sample
 }
 
-// Each calls use with the samples of packs, piece by piece: by time, ties in log order. A piece is not empty, and valid until
-// use returns. It sorts packs.
+// Each calls use with the samples of chunks, piece by piece: by time, ties in log order. A piece is not empty, and valid until
+// use returns. It sorts chunks.
 func (s *Sorter) Each(chunks []Chunk, use func(chunk.Samples) error) error {
 	SortChunks(chunks)
-	s.waiting.Reset()
+	s.pending.Reset()
 	s.origins = s.origins[:0]
 	for i := range chunks {
 		p, last := &chunks[i], i == len(chunks)-1
-		ready, err := p.Samples(&s.unpacked)
+		ready, err := p.Samples(&s.decoded)
 		if err != nil {
 			return err
 		}
-		if len(s.origins) > 0 || !last && chunks[i+1].From <= p.To { // Packs overlap only if samples came late.
+		if len(s.origins) > 0 || !last && chunks[i+1].From <= p.To { // Chunks overlap only if samples came late.
 			s.insert(ready, p)
-			n := s.waiting.Len()
+			n := s.pending.Len()
 			if !last {
-				n, _ = slices.BinarySearch(s.waiting.Times, chunks[i+1].From)
+				n, _ = slices.BinarySearch(s.pending.Times, chunks[i+1].From)
 			}
-			ready, s.waiting, s.origins = s.waiting.Slice(0, n), s.waiting.Slice(n, s.waiting.Len()), s.origins[n:]
+			ready, s.pending, s.origins = s.pending.Slice(0, n), s.pending.Slice(n, s.pending.Len()), s.origins[n:]
 		}
 		if ready.Len() == 0 {
 			continue
@@ -45,7 +45,7 @@ func (s *Sorter) Each(chunks []Chunk, use func(chunk.Samples) error) error {
 	return nil
 }
 
-// Append appends to samples those of packs, as Each orders them. It may leave out samples that lie between windows.
+// Append appends to samples those of chunks, as Each orders them. It may skip samples that lie between windows.
 func (s *Sorter) Append(samples *chunk.Samples, chunks []Chunk, windows rawdata.Windows) error {
 	SortChunks(chunks)
 	for len(chunks) > 0 {
@@ -70,7 +70,7 @@ func (s *Sorter) Append(samples *chunk.Samples, chunks []Chunk, windows rawdata.
 // SortChunks sorts by first time, ties in log order.
 func SortChunks(chunks []Chunk) {
 	for i := 1; i < len(chunks); i++ {
-		if chunks[i].From <= chunks[i-1].From { // mostly they are in order, and comparing copies of them takes long
+		if chunks[i].From <= chunks[i-1].From { // They are usually sorted, and sorting would copy them for every comparison.
 			slices.SortFunc(chunks, func(a, b Chunk) int {
 				if a.From != b.From {
 					return cmp.Compare(a.From, b.From)
@@ -82,11 +82,11 @@ func SortChunks(chunks []Chunk) {
 	}
 }
 
-// insert merges the samples of a pack into those that wait, from the end.
+// insert merges the samples of a chunk into the pending ones, from the end.
 func (s *Sorter) insert(more chunk.Samples, of *Chunk) {
-	old := s.waiting.Len() - 1
-	s.waiting.Append(more)
-	times, values := s.waiting.Times, s.waiting.Values
+	old := s.pending.Len() - 1
+	s.pending.Append(more)
+	times, values := s.pending.Times, s.pending.Values
 	s.origins = slices.Grow(s.origins, more.Len())[:len(times)]
 	for next := more.Len() - 1; next >= 0; {
 		to, at := old+next+1, more.Times[next]

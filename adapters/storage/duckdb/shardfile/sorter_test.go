@@ -11,14 +11,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 )
 
-// TestSorterIsAStableSort has packs in any order, narrowed to a span, whose values are their places in the log.
+// TestSorterIsAStableSort has chunks in any order, narrowed to a span, whose values are their places in the log.
 func TestSorterIsAStableSort(t *testing.T) {
 	var sorter Sorter
 	rapid.Check(t, func(t *rapid.T) {
 		in := Span{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
 		var chunks []Chunk
 		var want, got []memtable.Point
-		for n := range rapid.Int64Range(0, 8).Draw(t, "packs") {
+		for n := range rapid.Int64Range(0, 8).Draw(t, "chunks") {
 			var s chunk.Samples
 			at := rapid.Int64Range(0, 40).Draw(t, "first")
 			for i, step := range rapid.SliceOfN(rapid.Int64Range(0, 5), 1, 8).Draw(t, "steps") {

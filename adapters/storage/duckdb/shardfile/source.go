@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 )
 
-// Place is where a series stands in the order of a file: the number of its metric in the upper half, its own in the lower.
+// Place is the sort key of a series in a file: the metric ID in the upper half and the series ID in the lower.
 type Place = int64
 
 // placeSQL is the Place of a row.
@@ -30,7 +30,7 @@ func SeriesAt(p Place) catalog.SeriesID { return catalog.SeriesID(uint32(p)) }
 
 func metricAt(p Place) int64 { return p >> 32 }
 
-// Source reads samples of some runs of one file. Pack.Of is their series' Place.
+// Source reads samples from some runs of one file. Chunk.Of is the Place of the series.
 type Source struct {
 	Catalog string
 	Runs    []Run
@@ -66,7 +66,7 @@ func (s Source) from(f Form) (text string, some bool) {
 	return " FROM " + f.Table(s.Catalog) + " WHERE " + s.and(within).Where, true
 }
 
-// Each calls use with every pack, in any order. A pack is valid until use returns, which must run no statement.
+// Each calls use with every chunk, in any order. A chunk is valid until use returns, which must run no statement.
 func (s Source) Each(ctx context.Context, use func(*Chunk) error) error {
 	wanted := make(map[runKey]bool, len(s.Runs))
 	for _, r := range s.Runs {
@@ -96,7 +96,7 @@ const (
 	seriesSamples  = 64
 )
 
-// Parts divides the source into parts that fit into memory, ascending by series, then by time. The packs of a series and
+// Parts divides the source into parts that fit into memory, ascending by series, then by time. The chunks of a series and
 // window are in one part. It also returns the number of series. A part may span metrics: a statement costs more than the
 // samples of a small one.
 func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err error) {
@@ -129,7 +129,7 @@ func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err er
 	return append(parts, s.between(first, last, samples)...), series, err
 }
 
-// between returns the parts for a range of series with so many samples.
+// between returns the parts for a range of series with the given number of samples.
 func (s Source) between(first, last Place, samples int64) (parts []Source) {
 	switch {
 	case samples == 0:
@@ -150,7 +150,7 @@ func (s Source) between(first, last Place, samples int64) (parts []Source) {
 	return parts
 }
 
-// Series reads all packs, and returns those of each series, ascending by place.
+// Series reads all chunks, and returns those of each series, ascending by place.
 func (s Source) Series(ctx context.Context) (series [][]Chunk, err error) {
 	var all []Chunk
 	err = s.Each(ctx, func(p *Chunk) error {
@@ -162,10 +162,10 @@ func (s Source) Series(ctx context.Context) (series [][]Chunk, err error) {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b Chunk) int { return cmp.Compare(a.Of, b.Of) })
-	return neighbours(all, func(p *Chunk) int64 { return p.Of }), nil
+	return groupAdjacent(all, func(p *Chunk) int64 { return p.Of }), nil
 }
 
-// InOrder reads all packs, and then calls use with their samples by series, as Sorter.Each does.
+// InOrder reads all chunks, and then calls use with their samples by series, as Sorter.Each does.
 func (s Source) InOrder(ctx context.Context, use func(Place, chunk.Samples) error) error {
 	series, err := s.Series(ctx)
 	var sorter Sorter
@@ -175,8 +175,8 @@ func (s Source) InOrder(ctx context.Context, use func(Place, chunk.Samples) erro
 	return err
 }
 
-// neighbours divides packs where their key changes.
-func neighbours[K comparable](chunks []Chunk, key func(*Chunk) K) (groups [][]Chunk) {
+// groupAdjacent splits chunks wherever their key changes.
+func groupAdjacent[K comparable](chunks []Chunk, key func(*Chunk) K) (groups [][]Chunk) {
 	for len(chunks) > 0 {
 		n := 1
 		for n < len(chunks) && key(&chunks[n]) == key(&chunks[0]) {

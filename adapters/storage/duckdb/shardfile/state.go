@@ -10,13 +10,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// The versions of the state record. Release 301cb36 wrote the second one, which also stands while no series was ever removed.
+// The versions of the state record. Release 301cb36 wrote version 2, which is still written as long as no series has
+// been removed.
 //
 //	version  1 byte
 //	index, term, log time in ns, generation  8 bytes each
 //	next series, next metric  8 bytes each, from version 3 on
-//	membership, machine, cut-offs  each 4 bytes of length and as many bytes
-//	xxHash64 of all before  8 bytes
+//	membership, machine, cut-offs  each a 4-byte length and the data
+//	xxHash64 of the preceding bytes  8 bytes
 //
 // All numbers are big-endian; the cut-offs are memtable.Retention.Encode.
 const (
@@ -37,8 +38,8 @@ type State struct {
 	outbound.AppliedState
 	Generation uint64 // of the newest samples in the file
 	Retention  []byte // the shard's cut-offs; nil for none
-	// NextSeries and NextMetric are the numbers of the next new ones. They are 0 while none was ever removed: then the
-	// tables have all numbers.
+	// NextSeries and NextMetric are the next IDs to assign. They are 0 as long as nothing has been removed, since the
+	// tables then contain every ID.
 	NextSeries, NextMetric uint64
 }
 

@@ -11,7 +11,7 @@ import (
 // tableWriter appends rows to one table, in the transaction of its connection. It costs nothing until the first row. The
 // caller must call close.
 type tableWriter struct {
-	ctx             context.Context //nolint:containedctx // lives for one flush or merge
+	ctx             context.Context //nolint:containedctx // lives for one flush or compaction
 	conn            *engine.Conn
 	database, table string
 
@@ -37,7 +37,7 @@ func (w *tableWriter) row(numbers ...int64) error {
 	return nil
 }
 
-// blob sets the column behind the numbers of the last row.
+// blob sets the column that follows the numeric columns of the last row.
 func (w *tableWriter) blob(data []byte) { w.appender.Batch().SetBytes(len(w.columns), w.rows-1, data) }
 
 // next begins a batch.

@@ -18,19 +18,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Each index of writeAndMerge adds mergedPerFlush samples of the metric cpu, which all stay, and as many of
-// the metric brief, of which it deletes those of the index before.
-const mergedPerFlush = 20_000
+// Each index of writeAndCompact adds compactedPerFlush samples of the metric cpu, which all remain, and as many of the
+// metric brief, whose samples of the previous index it deletes.
+const compactedPerFlush = 20_000
 
-// writeAndMerge merges into new files whenever that frees any space.
-func writeAndMerge(directory string) error { return mergeForever(directory, 1) }
+// writeAndCompact compacts into new files whenever that frees any space.
+func writeAndCompact(directory string) error { return compactForever(directory, 1) }
 
-// writeAndTidy merges inside the file.
-func writeAndTidy(directory string) error { return mergeForever(directory, math.MaxInt64) }
+// writeAndCompactInPlace compacts within the file.
+func writeAndCompactInPlace(directory string) error { return compactForever(directory, math.MaxInt64) }
 
-// mergeForever continues from the stored index, flush after flush, merges everything after each, and prints each
-// durable index.
-func mergeForever(directory string, rewriteFrom int64) error {
+// compactForever continues from the stored index, flushes and fully compacts in a loop, and prints each durable index.
+func compactForever(directory string, rewriteFrom int64) error {
 	ctx := context.Background()
 	s, err := duckdb.New(duckdb.Options{Directory: directory, Cluster: "test"}.WithRewriteFrom(rewriteFrom))
 	if err != nil {
@@ -49,7 +48,7 @@ func mergeForever(directory string, rewriteFrom int64) error {
 		if _, err := s.Delete(ctx, 0, outbound.Deletion{Metric: name, Range: aggregate.Everything()}); err != nil {
 			return err
 		}
-		if err := s.Append(ctx, 0, mergedColumns(index)); err != nil {
+		if err := s.Append(ctx, 0, compactedColumns(index)); err != nil {
 			return err
 		}
 		s.Cut(0, outbound.AppliedState{Index: index, Term: 1, Machine: []byte(strconv.FormatUint(index, 10))})
@@ -67,10 +66,10 @@ func mergeForever(directory string, rewriteFrom int64) error {
 	}
 }
 
-func mergedColumns(index uint64) outbound.Columns {
+func compactedColumns(index uint64) outbound.Columns {
 	c := outbound.Columns{Keys: []string{`cpu{host="a"}`, `brief{host="a"}`}}
 	r := rand.New(rand.NewPCG(index, 0))
-	for i := range 2 * mergedPerFlush {
+	for i := range 2 * compactedPerFlush {
 		c.Series = append(c.Series, uint32(i%2))
 		c.Timestamps = append(c.Timestamps, int64(index)*1_000_000_000+int64(i)*1_000)
 		value := float64(index)
@@ -82,25 +81,25 @@ func mergedColumns(index uint64) outbound.Columns {
 	return c
 }
 
-// TestKilledMerging kills a process that writes, deletes and merges, at random moments, again and again on one
-// directory: what it reported as durable is stored, each sample once, with correct rollups.
-func TestKilledMerging(t *testing.T) {
+// TestKilledCompacting repeatedly kills a process that writes, deletes and compacts in one directory, at random
+// moments. Everything it reported as durable must be stored exactly once, with correct rollups.
+func TestKilledCompacting(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	rewritten := false
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
-	const rounds, roundsMax = 12, 60 // On a busy machine processes may be killed before their first merge ends.
+	const rounds, roundsMax = 12, 60 // On a busy machine a process may be killed before its first compaction ends.
 	for round := 0; round < rounds || !rewritten && round < roundsMax; round++ {
-		told := killed(t, []string{mergerDirectory, tidierDirectory}[random.IntN(2)], n.options.Directory, 1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)
+		reported := killed(t, []string{compactorDirectory, inPlaceDirectory}[random.IntN(2)], n.options.Directory, 1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
-		if state.Index < told || string(state.Machine) != machineOf(state.Index) {
-			t.Fatalf("state %d with %q, want at least %d", state.Index, state.Machine, told)
+		if state.Index < reported || string(state.Machine) != machineOf(state.Index) {
+			t.Fatalf("state %d with %q, want at least %d", state.Index, state.Machine, reported)
 		}
 		i := state.Index
 		count, sum, err := totals(t, s, 0)
-		if err != nil || count != i*mergedPerFlush || sum != float64(i*(i+1)/2*mergedPerFlush) {
+		if err != nil || count != i*compactedPerFlush || sum != float64(i*(i+1)/2*compactedPerFlush) {
 			t.Fatalf("at %d: count=%d sum=%v, %v", i, count, sum, err)
 		}
 		if _, found, err := s.Latest(t.Context(), []shard.ID{0}, named(t, "brief").Metric(), metric.Matchers{}); err != nil || found != (i > 0) {
@@ -116,8 +115,9 @@ func TestKilledMerging(t *testing.T) {
 	}
 }
 
-// TestNoMergeWithAFailedFlush has a flush fail after its commit. Readers take its samples from memory and ignore its run.
-func TestNoMergeWithAFailedFlush(t *testing.T) {
+// TestNoCompactionAfterFailedFlush makes a flush fail after its commit. Readers take its samples from memory and ignore
+// its run.
+func TestNoCompactionAfterFailedFlush(t *testing.T) {
 	fail := false
 	s := start(t, newNode(t, duckdb.Options{CacheBytesMax: -1}.WithFault(func(statement string) string {
 		if fail && strings.Contains(statement, "pragma_database_size") {
@@ -137,7 +137,7 @@ func TestNoMergeWithAFailedFlush(t *testing.T) {
 		if _, err := s.Flush(t.Context(), 0); (err != nil) != fails {
 			t.Fatalf("flush: %v, want an error: %t", err, fails)
 		}
-		mergeFully(t, s, true)
+		compactFully(t, s, true)
 		if count, _, err := totals(t, s, 0); count != 200 || err != nil {
 			t.Errorf("count=%d, %v, want 200", count, err)
 		}

@@ -19,7 +19,7 @@ func (d *disk) FreeBytes() (int64, error) {
 	if free := d.free.Load(); free >= 0 {
 		return free, nil
 	}
-	return 0, errors.New("the disk does not answer")
+	return 0, errors.New("the disk does not respond")
 }
 
 func TestDiskNearlyFull(t *testing.T) {
@@ -37,7 +37,7 @@ func TestDiskNearlyFull(t *testing.T) {
 	}
 }
 
-// TestMemoryFull fills the memory without flushing: writes wait, are refused as retryable, and succeed after a flush.
+// TestMemoryFull fills the memory without flushing: writes wait, are rejected as retryable, and succeed after a flush.
 func TestMemoryFull(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{MemtableBytesMax: 1 << 20}))
 	open(t, s, 0)
@@ -102,9 +102,9 @@ func TestSomeShardAlwaysWantsACut(t *testing.T) {
 	t.Logf("flushes by shard: %v", flushed)
 }
 
-// TestPackedSamplesFitIntoMemoryUnpacked has samples that are packed: shards want cuts nevertheless, before the samples
-// would exceed the limit unpacked.
-func TestPackedSamplesFitIntoMemoryUnpacked(t *testing.T) {
+// TestUncompressedSizeTriggersCuts checks that shards with compressed samples request cuts before the uncompressed size
+// exceeds the limit.
+func TestUncompressedSizeTriggersCuts(t *testing.T) {
 	const limit, bytes = 4 << 20, 16
 	s := start(t, newNode(t, duckdb.Options{MemtableBytesMax: limit}))
 	for id := range shard.ID(2) {
@@ -136,8 +136,8 @@ func TestPackedSamplesFitIntoMemoryUnpacked(t *testing.T) {
 	}
 }
 
-// TestAQuietShardDoesNotKeepOthersFromCuts has an idle shard, which is not asked, use most of the memory.
-func TestAQuietShardDoesNotKeepOthersFromCuts(t *testing.T) {
+// TestIdleShardDoesNotBlockCuts lets an idle shard, which is not polled, use most of the memory.
+func TestIdleShardDoesNotBlockCuts(t *testing.T) {
 	const limit = 4 << 20
 	s := start(t, newNode(t, duckdb.Options{MemtableBytesMax: limit}))
 	for id := range shard.ID(3) {
@@ -147,7 +147,7 @@ func TestAQuietShardDoesNotKeepOthersFromCuts(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.WantsCut(0) || s.WantsCut(1) {
-		t.Fatal("a cut is wanted while there is room")
+		t.Fatal("a cut is wanted while memory is available")
 	}
 	for index := uint64(1); index <= 100; index++ {
 		for id := shard.ID(1); id < 3; id++ {

@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// retryAfter is the advice to clients while flushes release memory.
+// retryAfter is the retry delay suggested to clients while flushes free memory.
 const retryAfter = time.Second
 
 // DiskGauge measures the free disk space.
@@ -30,7 +30,7 @@ type FileSystem struct{ Path string }
 func (f FileSystem) FreeBytes() (int64, error) {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(f.Path, &stat); err != nil {
-		return 0, fmt.Errorf("ask the file system for its free space: %w", err)
+		return 0, fmt.Errorf("read free disk space: %w", err)
 	}
 	return available(stat), nil
 }
@@ -44,19 +44,19 @@ func available(stat unix.Statfs_t) int64 {
 	return int64(low)
 }
 
-// account updates the sums over all shards after a change of one shard's memtable.
+// account updates the store's totals after a shard's memtable has changed.
 func (s *Store) account(r *replica) {
 	r.accounted.Lock()
 	defer r.accounted.Unlock()
 	if !r.accounted.over {
-		s.count(r, r.table.Usage())
+		s.setUsage(r, r.table.Usage())
 	}
 }
 
-// count replaces a shard's part of the sums. The caller holds the lock of r.accounted.
-func (s *Store) count(r *replica, usage memtable.Usage) {
+// setUsage replaces a shard's contribution to the totals. The caller holds the lock of r.accounted.
+func (s *Store) setUsage(r *replica, usage memtable.Usage) {
 	s.active.Add(usage.Active - r.accounted.Active)
-	s.unpacked.Add(usage.Unpacked - r.accounted.Unpacked)
+	s.uncompressed.Add(usage.Uncompressed - r.accounted.Uncompressed)
 	s.bytes.Add(usage.Active + usage.Sealed - r.accounted.Active - r.accounted.Sealed)
 	r.accounted.Usage = usage
 }
@@ -78,14 +78,15 @@ func (s *Store) wake() {
 	s.mu.freed = make(chan struct{})
 }
 
-// WantsCut implements outbound.ShardKeeper. Few large runs are better than many small ones, so a shard wants a cut only
-// when memory runs short:
+// WantsCut implements outbound.ShardKeeper. A few large runs are better than many small ones, so a shard requests a cut
+// only under memory pressure:
 //
 //   - at three quarters of the limit, the shard with the most samples;
-//   - at seven eighths, every shard with a share worth a flush, since the largest one may be idle and is then not asked;
-//   - a shard that alone uses half of the limit, at any time: the other half is needed while it is written;
-//   - when the samples would fill the limit if they were not packed, every shard with a share worth a flush: that bounds
-//     the log that a start replays, and what a flush unpacks.
+//   - at seven eighths, every shard large enough to be worth a flush, since the largest may be idle and so not be
+//     polled;
+//   - at any time, a shard that alone uses half of the limit, since the other half is needed while it is flushed;
+//   - when the samples would reach the limit if uncompressed, every shard large enough to be worth a flush. This bounds
+//     the log replayed at startup and the data that a flush decodes.
 func (s *Store) WantsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	if err != nil {
@@ -99,18 +100,18 @@ func (s *Store) WantsCut(id shard.ID) bool {
 	case own >= limit/2:
 		return true
 	case all >= limit-limit/8:
-		return own >= limit/cutShareMin
-	case s.unpacked.Load() >= limit:
-		return usage.Unpacked >= limit/cutShareMin
+		return own >= limit/cutDivisor
+	case s.uncompressed.Load() >= limit:
+		return usage.Uncompressed >= limit/cutDivisor
 	}
-	return all >= limit-limit/4 && own >= s.activeMost()
+	return all >= limit-limit/4 && own >= s.largestActiveBytes()
 }
 
-// cutShareMin: with memory nearly full, a shard is worth a flush from this part of the limit on.
-const cutShareMin = 128
+// When memory is nearly full, a shard is worth flushing if it uses at least 1/cutDivisor of the limit.
+const cutDivisor = 128
 
-// activeMost returns the active bytes of the shard that has the most.
-func (s *Store) activeMost() (most int64) {
+// largestActiveBytes returns the active bytes of the largest memtable.
+func (s *Store) largestActiveBytes() (most int64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for _, r := range s.mu.shards {
@@ -121,8 +122,8 @@ func (s *Store) activeMost() (most int64) {
 	return most
 }
 
-// Short returns a channel that receives a value when a write waits for memory and no running flush will release any.
-// Then shards have to be cut; otherwise they are asked (see WantsCut) only when they apply something.
+// Short returns a channel that is signaled when a write waits for memory and no running flush will free any. Shards
+// must then be cut; otherwise WantsCut is polled only when a shard applies an entry.
 func (s *Store) Short() <-chan struct{} { return s.short }
 
 // Admit implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed its
@@ -131,7 +132,7 @@ func (s *Store) Admit(ctx context.Context, bytes int) error {
 	return s.admit(ctx, bytes, s.options.DiskFreeBytesMin)
 }
 
-// reserveDivisor: AdmitToReserve keeps this fraction of DiskFreeBytesMin free.
+// AdmitToReserve keeps 1/reserveDivisor of DiskFreeBytesMin free.
 const reserveDivisor = 8
 
 // AdmitToReserve implements outbound.ShardWriter.
@@ -159,7 +160,7 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 		if used == s.active.Load() {
 			select {
 			case s.short <- struct{}{}:
-			default: // a value is there already
+			default: // already signaled
 			}
 		}
 		select {
@@ -168,7 +169,7 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 			return errClosed
 		case <-ctx.Done():
 			return fault.Newf(fault.Exhausted, "memtable_full",
-				"the samples in memory would exceed %d bytes before the disk has taken them; try again", s.options.MemtableBytesMax).
+				"the samples in memory would exceed %d bytes before they are flushed; try again", s.options.MemtableBytesMax).
 				WithRetryAfter(retryAfter)
 		}
 	}

@@ -2,11 +2,11 @@ package catalog
 
 import "math/bits"
 
-// set is a bit set of positions in a metric's list of series.
-type set []uint64
+// bitset is a set of positions in a metric's series list.
+type bitset []uint64
 
-func newSet(size int, full bool) set {
-	s := make(set, (size+63)/64)
+func newSet(size int, full bool) bitset {
+	s := make(bitset, (size+63)/64)
 	if full {
 		for i := range s {
 			s[i] = ^uint64(0)
@@ -15,30 +15,30 @@ func newSet(size int, full bool) set {
 	return s
 }
 
-func (s set) has(place uint32) bool { return s[place/64]&(1<<(place%64)) != 0 }
+func (s bitset) has(place uint32) bool { return s[place/64]&(1<<(place%64)) != 0 }
 
-func (s set) addOne(place uint32) { s[place/64] |= 1 << (place % 64) }
+func (s bitset) addOne(place uint32) { s[place/64] |= 1 << (place % 64) }
 
-func (s set) add(places []uint32) {
+func (s bitset) add(places []uint32) {
 	for _, p := range places {
 		s[p/64] |= 1 << (p % 64)
 	}
 }
 
-func (s set) remove(places []uint32) {
+func (s bitset) remove(places []uint32) {
 	for _, p := range places {
 		s[p/64] &^= 1 << (p % 64)
 	}
 }
 
-func (s set) intersect(o set) {
+func (s bitset) intersect(o bitset) {
 	for i := range s {
 		s[i] &= o[i]
 	}
 }
 
 // pick returns those of ids at the positions in s that list has.
-func (s set) pick(list List, ids []SeriesID) []SeriesID {
+func (s bitset) pick(list List, ids []SeriesID) []SeriesID {
 	n := 0
 	for _, word := range s {
 		n += bits.OnesCount64(word)

@@ -132,7 +132,7 @@ func TestDamagedPointer(t *testing.T) {
 		t.Fatalf("shard 1 at %d, want 5", state.Index)
 	}
 	stop(t, n)
-	// Lost altogether, it is found again.
+	// A missing pointer is recovered.
 	if err := os.Remove(shardFile(n, 0, "CURRENT")); err != nil {
 		t.Fatal(err)
 	}
@@ -198,9 +198,9 @@ func TestDamagedWAL(t *testing.T) {
 	fill(t, s, 0, 3, 10, 6)
 }
 
-// TestOpeningsThatDoNotReturn has the process end several times while it opens a file. Only where other nodes have copies does
-// the file count as lost then.
-func TestOpeningsThatDoNotReturn(t *testing.T) {
+// TestCrashLoopWhileOpening simulates repeated crashes while a file is opened. The file counts as corrupt only if other
+// nodes have replicas.
+func TestCrashLoopWhileOpening(t *testing.T) {
 	for _, c := range []struct {
 		openings string
 		onlyCopy bool
@@ -257,7 +257,7 @@ func TestDamagedFile(t *testing.T) {
 		stop(t, n)
 	}
 	t.Logf("outcomes: %v", outcomes)
-	if outcomes["refused"] == 0 {
+	if outcomes["rejected"] == 0 {
 		t.Error("no damage was noticed")
 	}
 }
@@ -280,7 +280,7 @@ func probe(t *testing.T, s *duckdb.Store) (string, error) {
 	case err == nil:
 		return "harmless", nil
 	case fault.KindOf(err) == fault.Corrupt:
-		return "refused", nil
+		return "rejected", nil
 	}
 	return "", errors.Join(errors.New("not Corrupt"), err)
 }

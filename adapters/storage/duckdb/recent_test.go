@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestFlushedSamplesNeedNoStatement asks narrow questions that nobody asked before, after each of several flushes of one
-// day and after merging them. None may read the file, and all samples must be there once.
+// TestFlushedSamplesNeedNoStatement runs new, narrow queries after each of several flushes of one day and after
+// compaction. None may read the file, and every sample must be returned once.
 func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	read := ""
 	options := duckdb.Options{CacheBytesMax: 1 << 20}.WithFault(func(statement string) string {
@@ -25,7 +25,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	open(t, s, 0)
 	const second, flushes, ticks = 1_000_000, 5, 30
 	hosts := []string{"a", "b", "c"}
-	ask := func(host string, w aggregate.Window, want int) {
+	runQuery := func(host string, w aggregate.Window, want int) {
 		t.Helper()
 		name, err := metric.New("m")
 		if err != nil {
@@ -73,8 +73,8 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 		if _, err := s.Flush(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
-		ask(hosts[n%3], window(t, "1m"), (n+1)*ticks)
-		ask(hosts[(n+1)%3], aggregate.Window{}, (n+1)*ticks)
+		runQuery(hosts[n%3], window(t, "1m"), (n+1)*ticks)
+		runQuery(hosts[(n+1)%3], aggregate.Window{}, (n+1)*ticks)
 	}
 	for more := true; more; {
 		var err error
@@ -83,7 +83,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 		}
 	}
 	for _, host := range hosts {
-		ask(host, window(t, "1m"), flushes*ticks)
-		ask(host, aggregate.Window{}, flushes*ticks)
+		runQuery(host, window(t, "1m"), flushes*ticks)
+		runQuery(host, aggregate.Window{}, flushes*ticks)
 	}
 }

@@ -16,15 +16,15 @@ import (
 // WantsMerge implements outbound.ShardKeeper.
 func (s *Store) WantsMerge(id shard.ID) bool {
 	r, err := s.usable(id)
-	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planMerge(r, false).isEmpty())
+	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planCompaction(r, false).isEmpty())
 }
 
-// Merge implements outbound.ShardKeeper. It also builds the indexes of series that questions want. Unless all is set it does
-// nothing else while a digest may need the rows.
+// Merge implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is set,
+// it does nothing else while a digest may need the rows.
 func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, err error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
-		return false, fmt.Errorf("merge shard %d: %w", id, err)
+		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
 	defer end()
 	r, err := s.usable(id)
@@ -42,57 +42,59 @@ func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, er
 	if !all && r.isPinned() {
 		return false, nil
 	}
-	todo := s.planMerge(r, all)
-	if todo.isEmpty() {
+	plan := s.planCompaction(r, all)
+	if plan.isEmpty() {
 		return false, nil
 	}
-	err = s.with(running, forMerges, func(ctx context.Context, c *engine.Conn) error {
-		err := s.makeReady(ctx, c, r)
-		if err == nil && todo.rewrite {
-			return s.rewriteFile(ctx, c, r, todo)
+	err = s.with(running, forCompactions, func(ctx context.Context, c *engine.Conn) error {
+		err := s.prepareWrite(ctx, c, r)
+		if err == nil && plan.rewrite {
+			return s.rewriteFile(ctx, c, r, plan)
 		}
 		if err == nil {
-			err = s.mergeInside(ctx, c, r, todo)
+			err = s.compactInPlace(ctx, c, r, plan)
 		}
-		return s.recovered(ctx, c, r, err)
+		return s.handleWriteError(ctx, c, r, err)
 	}, r)
 	if err != nil {
 		s.checkCorrupt(r, err)
-		return false, fmt.Errorf("merge shard %d: %w", id, err)
+		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
 	_ = s.folder(r.id).ReleaseZeros(r.generation)
 	s.shrink(running)
-	return !s.planMerge(r, all).isEmpty(), nil
+	return !s.planCompaction(r, all).isEmpty(), nil
 }
 
-// mergePlan says what one step of merging does.
-type mergePlan struct {
-	merges  [][]shardfile.Run
-	expired []shardfile.Expiry
-	cutoffs []int64 // by metric: those that expired was made from
-	rewrite bool    // copy the whole file, merging on the way
+// compactionPlan describes one compaction step.
+type compactionPlan struct {
+	compactions [][]shardfile.Run
+	expired     []shardfile.Expiry
+	cutoffs     []int64 // by metric: the cut-offs that expired is based on
+	rewrite     bool    // copy the whole file, compacting during the copy
 }
 
-func (c mergePlan) isEmpty() bool { return len(c.merges) == 0 && len(c.expired) == 0 && !c.rewrite }
+func (c compactionPlan) isEmpty() bool {
+	return len(c.compactions) == 0 && len(c.expired) == 0 && !c.rewrite
+}
 
-// planMerge returns the next step. Expired days are dropped first, since they need no merging. The file is rewritten
-// last, since merges free most of its space, or while merging, see mergesWhileCopying.
-func (s *Store) planMerge(r *replica, all bool) mergePlan {
+// planCompaction returns the next step. Expired days are dropped first, since they need no compaction. The file is
+// rewritten either last, since compaction frees most of its space, or during compaction; see shouldCompactByRewrite.
+func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
 	runs, durable := r.runList(), int64(r.table.Durable())
 	if slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable }) {
-		return mergePlan{} // A flush has failed after its commit. Readers ignore its runs, and would all that is merged with them.
+		return compactionPlan{} // A flush failed after its commit. Readers ignore its runs, and would ignore any run compacted with them.
 	}
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
-		return mergePlan{expired: expired, cutoffs: cutoffs}
+		return compactionPlan{expired: expired, cutoffs: cutoffs}
 	}
-	merges := shardfile.ChooseMerges(runs, max(r.fileFormat(), s.options.format()), all)
+	compactions := shardfile.ChooseCompactions(runs, max(r.fileFormat(), s.options.format()), all)
 	switch {
-	case len(merges) == 0:
-		return mergePlan{rewrite: r.wantsRewrite(all)}
-	case r.mergesWhileCopying(merges, runs, all):
-		return mergePlan{merges: merges, rewrite: true}
+	case len(compactions) == 0:
+		return compactionPlan{rewrite: r.wantsRewrite(all)}
+	case r.shouldCompactByRewrite(compactions, runs, all):
+		return compactionPlan{compactions: compactions, rewrite: true}
 	}
-	return mergePlan{merges: shardfile.FirstStep(merges)}
+	return compactionPlan{compactions: shardfile.FirstStep(compactions)}
 }
 
 // expiries returns the days before cut-offs that can be dropped. Cut-offs that are not durable must wait: after a
@@ -126,8 +128,8 @@ func (r *replica) expiries(runs []shardfile.Run) (expired []shardfile.Expiry, cu
 	return expired, cutoffs
 }
 
-// expiredCutoffs returns the cut-offs by metric. Of metrics without series all rows are deleted or expired, so they have
-// the latest one of the others. Their removal must be durable, too.
+// expiredCutoffs returns the cut-offs by metric. All rows of a metric without series are deleted or expired, so it gets
+// the latest cut-off of the other metrics, provided that its removal is durable.
 func (r *replica) expiredCutoffs() []int64 {
 	cutoffs, durable := r.table.Cutoffs(), r.series.Load()
 	latest, some := int64(metric.TimestampMin), false
@@ -151,13 +153,14 @@ func (r *replica) expiredCutoffs() []int64 {
 	return cutoffs
 }
 
-// mergeInside executes a plan inside the file, in one transaction and a checkpoint. Readers wait for the commit only.
-func (s *Store) mergeInside(ctx context.Context, c *engine.Conn, r *replica, todo mergePlan) error {
+// compactInPlace executes a plan within the file, in one transaction followed by a checkpoint. Readers wait only for
+// the commit.
+func (s *Store) compactInPlace(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
 	var runs []shardfile.Run
 	dropped := int64(0)
 	err := r.transact(ctx, c, func() error {
 		var err error
-		if runs, dropped, err = shardfile.Merge(ctx, c, r.catalog, todo.merges, todo.expired); err != nil {
+		if runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, plan.compactions, plan.expired); err != nil {
 			return err
 		}
 		return shardfile.LoadMetrics(ctx, c, r.catalog, runs, r.runList())
@@ -165,14 +168,14 @@ func (s *Store) mergeInside(ctx context.Context, c *engine.Conn, r *replica, tod
 		return r.guard.rearrange(ctx, func() error { return r.publish(commit(), runs) })
 	})
 	if err != nil {
-		return fmt.Errorf("merge: %w", err)
+		return fmt.Errorf("compact: %w", err)
 	}
 	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
-	if todo.cutoffs != nil {
-		r.expired.Store(&todo.cutoffs)
+	if plan.cutoffs != nil {
+		r.expired.Store(&plan.cutoffs)
 	}
-	s.totals.add(todo, dropped)
+	s.totals.add(plan, dropped)
 	return r.measure(context.WithoutCancel(ctx), c)
 }

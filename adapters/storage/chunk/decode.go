@@ -6,14 +6,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Unpack replaces the samples by those of a pack.
-func (s *Samples) Unpack(data []byte) error {
+// Decode replaces the samples with those of a chunk.
+func (s *Samples) Decode(data []byte) error {
 	s.Reset()
 	return s.AppendChunk(data, rawdata.Windows{})
 }
 
-// AppendChunk appends the samples of a pack. It leaves out the groups of samples that lie between windows: values are
-// differences, so those are only summed up, and only if a later group is needed.
+// AppendChunk appends the samples of a chunk, skipping groups that lie between windows. Values are delta-encoded, so a
+// skipped group still has to be summed if a later group is needed.
 func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 	r := reader{rest: data}
 	h, times := r.head()
@@ -63,13 +63,13 @@ func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 	return r.err
 }
 
-// placement says where the samples of a pack were appended.
+// placement says where the samples of a chunk were appended.
 type placement struct {
 	first  int                         // the first sample, which is in no group
-	groups [SamplesMax / groupSize]int // the start of each group; 0 if it was left out
+	groups [SamplesMax / groupSize]int // the start of each group; 0 if it was skipped
 }
 
-// of returns the index of the i-th sample of the pack, unless it was left out.
+// of returns the index of the i-th sample of the chunk, unless it was skipped.
 func (p *placement) of(i int) (index int, ok bool) {
 	if i == 0 {
 		return p.first, true

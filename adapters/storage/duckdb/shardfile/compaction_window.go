@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// mergeRuns replaces runs, which are of one window and consecutive in the log, by one run. lastRows has the greatest row numbers
-// from before the transaction.
-func (e *eraser) mergeRuns(runs []Run, lastRows map[Form]int64) error {
+// compactRuns replaces runs, which are of one window and consecutive in the log, with one run. lastRows holds the
+// highest row IDs from before the transaction.
+func (e *eraser) compactRuns(runs []Run, lastRows map[Form]int64) error {
 	for _, r := range rollups {
 		if err := e.exec("DELETE FROM " + e.database + "." + r.table + " WHERE " + ofRuns(r.table, runs)); err != nil {
 			return err
 		}
 	}
-	if err := e.writeMerged(e.database, runs); err != nil {
+	if err := e.writeCompacted(e.database, runs); err != nil {
 		return err
 	}
 	for _, f := range formsOf(runs) {
@@ -45,9 +45,9 @@ func ofRuns(table string, runs []Run) string {
 	return fmt.Sprintf("gen >= %d AND gen <= %d AND "+condition, runs[0].Gen, runs[len(runs)-1].Gen, at.From, at.To)
 }
 
-// writeMerged writes the merged run of runs to the file catalog. It gets the greatest of their generations, which keeps
-// the order of the log. Its rollups are computed from its samples.
-func (e *eraser) writeMerged(database string, runs []Run) error {
+// writeCompacted merges runs into one and writes it to the given database. The new run gets their highest generation,
+// which preserves the log order. Its rollups are computed from its samples.
+func (e *eraser) writeCompacted(database string, runs []Run) error {
 	parts, series, err := e.source(runs, "").Parts(e.ctx)
 	if err != nil {
 		return err
@@ -59,14 +59,15 @@ func (e *eraser) writeMerged(database string, runs []Run) error {
 	for i := 0; i < len(parts) && err == nil; i++ {
 		err = parts[i].InOrder(e.ctx, w.add)
 	}
-	merged, err := w.close(err)
+	compacted, err := w.close(err)
 	if err != nil {
 		return err
 	}
-	return e.replaceRuns(runs, merged)
+	return e.replaceRuns(runs, compacted)
 }
 
-// rollupsOf returns by what the merged run is rolled up. It has minutes if most samples had them, and no hours if none had.
+// rollupsOf returns the rollups of the compacted run. It has minutes if most samples had them, and no hours if none
+// had.
 func (e *eraser) rollupsOf(runs []Run, series int64) Rollups {
 	from, to, rows, hourly, dense := runs[0].From, runs[0].To, int64(0), false, int64(0)
 	for _, r := range runs {

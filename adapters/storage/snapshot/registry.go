@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// KeptPerShardMax bounds the kept snapshots per shard.
+	// KeptPerShardMax bounds the retained snapshots per shard.
 	KeptPerShardMax = 2
-	// UnusedMax is how long a snapshot is kept without readers.
-	UnusedMax = 10 * time.Minute
+	// IdleTimeout is how long a snapshot is retained without readers.
+	IdleTimeout = 10 * time.Minute
 )
 
 // Source is the data of a snapshot.
@@ -26,48 +26,48 @@ type Source struct {
 	Remove func()
 }
 
-// Kept is the set of snapshots that a store keeps for other nodes. It is safe for concurrent use.
-type Kept struct {
-	unusedMax time.Duration
-	mu        struct {
+// Registry is the set of snapshots that a store retains for other nodes. It is safe for concurrent use.
+type Registry struct {
+	idleTimeout time.Duration
+	mu          struct {
 		sync.Mutex
 		closed bool
-		shards map[shard.ID][]*kept // oldest first
+		shards map[shard.ID][]*entry // oldest first
 	}
 }
 
-// kept is one snapshot. Its fields are guarded by the set's mutex.
-type kept struct {
-	set      *Kept
+// entry is one snapshot. Its fields are guarded by the registry's mutex.
+type entry struct {
+	set      *Registry
 	manifest Manifest
 	state    outbound.AppliedState
 	samples  int64
 	source   Source
 	readers  int
-	uses     int  // number of openings, by which the timer sees whether there was another one
+	uses     int  // counts uses, so that the timer can detect a later one
 	released bool // no longer in the set; the last reader removes the data
 	timer    *time.Timer
 }
 
-// NewKept returns an empty set.
-func NewKept() *Kept {
-	k := &Kept{unusedMax: UnusedMax}
-	k.mu.shards = map[shard.ID][]*kept{}
+// NewRegistry returns an empty registry.
+func NewRegistry() *Registry {
+	k := &Registry{idleTimeout: IdleTimeout}
+	k.mu.shards = map[shard.ID][]*entry{}
 	return k
 }
 
 var errTooMany = fault.New(fault.Exhausted, "snapshots_kept", "the shard's snapshots are all being read; try again").WithRetryAfter(time.Second)
 
-// MakeRoom makes sure that one more snapshot of the shard can be added: it releases the oldest one without readers if
-// needed. It returns Exhausted if all have readers. Snapshots of one shard must be made one at a time.
-func (k *Kept) MakeRoom(id shard.ID) error {
+// EnsureCapacity makes sure that one more snapshot of the shard can be added, releasing the oldest one without readers
+// if necessary. It returns Exhausted if all have readers. Snapshots of one shard must be made one at a time.
+func (k *Registry) EnsureCapacity(id shard.ID) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	list := k.mu.shards[id]
 	if len(list) < KeptPerShardMax {
 		return nil
 	}
-	i := slices.IndexFunc(list, func(s *kept) bool { return s.readers == 0 })
+	i := slices.IndexFunc(list, func(s *entry) bool { return s.readers == 0 })
 	if i < 0 {
 		return errTooMany
 	}
@@ -75,9 +75,9 @@ func (k *Kept) MakeRoom(id shard.ID) error {
 	return nil
 }
 
-// Add adds a snapshot with this number of samples, and returns its description. It is kept until it is released, or has
-// no readers for UnusedMax.
-func (k *Kept) Add(m Manifest, state outbound.AppliedState, samples int64, source Source) outbound.ShardSnapshot {
+// Add adds a snapshot with the given number of samples, and returns its description. It is retained until it is
+// released or has had no readers for IdleTimeout.
+func (k *Registry) Add(m Manifest, state outbound.AppliedState, samples int64, source Source) outbound.ShardSnapshot {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	made := m.with(state, samples)
@@ -85,21 +85,21 @@ func (k *Kept) Add(m Manifest, state outbound.AppliedState, samples int64, sourc
 		source.Remove()
 		return made
 	}
-	s := &kept{set: k, manifest: m, state: state, samples: samples, source: source}
+	s := &entry{set: k, manifest: m, state: state, samples: samples, source: source}
 	k.mu.shards[m.Shard] = append(k.mu.shards[m.Shard], s)
-	k.watchLocked(s)
+	k.startIdleTimerLocked(s)
 	return made
 }
 
-// At returns the snapshot of the shard at exactly this index, and restarts its time without readers.
-func (k *Kept) At(id shard.ID, index uint64) (outbound.ShardSnapshot, bool) {
+// At returns the snapshot of the shard at exactly this index, and restarts its idle timer.
+func (k *Registry) At(id shard.ID, index uint64) (outbound.ShardSnapshot, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, s := range k.mu.shards[id] {
 		if s.manifest.Index == index {
 			s.uses++
 			if s.readers == 0 {
-				k.watchLocked(s)
+				k.startIdleTimerLocked(s)
 			}
 			return s.manifest.with(s.state, s.samples), true
 		}
@@ -110,14 +110,14 @@ func (k *Kept) At(id shard.ID, index uint64) (outbound.ShardSnapshot, bool) {
 var errGone = fault.New(fault.NotFound, "snapshot_gone", "the snapshot is no longer available; another one will be offered")
 
 // Open returns the data of the snapshot with this manifest, or NotFound if it is not kept.
-func (k *Kept) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
+func (k *Registry) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
 	m, err := Decode(manifest)
 	if err != nil {
 		return outbound.SnapshotData{}, err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	i := slices.IndexFunc(k.mu.shards[id], func(s *kept) bool { return s.manifest == m })
+	i := slices.IndexFunc(k.mu.shards[id], func(s *entry) bool { return s.manifest == m })
 	if i < 0 {
 		return outbound.SnapshotData{}, errGone
 	}
@@ -134,7 +134,7 @@ func (k *Kept) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, error)
 // reader is the data of an open snapshot.
 type reader struct {
 	io.ReadCloser
-	of   *kept
+	of   *entry
 	once sync.Once
 	err  error
 }
@@ -152,27 +152,27 @@ func (r *reader) Close() error {
 		case r.of.released:
 			r.of.source.Remove()
 		default:
-			k.watchLocked(r.of)
+			k.startIdleTimerLocked(r.of)
 		}
 	})
 	return r.err
 }
 
 // Release releases the snapshot with this manifest, if it is kept.
-func (k *Kept) Release(id shard.ID, manifest []byte) {
+func (k *Registry) Release(id shard.ID, manifest []byte) {
 	m, err := Decode(manifest)
 	if err != nil {
 		return // no snapshot has it
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if i := slices.IndexFunc(k.mu.shards[id], func(s *kept) bool { return s.manifest == m }); i >= 0 {
+	if i := slices.IndexFunc(k.mu.shards[id], func(s *entry) bool { return s.manifest == m }); i >= 0 {
 		k.releaseLocked(k.mu.shards[id][i])
 	}
 }
 
 // ReleaseAll releases all snapshots of the shard.
-func (k *Kept) ReleaseAll(id shard.ID) {
+func (k *Registry) ReleaseAll(id shard.ID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, s := range slices.Clone(k.mu.shards[id]) {
@@ -181,7 +181,7 @@ func (k *Kept) ReleaseAll(id shard.ID) {
 }
 
 // Close releases all snapshots. Snapshots that are added later are released at once.
-func (k *Kept) Close() {
+func (k *Registry) Close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.mu.closed = true
@@ -193,9 +193,9 @@ func (k *Kept) Close() {
 }
 
 // releaseLocked removes s from the set. Its data is deleted once it has no readers.
-func (k *Kept) releaseLocked(s *kept) {
+func (k *Registry) releaseLocked(s *entry) {
 	id := s.manifest.Shard
-	k.mu.shards[id] = slices.DeleteFunc(k.mu.shards[id], func(o *kept) bool { return o == s })
+	k.mu.shards[id] = slices.DeleteFunc(k.mu.shards[id], func(o *entry) bool { return o == s })
 	if len(k.mu.shards[id]) == 0 {
 		delete(k.mu.shards, id)
 	}
@@ -206,13 +206,13 @@ func (k *Kept) releaseLocked(s *kept) {
 	}
 }
 
-// watchLocked releases s if it is not opened within unusedMax from now on.
-func (k *Kept) watchLocked(s *kept) {
+// startIdleTimerLocked releases s unless it is opened within idleTimeout.
+func (k *Registry) startIdleTimerLocked(s *entry) {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
 	uses := s.uses
-	s.timer = time.AfterFunc(k.unusedMax, func() {
+	s.timer = time.AfterFunc(k.idleTimeout, func() {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if !s.released && s.readers == 0 && s.uses == uses {

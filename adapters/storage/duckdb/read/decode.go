@@ -12,17 +12,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// errTooMany ends a read that has found more samples than it may.
+// errTooMany aborts a read that exceeds its sample limit.
 var errTooMany = errors.New("too many samples")
 
-// loadChunks returns the packs of selections, by selection and series, or nil if they have more than most samples.
+// loadChunks returns the chunks of selections, by selection and series, or nil if they have more than most samples.
 func (s *Reader) loadChunks(ctx context.Context, selections []selection, most int64) ([][][]shardfile.Chunk, error) {
 	chunks := perSeries[[]shardfile.Chunk](selections)
-	err := s.eachChunk(ctx, selections, func(f *found) error {
+	err := s.eachChunk(ctx, selections, func(f *foundChunk) error {
 		if most -= int64(f.Count); most < 0 {
 			return errTooMany
 		}
-		if !f.lasts {
+		if !f.isStable {
 			f.Data = slices.Clone(f.Data)
 		}
 		chunks[f.selection][f.index] = append(chunks[f.selection][f.index], f.Chunk)
@@ -43,7 +43,7 @@ func (s *Reader) loadSamples(ctx context.Context, selections []selection, most i
 	}
 	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
 	for i := 0; i < len(selections) && err == nil; i++ {
-		blocks[i], err = selections[i].unpack(windows(&selections[i]), func(k int) []shardfile.Chunk { return chunks[i][k] })
+		blocks[i], err = selections[i].decode(windows(&selections[i]), func(k int) []shardfile.Chunk { return chunks[i][k] })
 	}
 	return blocks, err
 }
@@ -58,27 +58,27 @@ func (p *selection) hull() []shardfile.Window {
 	return []shardfile.Window{{Day: all[0].Day, Days: last.Day + last.Days - all[0].Day}}
 }
 
-// unpacker has the memory for unpacking.
-type unpacker struct {
+// decoder holds the buffers for decoding chunks.
+type decoder struct {
 	sorter  shardfile.Sorter
 	samples chunk.Samples
 }
 
-var unpackers = sync.Pool{New: func() any { return new(unpacker) }}
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
-// unpack replaces the samples by those of a series' packs, in order. It may leave out samples between windows.
-func (u *unpacker) unpack(chunks []shardfile.Chunk, windows rawdata.Windows) error {
+// decode replaces the samples with those of a series' chunks, in order. It may skip samples between windows.
+func (u *decoder) decode(chunks []shardfile.Chunk, windows rawdata.Windows) error {
 	u.samples.Reset()
 	return u.sorter.Append(&u.samples, chunks, windows)
 }
 
-// unpack returns a block for each of windows. packs returns those of the k-th series.
-func (p *selection) unpack(windows []shardfile.Window, chunks func(k int) []shardfile.Chunk) ([]*cache.Block[rawdata.Column], error) {
-	u, _ := unpackers.Get().(*unpacker)
-	defer unpackers.Put(u)
+// decode returns a block for each window. chunks returns the chunks of the k-th series.
+func (p *selection) decode(windows []shardfile.Window, chunks func(k int) []shardfile.Chunk) ([]*cache.Block[rawdata.Column], error) {
+	u, _ := decoders.Get().(*decoder)
+	defer decoders.Put(u)
 	items := byWindow[rawdata.Column](p, windows)
 	for k := range p.ids {
-		if err := u.unpack(chunks(k), rawdata.Windows{}); err != nil {
+		if err := u.decode(chunks(k), rawdata.Windows{}); err != nil {
 			return nil, err
 		}
 		for w, window := range windows {

@@ -20,8 +20,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// mergeFully merges until there is nothing left to do, and returns the number of steps.
-func mergeFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
+// compactFully compacts until there is nothing left to do, and returns the number of steps.
+func compactFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 	t.Helper()
 	for more := true; more; steps++ {
 		var err error
@@ -29,7 +29,7 @@ func mergeFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 			t.Fatal(err)
 		}
 		if steps > 1000 {
-			t.Fatal("merging does not come to an end")
+			t.Fatal("compaction does not terminate")
 		}
 	}
 	return steps
@@ -38,7 +38,7 @@ func mergeFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 // runsOf returns the numbers of runs and samples in the file of shard 0.
 func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 	t.Helper()
-	err := s.Ask(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs", func(c engine.DataChunk) error {
+	err := s.QueryFile(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs", func(c engine.DataChunk) error {
 		runs, rows = c.Int64s(0)[0], c.Int64s(1)[0]
 		return nil
 	})
@@ -48,17 +48,17 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 	return runs, rows
 }
 
-// TestMergeKeepsContent flushes, replaces, deletes and merges at random, inside the file and into new ones. It compares
-// digests with the memory adapter, and rollups with samples.
-func TestMergeKeepsContent(t *testing.T) {
-	t.Run("inside", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
-	t.Run("anew", func(t *testing.T) { mergeKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
+// TestCompactionKeepsContent flushes, replaces, deletes and compacts at random, in place and into new files. It
+// compares digests with the memory adapter, and rollups with samples.
+func TestCompactionKeepsContent(t *testing.T) {
+	t.Run("in place", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
+	t.Run("rewrite", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
 	t.Run("plain", func(t *testing.T) {
-		mergeKeepsContent(t, duckdb.Options{Features: cluster.Chunks.Level() - 1}.WithRewriteFrom(1))
+		compactionKeepsContent(t, duckdb.Options{Features: cluster.Chunks.Level() - 1}.WithRewriteFrom(1))
 	})
 }
 
-func mergeKeepsContent(t *testing.T, o duckdb.Options) {
+func compactionKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 1))
@@ -81,9 +81,9 @@ func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 		case 3:
 			p.delete(t, r)
 		case 4:
-			mergeFully(t, p.duck, true)
+			compactFully(t, p.duck, true)
 		case 5:
-			mergeFully(t, p.duck, false)
+			compactFully(t, p.duck, false)
 		}
 		if a, b := p.pin(p.duck)(), p.pin(p.memory)(); !bytes.Equal(a, b) {
 			t.Fatalf("digest %x, in memory %x", a, b)
@@ -91,7 +91,7 @@ func mergeKeepsContent(t *testing.T, o duckdb.Options) {
 		checkRollups(t, p.duck, 0)
 	}
 	p.flush()
-	mergeFully(t, p.duck, true)
+	compactFully(t, p.duck, true)
 	if a, b := p.pin(p.duck)(), p.pin(p.memory)(); !bytes.Equal(a, b) {
 		t.Fatalf("digest %x, in memory %x", a, b)
 	}
@@ -123,17 +123,17 @@ func (p *pair) delete(t *testing.T, r *rand.Rand) {
 	}
 }
 
-// TestMergesIntoNewFiles merges most of a file again and again, which rewrites it, while queries run: each sees
-// everything that was flushed before it began exactly once, and nothing that was written after it ended.
-func TestMergesIntoNewFiles(t *testing.T) {
+// TestCompactionIntoNewFiles repeatedly compacts most of a file, which rewrites it, while queries run. Each query must
+// see everything flushed before it began exactly once, and nothing written after it ended.
+func TestCompactionIntoNewFiles(t *testing.T) {
 	n := newNode(t, duckdb.Options{}.WithRewriteFrom(1))
 	s := start(t, n)
 	open(t, s, 0)
 	const flushes, samples = 12, 20_000
 	var begun, ended atomic.Uint64 // flushes
-	stopped, asked := make(chan struct{}), make(chan struct{})
+	stopped, queried := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(asked)
+		defer close(queried)
 		for {
 			least := ended.Load()
 			count, _, err := totals(t, s, 0)
@@ -151,15 +151,15 @@ func TestMergesIntoNewFiles(t *testing.T) {
 		begun.Store(index)
 		fill(t, s, 0, 5, samples, index)
 		ended.Store(index)
-		mergeFully(t, s, true)
+		compactFully(t, s, true)
 	}
 	close(stopped)
-	<-asked
+	<-queried
 	if runs, rows := runsOf(t, s); runs != 1 || rows != flushes*samples {
 		t.Errorf("%d runs with %d samples", runs, rows)
 	}
-	if done := s.MergeTotals(); done.Rewrites < flushes/2 || done.Merges != flushes-1 {
-		t.Errorf("%+v: want a merge for each flush but the first, most of them into new files", done)
+	if done := s.MergeTotals(); done.Rewrites < flushes/2 || done.Compactions != flushes-1 {
+		t.Errorf("%+v: want a compaction for each flush but the first, most of them into new files", done)
 	}
 	checkRollups(t, s, 0)
 	stop(t, n)
@@ -170,38 +170,38 @@ func TestMergesIntoNewFiles(t *testing.T) {
 	}
 }
 
-// TestMergesAreTiered flushes many runs of one size: each row is merged only a few times, and few runs remain.
-func TestMergesAreTiered(t *testing.T) {
+// TestCompactionIsTiered flushes many runs of one size. Each row must be compacted only a few times, and few runs may
+// remain.
+func TestCompactionIsTiered(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	const flushes, samples = 40, 500
-	merges := 0
+	compactions := 0
 	for index := uint64(1); index <= flushes; index++ {
 		fill(t, s, 0, 5, samples, index)
 		for s.WantsMerge(0) {
 			if _, err := s.Merge(t.Context(), 0, false); err != nil {
 				t.Fatal(err)
 			}
-			merges++
+			compactions++
 		}
 		if runs, rows := runsOf(t, s); runs > 10 || rows != int64(index*samples) {
 			t.Fatalf("after flush %d: %d runs with %d samples", index, runs, rows)
 		}
 	}
-	if merges < 3 || merges > flushes/2 {
-		t.Errorf("%d merges of %d flushes", merges, flushes)
+	if compactions < 3 || compactions > flushes/2 {
+		t.Errorf("%d compactions of %d flushes", compactions, flushes)
 	}
-	mergeFully(t, s, true)
+	compactFully(t, s, true)
 	if runs, rows := runsOf(t, s); runs != 1 || rows != flushes*samples {
-		t.Errorf("after merging all: %d runs with %d samples", runs, rows)
+		t.Errorf("after full compaction: %d runs with %d samples", runs, rows)
 	}
 	checkRollups(t, s, 0)
 }
 
-// TestRetentionDropsWindows raises cut-offs: the rows of whole windows are dropped, only of the metrics concerned.
-// TestWindowsThatCameBack lowers a cut-off after windows were dropped: their samples do not reappear, and new ones are
-// dropped when they expire.
-func TestWindowsThatCameBack(t *testing.T) {
+// TestLoweredCutoffAfterExpiry lowers a cut-off after windows were dropped. Their samples must not reappear, and new
+// ones must be dropped when they expire.
+func TestLoweredCutoffAfterExpiry(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
@@ -230,12 +230,12 @@ func TestWindowsThatCameBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		flush()
-		mergeFully(t, s, false)
+		compactFully(t, s, false)
 		if _, got := runsOf(t, s); got != rows {
 			t.Errorf("%d rows behind the cut-off %d, want %d", got, before, rows)
 		}
 	}
-	write("kept", 5*hour) // Windows with it stay, and are looked at again.
+	write("kept", 5*hour) // Its windows remain and are examined again.
 	write("gone", 5*hour)
 	flush()
 	retain(2*day, 1)
@@ -282,7 +282,7 @@ func TestRetentionDropsWindows(t *testing.T) {
 		}}); err != nil {
 			t.Fatal(err)
 		}
-		if mergeFully(t, s, false); step.days == 4 {
+		if compactFully(t, s, false); step.days == 4 {
 			if _, rows := runsOf(t, s); rows != 480 {
 				t.Errorf("%d rows are left, though the cut-off is not durable", rows)
 			}
@@ -292,7 +292,7 @@ func TestRetentionDropsWindows(t *testing.T) {
 		if _, err := s.Flush(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
-		mergeFully(t, s, false)
+		compactFully(t, s, false)
 		if _, rows := runsOf(t, s); rows != step.rows {
 			t.Errorf("behind day %d: %d rows, want %d", step.days, rows, step.rows)
 		}
@@ -310,9 +310,9 @@ func TestRetentionDropsWindows(t *testing.T) {
 	}
 }
 
-// TestSpaceIsGivenBack deletes most of a file and merges while queries run: the file becomes small, and the rest of its
-// samples are there after a restart.
-func TestSpaceIsGivenBack(t *testing.T) {
+// TestSpaceIsReclaimed deletes most of a file and compacts while queries run. The file must shrink, and its remaining
+// samples must survive a restart.
+func TestSpaceIsReclaimed(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
@@ -354,9 +354,9 @@ func TestSpaceIsGivenBack(t *testing.T) {
 		t.Fatalf("count=%d, %v", wantCount, err)
 	}
 	ended := make(chan struct{})
-	asked := make(chan struct{})
+	queried := make(chan struct{})
 	go func() {
-		defer close(asked)
+		defer close(queried)
 		for {
 			if count, _, err := totals(t, s, 0); err != nil || count != wantCount {
 				t.Errorf("meanwhile count=%d, %v", count, err)
@@ -368,9 +368,9 @@ func TestSpaceIsGivenBack(t *testing.T) {
 			}
 		}
 	}()
-	mergeFully(t, s, false)
+	compactFully(t, s, false)
 	close(ended)
-	<-asked
+	<-queried
 	if after := sizeOfFiles(t, n); after > before/4 || s.MergeTotals().Rewrites != 1 || s.MergeTotals().BytesFreed == 0 {
 		t.Errorf("%d bytes before, %d after, %+v", before, after, s.MergeTotals())
 	}
@@ -404,7 +404,7 @@ func sizeOfFiles(t *testing.T, n *node) (bytes int64) {
 	return bytes
 }
 
-// TestNewFilesKeepTheOrder merges a window with many runs into a new file. The rows of another window are copied and
+// TestNewFilesKeepTheOrder compacts a window with many runs into a new file. The rows of another window are copied and
 // must keep their order, since it decides which of several samples with one timestamp is the newest.
 func TestNewFilesKeepTheOrder(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}.WithRewriteFrom(1)))
@@ -428,11 +428,11 @@ func TestNewFilesKeepTheOrder(t *testing.T) {
 	for index := uint64(2); index < 2+flushes; index++ {
 		write(index, day+int64(index)*hour, small)
 	}
-	if mergeFully(t, s, true); s.MergeTotals().Rewrites == 0 {
-		t.Fatal("nothing was merged into a new file")
+	if compactFully(t, s, true); s.MergeTotals().Rewrites == 0 {
+		t.Fatal("nothing was compacted into a new file")
 	}
 	text := "SELECT count(*) FROM (SELECT value, lag(value) OVER (PARTITION BY series_id, since, gen ORDER BY place) AS before FROM file.samples()) WHERE value < before"
-	err := s.Ask(t.Context(), 0, text, func(c engine.DataChunk) error {
+	err := s.QueryFile(t.Context(), 0, text, func(c engine.DataChunk) error {
 		if wrong := c.Int64s(0)[0]; wrong != 0 {
 			t.Errorf("%d samples come before one that was written before them", wrong)
 		}

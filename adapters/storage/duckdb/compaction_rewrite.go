@@ -16,8 +16,9 @@ const (
 	// reuses free blocks, but returns only those at the end of the file to the file system.
 	rewriteFreeMin      = 30
 	rewriteFreeBytesMin = 256 << 10
-	// rewriteEvery is the least time between two rewrites of a file: its next flushes would reuse the free blocks.
-	rewriteEvery = 10 * time.Minute
+	// rewriteInterval is the minimum time between two rewrites of a file, since later flushes would reuse the free
+	// blocks.
+	rewriteInterval = 10 * time.Minute
 	// swapWait bounds the wait for statements on the old file before it is replaced. New statements are not held up
 	// meanwhile.
 	swapWait = 10 * time.Second
@@ -29,7 +30,7 @@ type space struct {
 	rewritten   bool // since the last flush: another rewrite would free nothing
 }
 
-func (s space) wasteful(freeBytesMin int64) bool {
+func (s space) isWasteful(freeBytesMin int64) bool {
 	return !s.rewritten && s.free >= freeBytesMin && s.free*100 >= s.bytes*rewriteFreeMin
 }
 
@@ -52,38 +53,40 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 // wantsRewrite reports whether a rewrite would release enough disk space. all ignores the time of the last one.
 func (r *replica) wantsRewrite(all bool) bool {
 	s := r.space.Load()
-	return s != nil && s.wasteful(r.rewriteFrom) && r.mayRewrite(all)
+	return s != nil && s.isWasteful(r.rewriteFrom) && r.mayRewrite(all)
 }
 
 func (r *replica) mayRewrite(all bool) bool {
-	return all || time.Since(time.Unix(0, r.rewrittenAt.Load())) >= rewriteEvery
+	return all || time.Since(time.Unix(0, r.rewrittenAt.Load())) >= rewriteInterval
 }
 
-// copiedRowsMax bounds the rows of a file that is merged by rewriting it, since the shard's flush waits for that.
+// copiedRowsMax bounds the rows of a file that is compacted by rewriting it, since that blocks the shard's flush.
 const copiedRowsMax = 1 << 25
 
-// mergesWhileCopying reports whether merges inside the file would free so much of it that it had to be rewritten
-// afterwards. Then both are done at once. The runs' share of the bytes is estimated by their share of the rows.
-func (r *replica) mergesWhileCopying(merges [][]shardfile.Run, runs []shardfile.Run, all bool) bool {
+// shouldCompactByRewrite reports whether compacting in place would free so much of the file that it would have to be
+// rewritten afterwards. In that case both are done at once. The runs' fraction of the bytes is estimated from their
+// fraction of the rows.
+func (r *replica) shouldCompactByRewrite(compactions [][]shardfile.Run, runs []shardfile.Run, all bool) bool {
 	s := r.space.Load()
 	if s == nil || s.rewritten || !r.mayRewrite(all) {
 		return false
 	}
-	rows, merged := shardfile.RowsOf(runs), int64(0)
-	for _, m := range merges {
-		merged += shardfile.RowsOf(m)
+	rows, compacted := shardfile.RowsOf(runs), int64(0)
+	for _, m := range compactions {
+		compacted += shardfile.RowsOf(m)
 	}
-	freed := int64(float64(s.bytes-s.free) * float64(merged) / float64(rows))
-	return rows <= copiedRowsMax && space{bytes: s.bytes + freed, free: s.free + freed}.wasteful(r.rewriteFrom)
+	freed := int64(float64(s.bytes-s.free) * float64(compacted) / float64(rows))
+	return rows <= copiedRowsMax && space{bytes: s.bytes + freed, free: s.free + freed}.isWasteful(r.rewriteFrom)
 }
 
-// rewriteFile copies the file to one of the next generation, merging runs on the way, and replaces it under the same
-// SQL name. The caller holds the flush lock. A crash leaves the old file before the pointer is replaced and the new one
-// afterwards; both have the same content. If statements on the old file do not end in time it stays.
-func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, todo mergePlan) error {
+// rewriteFile copies the file to the next generation, compacting runs as it goes, and attaches the copy under the same
+// SQL name. The caller holds the flush lock. A crash leaves the old file valid before the pointer is replaced and the
+// new one afterwards; both have the same content. If statements on the old file do not finish in time, the old file is
+// kept.
+func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
 	r.rewrittenAt.Store(time.Now().UnixNano())
 	before := r.space.Load()
-	if err := s.hasRoom(before.bytes - before.free); err != nil {
+	if err := s.checkDiskSpace(before.bytes - before.free); err != nil {
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	f := s.folder(r.id)
@@ -92,10 +95,10 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, tod
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	err = s.newFile(ctx, c, r.id, next, func(catalog string) error {
-		return shardfile.Copy(ctx, c, r.catalog, catalog, todo.merges)
+		return shardfile.Copy(ctx, c, r.catalog, catalog, plan.compactions)
 	})
 	if err != nil {
-		return s.recovered(ctx, c, r, fmt.Errorf("rewrite: %w", err))
+		return s.handleWriteError(ctx, c, r, fmt.Errorf("rewrite: %w", err))
 	}
 	wait, cancel := context.WithTimeout(ctx, swapWait)
 	defer cancel()
@@ -109,7 +112,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, tod
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	s.totals.rewrites.Add(1)
-	s.totals.add(todo, 0)
+	s.totals.add(plan, 0)
 	if after := r.space.Load(); after.bytes < before.bytes {
 		s.totals.freed.Add(uint64(before.bytes - after.bytes))
 	}

@@ -12,14 +12,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// BenchmarkMerge writes 10 million samples to one shard in eight flushes, merges all of them, inside the file or into a
-// new one, and reports the costs.
-func BenchmarkMerge(b *testing.B) {
-	b.Run("inside", func(b *testing.B) { benchmarkMerge(b, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
-	b.Run("anew", func(b *testing.B) { benchmarkMerge(b, duckdb.Options{}) })
+// BenchmarkCompaction writes 10 million samples to one shard in eight flushes, compacts them in place or into a new
+// file, and reports the cost.
+func BenchmarkCompaction(b *testing.B) {
+	b.Run("in place", func(b *testing.B) { benchmarkCompaction(b, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
+	b.Run("rewrite", func(b *testing.B) { benchmarkCompaction(b, duckdb.Options{}) })
 }
 
-func benchmarkMerge(b *testing.B, o duckdb.Options) {
+func benchmarkCompaction(b *testing.B, o duckdb.Options) {
 	b.Helper()
 	const flushes = 8
 	for b.Loop() {
@@ -32,7 +32,7 @@ func benchmarkMerge(b *testing.B, o duckdb.Options) {
 			b.Fatal(err)
 		}
 		l := newLoader(b)
-		var flushing, merging time.Duration
+		var flushing, compacting time.Duration
 		for flush := range uint64(flushes) {
 			for tick := int(flush) * benchTicks / flushes; tick < int(flush+1)*benchTicks/flushes; tick += ticksPerBatch {
 				for id := range shard.ID(benchShards) {
@@ -48,18 +48,18 @@ func benchmarkMerge(b *testing.B, o duckdb.Options) {
 			}
 			flushing += cpu(b) - before
 		}
-		merging += mergeAll(b, s)
+		compacting += compactAll(b, s)
 		const millions = benchTicks * benchHosts * benchMetrics / 1e6
 		b.ReportMetric(flushing.Seconds()/millions, "flush-cpu-s/million")
-		b.ReportMetric(merging.Seconds()/millions, "merge-cpu-s/million")
+		b.ReportMetric(compacting.Seconds()/millions, "compaction-cpu-s/million")
 		if err := s.Close(); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
-// mergeAll merges everything in shard 0 and returns the processor time that it took.
-func mergeAll(b *testing.B, s *duckdb.Store) time.Duration {
+// compactAll fully compacts shard 0 and returns the CPU time used.
+func compactAll(b *testing.B, s *duckdb.Store) time.Duration {
 	b.Helper()
 	before := cpu(b)
 	for more := true; more; {
@@ -71,9 +71,9 @@ func mergeAll(b *testing.B, s *duckdb.Store) time.Duration {
 	return cpu(b) - before
 }
 
-// BenchmarkMergeMetrics merges a shard's part of 2,000 metrics that have few series each, as a Prometheus sends them: each
-// target at a millisecond of its own.
-func BenchmarkMergeMetrics(b *testing.B) {
+// BenchmarkCompactionMetrics compacts one shard's part of 2,000 metrics with few series each, as Prometheus sends them:
+// each target at its own millisecond offset.
+func BenchmarkCompactionMetrics(b *testing.B) {
 	const metrics, seriesOfMetric, flushes = 2000, 2, 8
 	const samples = metrics * seriesOfMetric * flushes * ticksPerBatch
 	for b.Loop() {
@@ -101,8 +101,8 @@ func BenchmarkMergeMetrics(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		merging := mergeAll(b, s)
-		b.ReportMetric(merging.Seconds()/(samples/1e6), "merge-cpu-s/million")
+		compacting := compactAll(b, s)
+		b.ReportMetric(compacting.Seconds()/(samples/1e6), "compaction-cpu-s/million")
 		used, _ := fileBytes(b, s, 0)
 		b.ReportMetric(float64(used)/samples, "B/sample")
 		if err := s.Close(); err != nil {

@@ -6,23 +6,25 @@ import (
 )
 
 const (
-	// mergeRunsMin is the number of runs of similar size that are worth a merge.
-	mergeRunsMin = 4
-	// mergeRowsMax bounds a merged run, and so the time that the shard's flush waits for it.
-	mergeRowsMax = 1 << 24
-	// mergeSimilar is how much larger a run may be than the largest later one to be merged with it. So merged runs are
-	// merged again only when there are mergeRunsMin of them, and a row is copied a logarithmic number of times.
-	mergeSimilar = 1.5
+	// compactionRunsMin is the minimum number of similarly sized runs that are worth compacting.
+	compactionRunsMin = 4
+	// compactionRowsMax bounds a compacted run, and thus the time for which the shard's flush is blocked.
+	compactionRowsMax = 1 << 24
+	// compactionSizeRatio is how much larger a run may be than the largest later run to be compacted with it. Compacted
+	// runs are therefore compacted again only once there are compactionRunsMin of them, and a row is copied a
+	// logarithmic number of times.
+	compactionSizeRatio = 1.5
 	// stepRowsMax and stepWindowsMax bound one step. When the file is copied only the latter applies.
 	stepRowsMax    = 1 << 22
 	stepWindowsMax = 64
 )
 
-// ChooseMerges returns the runs to merge next, of at most stepWindowsMax windows. Each element has runs of one window,
-// consecutive in the log: at least two, or one that has not the form of the file's format yet. With all their sizes do not matter.
-func ChooseMerges(runs []Run, format Format, all bool) (merges [][]Run) {
+// ChooseCompactions returns the runs to compact next, in at most stepWindowsMax windows. Each element holds runs of one
+// window that are consecutive in the log: at least two, or one that is not yet in the form of the file's format. With
+// all, their sizes are ignored.
+func ChooseCompactions(runs []Run, format Format, all bool) (compactions [][]Run) {
 	sorted := slices.SortedFunc(slices.Values(runs), compareRuns)
-	for len(sorted) > 0 && len(merges) < stepWindowsMax {
+	for len(sorted) > 0 && len(compactions) < stepWindowsMax {
 		n := 1
 		for n < len(sorted) && sorted[n].Day == sorted[0].Day && sorted[n].Days == sorted[0].Days {
 			n++
@@ -33,21 +35,21 @@ func ChooseMerges(runs []Run, format Format, all bool) (merges [][]Run) {
 		}
 		sorted = sorted[n:]
 		if len(chosen) > 0 {
-			merges = append(merges, chosen)
+			compactions = append(compactions, chosen)
 		}
 	}
-	return merges
+	return compactions
 }
 
-// FirstStep returns the first of merges that together have about stepRowsMax rows.
-func FirstStep(merges [][]Run) [][]Run {
+// FirstStep returns the leading compactions that together have about stepRowsMax rows.
+func FirstStep(compactions [][]Run) [][]Run {
 	rows := int64(0)
-	for i, runs := range merges {
+	for i, runs := range compactions {
 		if rows += RowsOf(runs); rows >= stepRowsMax {
-			return merges[:i+1]
+			return compactions[:i+1]
 		}
 	}
-	return merges
+	return compactions
 }
 
 // RowsOf returns the number of samples in runs.
@@ -58,8 +60,8 @@ func RowsOf(runs []Run) (rows int64) {
 	return rows
 }
 
-// withBarriers divides the runs of a window, ascending by generation, at overlapping runs of windows of another width.
-// Merging across one would change the order of the log.
+// withBarriers splits the runs of a window, sorted by generation, at overlapping runs of windows of another width.
+// Compacting across such a run would change the log order.
 func withBarriers(window, all []Run) (parts [][]Run) {
 	from, to := window[0].Day, window[0].Day+window[0].Days
 	var barriers []int64
@@ -81,7 +83,7 @@ func withBarriers(window, all []Run) (parts [][]Run) {
 	return parts
 }
 
-// chooseRuns returns the runs of a window to merge, nil for none.
+// chooseRuns returns the runs of a window to compact, or nil.
 func chooseRuns(parts [][]Run, all bool) []Run {
 	for _, runs := range parts {
 		choose := chooseSimilar
@@ -95,11 +97,11 @@ func chooseRuns(parts [][]Run, all bool) []Run {
 	return nil
 }
 
-// chooseAll returns the oldest runs that fit one merge.
+// chooseAll returns the oldest runs that fit into one compaction.
 func chooseAll(runs []Run) []Run {
 	for first := range runs {
 		rows, last := runs[first].Rows, first+1
-		for last < len(runs) && rows+runs[last].Rows <= mergeRowsMax {
+		for last < len(runs) && rows+runs[last].Rows <= compactionRowsMax {
 			rows += runs[last].Rows
 			last++
 		}
@@ -112,14 +114,14 @@ func chooseAll(runs []Run) []Run {
 
 // chooseSimilar returns the newest runs of similar size, or nil if there are too few.
 func chooseSimilar(runs []Run) []Run {
-	for last := len(runs); last >= mergeRunsMin; last-- {
+	for last := len(runs); last >= compactionRunsMin; last-- {
 		largest := runs[last-1].Rows
 		rows, first := largest, last-1
-		for first > 0 && float64(runs[first-1].Rows) <= mergeSimilar*float64(largest) && rows+runs[first-1].Rows <= mergeRowsMax {
+		for first > 0 && float64(runs[first-1].Rows) <= compactionSizeRatio*float64(largest) && rows+runs[first-1].Rows <= compactionRowsMax {
 			first--
 			rows, largest = rows+runs[first].Rows, max(largest, runs[first].Rows)
 		}
-		if last-first >= mergeRunsMin {
+		if last-first >= compactionRunsMin {
 			return runs[first:last]
 		}
 	}

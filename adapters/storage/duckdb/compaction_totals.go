@@ -1,0 +1,32 @@
+package duckdb
+
+import "sync/atomic"
+
+// CompactionTotals counts the compaction work on all shards since startup.
+type MergeTotals struct {
+	Compactions uint64 // runs written by compaction
+	RowsMerged  uint64 // samples in them
+	RowsGone    uint64 // samples dropped because of retention
+	Rewrites    uint64 // files rewritten
+	BytesFreed  uint64 // disk space released by rewriting files
+}
+
+// CompactionTotals returns the counts. It does not block.
+func (s *Store) MergeTotals() MergeTotals {
+	return MergeTotals{
+		Compactions: s.totals.compactions.Load(), RowsMerged: s.totals.rows.Load(), RowsGone: s.totals.expired.Load(),
+		Rewrites: s.totals.rewrites.Load(), BytesFreed: s.totals.freed.Load(),
+	}
+}
+
+type compactionCounters struct{ compactions, rows, expired, rewrites, freed atomic.Uint64 }
+
+func (t *compactionCounters) add(done compactionPlan, dropped int64) {
+	t.expired.Add(uint64(dropped))
+	t.compactions.Add(uint64(len(done.compactions)))
+	for _, runs := range done.compactions {
+		for _, r := range runs {
+			t.rows.Add(uint64(r.Rows))
+		}
+	}
+}
