@@ -1,11 +1,11 @@
-// Package archive reads and writes backups as tar archives, which any tar program unpacks.
+// Package archive reads and writes backups as tar archives, which any tar program can extract.
 //
-//	shards/<n>.duckdb  the data of each shard, ascending
+//	shards/<n>.duckdb  the data of each shard, in ascending order
 //	manifest.json      describes the backup and its shards
-//	SHA256SUMS         the checksum of every file before, as sha256sum -c reads it
+//	SHA256SUMS         the checksums of all preceding files, in the format of sha256sum -c
 //
-// The description comes last, because it is only known then. So a backup is written while it is made, and one that was
-// cut off has no end that Open accepts.
+// The manifest comes last because its content is only known at the end. A backup can therefore be streamed, and Open
+// rejects a truncated one.
 package archive
 
 import (
@@ -29,9 +29,9 @@ const (
 
 func shardName(id shard.ID) string { return "shards/" + id.String() + ".duckdb" }
 
-// formatVersion numbers the layout of the archive and of the manifest, and what a reader must know of the shards. Format 2 has
-// the version of the shard map, and shards may have samples in packs. A backup with neither the second version nor such
-// shards is written in format 1, which every release reads.
+// formatVersion versions the layout of the archive and the manifest, and the shard features that a reader must support.
+// Format 2 adds the shard map version and allows shards with samples in chunks. A backup that uses neither shard map
+// version 2 nor chunks is written in format 1, which every release reads.
 const formatVersion = 2
 
 // manifest is the JSON form of outbound.Backup.
@@ -41,18 +41,19 @@ type manifest struct {
 	ClusterID         string          `json:"cluster_id"`
 	TakenAt           time.Time       `json:"taken_at"`
 	MetricSpread      int             `json:"metric_spread"`
-	ShardMapVersion   int             `json:"shard_map_version,omitempty"` // missing: 1
+	ShardMapVersion   int             `json:"shard_map_version,omitempty"` // defaults to 1
 	ReplicationFactor int             `json:"replication_factor"`
 	Retention         string          `json:"retention"`
 	Documents         []document      `json:"documents,omitempty"` // only with format 2
 	Shards            []shardManifest `json:"shards"`
 }
 
-// document is the JSON form of cluster.Document. Its revision has no meaning in another cluster.
+// document is the JSON form of a config object (cluster.Document). It omits the revision, which has no meaning in
+// another cluster.
 type document struct {
 	Kind    string `json:"kind"`
 	Name    string `json:"name"`
-	Content []byte `json:"content"` // as the cluster stores it: gzip
+	Content []byte `json:"content"` // gzip, as stored in the cluster
 }
 
 type shardManifest struct {
@@ -83,17 +84,17 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 			Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes, SHA256: hex.EncodeToString(s.SHA256[:]),
 		})
 	}
-	text, err := json.MarshalIndent(m, "", "  ")
+	content, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("encode the manifest: %w", err)
 	}
-	return append(text, '\n'), nil
+	return append(content, '\n'), nil
 }
 
-func decodeManifest(text []byte) (b outbound.Backup, err error) {
+func decodeManifest(content []byte) (b outbound.Backup, err error) {
 	var m manifest
-	if err := json.Unmarshal(text, &m); err != nil {
-		return b, damaged("its manifest is not valid JSON")
+	if err := json.Unmarshal(content, &m); err != nil {
+		return b, corrupt("its manifest is not valid JSON")
 	}
 	if m.Format < 1 || m.Format > formatVersion {
 		return b, fault.Newf(fault.Invalid, "backup_format", "the backup has format %d, this program reads up to %d; use the version that made it: %s",
@@ -118,7 +119,7 @@ func decodeManifest(text []byte) (b outbound.Backup, err error) {
 		data := outbound.BackupShard{Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes}
 		sum, err := hex.DecodeString(s.SHA256)
 		if err != nil || len(sum) != len(data.SHA256) || s.Shard != shard.ID(i) {
-			return b, damaged("its manifest describes shard %d wrongly", i)
+			return b, corrupt("its manifest has an invalid entry for shard %d", i)
 		}
 		copy(data.SHA256[:], sum)
 		b.Shards = append(b.Shards, data)
@@ -126,7 +127,7 @@ func decodeManifest(text []byte) (b outbound.Backup, err error) {
 	return b, nil
 }
 
-// damaged returns the error of an archive that is corrupt or incomplete.
-func damaged(format string, args ...any) error {
+// corrupt returns the error for an archive that is corrupt or incomplete.
+func corrupt(format string, args ...any) error {
 	return fault.New(fault.Corrupt, "backup_damaged", "the backup is corrupt or incomplete: "+fmt.Sprintf(format, args...))
 }

@@ -39,9 +39,9 @@ func sample(t *testing.T) (b outbound.Backup, data []string) {
 		Placement: placement, ReplicationFactor: 3, Retention: retention,
 	}
 	data = []string{strings.Repeat("a shard ", 300), "another"}
-	for i, text := range data {
+	for i, content := range data {
 		b.Shards = append(b.Shards, outbound.BackupShard{
-			Shard: shard.ID(i), Index: 7, Time: b.TakenAt, Samples: 5, Bytes: int64(len(text)), SHA256: sha256.Sum256([]byte(text)),
+			Shard: shard.ID(i), Index: 7, Time: b.TakenAt, Samples: 5, Bytes: int64(len(content)), SHA256: sha256.Sum256([]byte(content)),
 		})
 	}
 	return b, data
@@ -70,53 +70,53 @@ func readAll(archive []byte) (b outbound.Backup, data []string, err error) {
 		return b, nil, err
 	}
 	err = r.EachShard(func(_ outbound.BackupShard, from io.Reader) error {
-		text, err := io.ReadAll(from)
-		data = append(data, string(text))
+		content, err := io.ReadAll(from)
+		data = append(data, string(content))
 		return err
 	})
 	return r.Backup(), data, err
 }
 
-// TestTheShardMapIsKept checks that a backup names the version of its shard map, and that releases which know only the first
-// one refuse any other.
-func TestTheShardMapIsKept(t *testing.T) {
+// TestShardMapVersionIsStored checks that a backup records its shard map version, and that releases which know only
+// version 1 reject any other.
+func TestShardMapVersionIsStored(t *testing.T) {
 	b, _ := sample(t)
 	for version := 1; version <= shard.MapVersion; version++ {
 		var err error
 		if b.Placement, err = b.Placement.In(version); err != nil {
 			t.Fatal(err)
 		}
-		text, err := encodeManifest(b)
+		content, err := encodeManifest(b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if old := bytes.Contains(text, []byte(`"format": 1,`)); old != (version == 1) {
-			t.Errorf("with shard map %d the manifest is\n%s", version, text)
+		if old := bytes.Contains(content, []byte(`"format": 1,`)); old != (version == 1) {
+			t.Errorf("with shard map %d the manifest is\n%s", version, content)
 		}
-		if read, err := decodeManifest(text); err != nil || read.Placement != b.Placement {
+		if read, err := decodeManifest(content); err != nil || read.Placement != b.Placement {
 			t.Errorf("read shard map %+v, %v; want %+v", read.Placement, err, b.Placement)
 		}
 	}
 }
 
-// TestReleasesRejectWhatTheyCannotRestore checks that a backup whose shards release 03c388b cannot open has a format that it
-// refuses, before it copies any of them.
-func TestReleasesRejectWhatTheyCannotRestore(t *testing.T) {
+// TestOldReleasesRejectNewerFormat checks that a backup whose shards release 03c388b cannot open has a format that this
+// release rejects before it copies any shard.
+func TestOldReleasesRejectNewerFormat(t *testing.T) {
 	b, _ := sample(t)
 	b.Chunks, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
-	text, err := encodeManifest(b)
+	content, err := encodeManifest(b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Contains(text, []byte(`"format": 2,`)) {
-		t.Errorf("the manifest is\n%s", text)
+	if !bytes.Contains(content, []byte(`"format": 2,`)) {
+		t.Errorf("the manifest is\n%s", content)
 	}
-	if read, err := decodeManifest(text); err != nil || !reflect.DeepEqual(read, b) {
+	if read, err := decodeManifest(content); err != nil || !reflect.DeepEqual(read, b) {
 		t.Errorf("read %+v, %v", read, err)
 	}
 }
 
-func TestWhatIsWrittenIsRead(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	want, data := sample(t)
 	got, read, err := readAll(write(t))
 	if err != nil || !reflect.DeepEqual(got, want) || !reflect.DeepEqual(read, data) {
@@ -124,26 +124,26 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	}
 }
 
-// TestTheFormatStays compares the names of the files and the manifest with those that releases write and read.
-func TestTheFormatStays(t *testing.T) {
+// TestFormatIsStable compares the file names and the manifest with those that releases write and read.
+func TestFormatIsStable(t *testing.T) {
 	var names []string
-	var text []byte
+	var content []byte
 	if err := eachFile(bytes.NewReader(write(t)), func(h *tar.Header, data io.Reader) (err error) {
 		names = append(names, h.Name)
 		if h.Name == manifestName {
-			text, err = io.ReadAll(data)
+			content, err = io.ReadAll(data)
 		}
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
 	golden, err := os.ReadFile(filepath.Join("testdata", "v1.manifest.json"))
-	if want := "shards/0.duckdb shards/1.duckdb manifest.json SHA256SUMS"; err != nil || strings.Join(names, " ") != want || !bytes.Equal(text, golden) {
-		t.Errorf("%v: the backup has the files %q, want %s; its manifest is\n%s\nwant\n%s", err, names, want, text, golden)
+	if want := "shards/0.duckdb shards/1.duckdb manifest.json SHA256SUMS"; err != nil || strings.Join(names, " ") != want || !bytes.Equal(content, golden) {
+		t.Errorf("%v: the backup has the files %q, want %s; its manifest is\n%s\nwant\n%s", err, names, want, content, golden)
 	}
 }
 
-func TestACutOffArchiveIsRejected(t *testing.T) {
+func TestTruncatedArchiveIsRejected(t *testing.T) {
 	whole := write(t)
 	end := bytes.Index(whole, []byte(sumsName)) // the last file
 	for n := 0; n <= end; n += 97 {
@@ -153,35 +153,35 @@ func TestACutOffArchiveIsRejected(t *testing.T) {
 	}
 }
 
-func TestAFlippedByteIsFound(t *testing.T) {
+func TestFlippedByteIsDetected(t *testing.T) {
 	whole := write(t)
 	_, data := sample(t)
 	for _, part := range []string{data[0], data[1], `"cluster_id": "c1"`, "30d", "  " + manifestName, shardName(1)} {
 		at := bytes.Index(whole, []byte(part))
-		damaged := bytes.Clone(whole)
-		damaged[at+len(part)/2] ^= 1
-		if _, _, err := readAll(damaged); fault.KindOf(err) != fault.Corrupt {
+		corrupt := bytes.Clone(whole)
+		corrupt[at+len(part)/2] ^= 1
+		if _, _, err := readAll(corrupt); fault.KindOf(err) != fault.Corrupt {
 			t.Errorf("a changed byte in %.20q: %v, want Corrupt", part, err)
 		}
 	}
 }
 
-func TestDataThatDoesNotMatchIsNotWritten(t *testing.T) {
+func TestWriteShardVerifiesChecksum(t *testing.T) {
 	b, data := sample(t)
-	for _, wrong := range []string{data[1][1:], "Another"} {
-		if err := NewWriter(io.Discard).WriteShard(b.Shards[1], strings.NewReader(wrong)); fault.KindOf(err) != fault.Corrupt {
-			t.Errorf("%q was written: %v", wrong, err)
+	for _, mismatched := range []string{data[1][1:], "Another"} {
+		if err := NewWriter(io.Discard).WriteShard(b.Shards[1], strings.NewReader(mismatched)); fault.KindOf(err) != fault.Corrupt {
+			t.Errorf("%q was written: %v", mismatched, err)
 		}
 	}
 	full := errors.New("the disk is full")
-	if err := NewWriter(failing{full}).WriteShard(b.Shards[0], strings.NewReader(data[0])); !errors.Is(err, full) {
+	if err := NewWriter(failingWriter{full}).WriteShard(b.Shards[0], strings.NewReader(data[0])); !errors.Is(err, full) {
 		t.Errorf("err=%v, want %v", err, full)
 	}
 }
 
-type failing struct{ err error }
+type failingWriter struct{ err error }
 
-func (f failing) Write([]byte) (int, error) { return 0, f.err }
+func (f failingWriter) Write([]byte) (int, error) { return 0, f.err }
 
 func TestCheck(t *testing.T) {
 	want, data := sample(t)
@@ -190,18 +190,18 @@ func TestCheck(t *testing.T) {
 	check := func(archive []byte) (outbound.Backup, []shard.ID, error) {
 		return Check(bytes.NewReader(archive), func(shard.ID, int64) { begun++ })
 	}
-	if got, wrong, err := check(whole); err != nil || len(wrong) > 0 || begun != 2 || !reflect.DeepEqual(got, want) {
-		t.Errorf("%+v, wrong %v, %v, after %d shards", got, wrong, err, begun)
+	if got, mismatched, err := check(whole); err != nil || len(mismatched) > 0 || begun != 2 || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, wrong %v, %v, after %d shards", got, mismatched, err, begun)
 	}
-	damaged := bytes.Clone(whole)
-	damaged[bytes.Index(whole, []byte(data[1]))] ^= 1
-	if _, wrong, err := check(damaged); err != nil || !reflect.DeepEqual(wrong, []shard.ID{1}) {
-		t.Errorf("a changed shard 1: wrong %v, %v", wrong, err)
+	corrupt := bytes.Clone(whole)
+	corrupt[bytes.Index(whole, []byte(data[1]))] ^= 1
+	if _, mismatched, err := check(corrupt); err != nil || !reflect.DeepEqual(mismatched, []shard.ID{1}) {
+		t.Errorf("a changed shard 1: wrong %v, %v", mismatched, err)
 	}
 	for _, part := range []string{`"cluster_id": "c1"`, "  " + manifestName, shardName(1) + "\n"} {
-		damaged := bytes.Clone(whole)
-		damaged[bytes.Index(whole, []byte(part))+len(part)/2] ^= 1
-		if _, wrong, err := check(damaged); err == nil && len(wrong) == 0 {
+		corrupt := bytes.Clone(whole)
+		corrupt[bytes.Index(whole, []byte(part))+len(part)/2] ^= 1
+		if _, mismatched, err := check(corrupt); err == nil && len(mismatched) == 0 {
 			t.Errorf("a changed byte in %q was not found", part)
 		}
 	}
@@ -212,9 +212,9 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestAFileIsNotWrittenThroughAnother finds what another user may have laid in the folder: a file that everybody may read, and
-// a link.
-func TestAFileIsNotWrittenThroughAnother(t *testing.T) {
+// TestWriteFileIgnoresPlantedFiles covers what another user may have planted in the directory: a world-readable file
+// and a link.
+func TestWriteFileIgnoresPlantedFiles(t *testing.T) {
 	folder := t.TempDir()
 	open, linked, other := filepath.Join(folder, "open.tar"), filepath.Join(folder, "linked.tar"), filepath.Join(folder, "other")
 	if err := errors.Join(os.WriteFile(open+partialSuffix, nil, 0o644), os.WriteFile(other, nil, 0o644), os.Symlink(other, linked+partialSuffix)); err != nil {
@@ -227,27 +227,27 @@ func TestAFileIsNotWrittenThroughAnother(t *testing.T) {
 			t.Errorf("%s: %v, %v, %v, want a file for this user only", path, info, err, e)
 		}
 	}
-	if text, err := os.ReadFile(other); len(text) > 0 || err != nil {
-		t.Errorf("the link's target has %q, %v, want nothing", text, err)
+	if content, err := os.ReadFile(other); len(content) > 0 || err != nil {
+		t.Errorf("the link's target has %q, %v, want nothing", content, err)
 	}
 }
 
-func TestAFileIsWrittenAsAWhole(t *testing.T) {
+func TestWriteFileIsAtomic(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup.tar")
 	for _, c := range []struct {
-		text string
-		err  error
+		content string
+		err     error
 	}{{"first", nil}, {"second", errors.New("the disk is full")}} {
 		err := WriteFile(path, func(w io.Writer) error {
-			_, err := io.WriteString(w, c.text)
+			_, err := io.WriteString(w, c.content)
 			return errors.Join(err, c.err)
 		})
 		if !errors.Is(err, c.err) {
 			t.Errorf("err=%v, want %v", err, c.err)
 		}
 		files, err := filepath.Glob(path + "*")
-		if text, e := os.ReadFile(path); err != nil || e != nil || string(text) != "first" || len(files) != 1 {
-			t.Errorf("%q, %v, %v in %v; want only the whole file", text, e, err, files)
+		if content, e := os.ReadFile(path); err != nil || e != nil || string(content) != "first" || len(files) != 1 {
+			t.Errorf("%q, %v, %v in %v; want only the whole file", content, e, err, files)
 		}
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Check reads a backup once, from its beginning to its end, and compares all checksums. It returns its description, and
-// the shards whose data is not what was written. begin is called before each shard with its size. Corrupt means that the backup is
-// incomplete, or that its description is damaged.
-func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Backup, wrong []shard.ID, err error) {
+// Check reads a backup in one pass and verifies all checksums. It returns the backup's description and the shards that
+// fail their checksum. begin is called before each shard with its size. A Corrupt error means that the backup is
+// incomplete or that its manifest is corrupt.
+func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Backup, mismatched []shard.ID, err error) {
 	var text []byte
 	var sums, listed bytes.Buffer
 	next := shard.ID(0)
@@ -32,10 +32,10 @@ func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Bac
 			defer func() { text = content.Bytes() }()
 			keep = content
 		case sumsName:
-			_, err := io.Copy(&listed, io.LimitReader(data, textBytesMax))
+			_, err := io.Copy(&listed, io.LimitReader(data, metadataBytesMax))
 			return err
 		default:
-			return damaged("it has an unexpected file %q", h.Name)
+			return corrupt("it has an unexpected file %q", h.Name)
 		}
 		if _, err := io.Copy(io.MultiWriter(hash, keep), data); err != nil {
 			return err
@@ -45,32 +45,32 @@ func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Bac
 	})
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF), err == nil && (text == nil || listed.Len() == 0):
-		return b, nil, damaged("it ends before its manifest")
+		return b, nil, corrupt("it ends before its manifest")
 	case err != nil:
 		return b, nil, err
 	}
-	if _, err := io.Copy(io.Discard, from); err != nil { // what is behind the end of the archive
+	if _, err := io.Copy(io.Discard, from); err != nil { // trailing bytes after the archive
 		return b, nil, fmt.Errorf("read the backup: %w", err)
 	}
 	return compare(text, sums.String(), listed.String())
 }
 
-// compare compares the computed checksums with those that the backup lists, and its manifest.
-func compare(manifest []byte, sums, listed string) (b outbound.Backup, wrong []shard.ID, err error) {
+// compare checks the computed checksums against those in SHA256SUMS and in the manifest.
+func compare(manifest []byte, sums, listed string) (b outbound.Backup, mismatched []shard.ID, err error) {
 	got, want := strings.Split(sums, "\n"), strings.Split(listed, "\n")
 	if len(got) != len(want) || got[len(got)-2] != want[len(want)-2] {
-		return b, nil, damaged("its manifest fails its checksum")
+		return b, nil, corrupt("its manifest fails its checksum")
 	}
 	if b, err = decodeManifest(manifest); err != nil {
 		return b, nil, err
 	}
 	if len(b.Shards) != len(got)-2 {
-		return b, nil, damaged("it has %d shards, and its manifest %d", len(got)-2, len(b.Shards))
+		return b, nil, corrupt("it has %d shards, and its manifest %d", len(got)-2, len(b.Shards))
 	}
 	for i, s := range b.Shards {
 		if own := sumLine(shardName(s.Shard), s.SHA256); got[i] != want[i] || got[i]+"\n" != own {
-			wrong = append(wrong, s.Shard)
+			mismatched = append(mismatched, s.Shard)
 		}
 	}
-	return b, wrong, nil
+	return b, mismatched, nil
 }

@@ -9,14 +9,14 @@ import (
 	"path/filepath"
 )
 
-// partialSuffix ends the name of a file that is being written.
+// partialSuffix marks a file that is still being written.
 const partialSuffix = ".partial"
 
-// WriteFile makes what write writes the content of the file at path, which it replaces: as a whole and durable, or not at
-// all. Only this user can read the file.
+// WriteFile atomically and durably replaces the file at path with the output of write. Only the owner can read the
+// file.
 func WriteFile(path string, write func(io.Writer) error) error {
 	partial := path + partialSuffix
-	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a killed process, or laid there by others
+	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a crash, or planted by another user
 		return fmt.Errorf("create a backup: %w", err)
 	}
 	file, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
@@ -33,11 +33,11 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(partial))
 	}
-	return syncFolder(filepath.Dir(path))
+	return syncDir(filepath.Dir(path))
 }
 
-// syncFolder makes the names in a folder durable.
-func syncFolder(path string) error {
+// syncDir makes the entries of a directory durable.
+func syncDir(path string) error {
 	folder, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("sync a folder: %w", err)

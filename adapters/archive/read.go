@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// textBytesMax bounds the manifest and the list of checksums: 4,096 shards take 1 MB.
-const textBytesMax = 8 << 20
+// metadataBytesMax bounds the manifest and the checksum list. 4,096 shards take 1 MB.
+const metadataBytesMax = 8 << 20
 
 // Reader reads a complete backup. It is not safe for concurrent use.
 type Reader struct {
@@ -21,69 +21,69 @@ type Reader struct {
 	backup outbound.Backup
 }
 
-// Open finds the description at the end of a backup and checks it. It does not read the data. It returns Corrupt for a
-// backup that is incomplete, and Invalid for one of an unknown format. The caller closes from after the last call.
+// Open reads and verifies the manifest at the end of a backup, without reading the shard data. It returns Corrupt for
+// an incomplete backup and Invalid for an unknown format. The caller closes from when it is done with the Reader.
 func Open(from io.ReadSeeker) (*Reader, error) {
 	r := &Reader{from: from}
-	var text, sums []byte
+	var content, sums []byte
 	count := 0
 	err := r.each(func(h *tar.Header, data io.Reader) (err error) {
 		count++
 		switch h.Name {
 		case manifestName:
-			text, err = readText(data)
+			content, err = readMetadata(data)
 		case sumsName:
-			sums, err = readText(data)
+			sums, err = readMetadata(data)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if text == nil || sums == nil {
-		return nil, damaged("it ends before its manifest")
+	if content == nil || sums == nil {
+		return nil, corrupt("it ends before its manifest")
 	}
-	if !bytes.HasSuffix(sums, []byte(sumLine(manifestName, sha256.Sum256(text)))) {
-		return nil, damaged("its manifest fails its checksum")
+	if !bytes.HasSuffix(sums, []byte(sumLine(manifestName, sha256.Sum256(content)))) {
+		return nil, corrupt("its manifest fails its checksum")
 	}
-	if r.backup, err = decodeManifest(text); err != nil {
+	if r.backup, err = decodeManifest(content); err != nil {
 		return nil, err
 	}
 	if count != len(r.backup.Shards)+2 {
-		return nil, damaged("it has %d files, and %d are expected", count, len(r.backup.Shards)+2)
+		return nil, corrupt("it has %d files, and %d are expected", count, len(r.backup.Shards)+2)
 	}
 	return r, nil
 }
 
-func readText(data io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(data, textBytesMax))
+func readMetadata(data io.Reader) ([]byte, error) {
+	content, err := io.ReadAll(io.LimitReader(data, metadataBytesMax))
 	if err != nil {
-		return nil, damaged("it ends before its manifest")
+		return nil, corrupt("it ends before its manifest")
 	}
-	return text, nil
+	return content, nil
 }
 
-// Backup returns the description. The caller must not change its slices.
+// Backup returns the backup's description. The caller must not modify its slices.
 func (r *Reader) Backup() outbound.Backup { return r.backup }
 
-// EachShard calls use with each shard and its data, ascending, until use returns an error. Reading the data to its end
-// returns Corrupt, in place of io.EOF, if it is not what was written.
+// EachShard calls use with each shard and its data in ascending order, until use returns an error. If the data fails
+// its checksum, its reader returns Corrupt instead of io.EOF.
 func (r *Reader) EachShard(use func(outbound.BackupShard, io.Reader) error) error {
 	next := 0
 	return r.each(func(h *tar.Header, data io.Reader) error {
 		if next == len(r.backup.Shards) {
-			return nil // the description
+			return nil // the manifest or the checksums
 		}
 		s := r.backup.Shards[next]
 		next++
 		if h.Name != shardName(s.Shard) || h.Size != s.Bytes {
-			return damaged("it has %s where %s with %d bytes is expected", h.Name, shardName(s.Shard), s.Bytes)
+			return corrupt("it has %s where %s with %d bytes is expected", h.Name, shardName(s.Shard), s.Bytes)
 		}
 		return use(s, &checkedReader{data: data, hash: sha256.New(), shard: s})
 	})
 }
 
-// checkedReader reads the data of a shard and compares its checksum at the end.
+// checkedReader reads the data of a shard and verifies its checksum at EOF.
 type checkedReader struct {
 	data  io.Reader
 	hash  hash.Hash
@@ -96,9 +96,9 @@ func (c *checkedReader) Read(b []byte) (int, error) {
 	c.hash.Write(b[:n])
 	switch {
 	case errors.Is(err, io.EOF) && [sha256.Size]byte(c.hash.Sum(nil)) != c.shard.SHA256:
-		err = damaged("the data of shard %v fails its checksum", c.shard.Shard)
+		err = corrupt("the data of shard %v fails its checksum", c.shard.Shard)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		err = damaged("it ends in the data of shard %v", c.shard.Shard)
+		err = corrupt("it ends in the data of shard %v", c.shard.Shard)
 	}
 	return n, err
 }
@@ -120,9 +120,9 @@ func eachFile(from io.Reader, use func(*tar.Header, io.Reader) error) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			return damaged("it ends in the middle of a file")
+			return corrupt("it ends in the middle of a file")
 		case errors.Is(err, tar.ErrHeader):
-			return damaged("it is not a tar archive, or a part of it was changed")
+			return corrupt("it is not a tar archive, or a part of it was changed")
 		case err != nil:
 			return fmt.Errorf("read the backup: %w", err)
 		}

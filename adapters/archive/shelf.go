@@ -16,18 +16,18 @@ import (
 
 // The name of a scheduled backup ends in its time and this suffix.
 const (
-	timeForm     = "20060102T150405Z"
+	timeLayout   = "20060102T150405Z"
 	backupSuffix = ".tar"
 )
 
-// Shelf is a folder with the scheduled backups of a node, raftmetrics-<node>-<time>.tar. Other files, and those of other
-// nodes, stay as they are.
+// Shelf is the directory of a node's scheduled backups, which are named raftmetrics-<node>-<time>.tar. It never touches
+// other files, including the backups of other nodes.
 type Shelf struct {
 	Folder string
 	Node   string
-	// Free returns the free bytes of the folder's disk.
+	// Free returns the free space on the directory's disk, in bytes.
 	Free func() (int64, error)
-	// FreeBytesMin must stay free.
+	// FreeBytesMin is the disk space that backups must leave free.
 	FreeBytesMin int64
 }
 
@@ -35,7 +35,7 @@ var _ outbound.BackupShelf = (*Shelf)(nil)
 
 func (s *Shelf) prefix() string { return "raftmetrics-" + s.Node + "-" }
 
-// times returns the times of the files of this node whose names end in suffix, the oldest first.
+// times returns the timestamps of this node's files whose names end in suffix, oldest first.
 func (s *Shelf) times(suffix string) ([]time.Time, error) {
 	entries, err := os.ReadDir(s.Folder)
 	if err != nil {
@@ -43,9 +43,9 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 	}
 	var all []time.Time
 	for _, e := range entries {
-		text, own := strings.CutPrefix(e.Name(), s.prefix())
-		text, ends := strings.CutSuffix(text, suffix)
-		if at, err := time.Parse(timeForm, text); err == nil && own && ends {
+		content, own := strings.CutPrefix(e.Name(), s.prefix())
+		content, ends := strings.CutSuffix(content, suffix)
+		if at, err := time.Parse(timeLayout, content); err == nil && own && ends {
 			all = append(all, at)
 		}
 	}
@@ -54,7 +54,7 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 }
 
 func (s *Shelf) path(at time.Time) string {
-	return filepath.Join(s.Folder, s.prefix()+at.UTC().Format(timeForm)+backupSuffix)
+	return filepath.Join(s.Folder, s.prefix()+at.UTC().Format(timeLayout)+backupSuffix)
 }
 
 // Newest implements outbound.BackupShelf.
@@ -71,10 +71,10 @@ func (s *Shelf) Add(at time.Time, write func(io.Writer) error) error {
 	if err := s.removePartial(); err != nil {
 		return err
 	}
-	return WriteFile(s.path(at), func(to io.Writer) error { return write(&carefulWriter{to: to, shelf: s}) })
+	return WriteFile(s.path(at), func(to io.Writer) error { return write(&spaceCheckingWriter{to: to, shelf: s}) })
 }
 
-// removePartial removes what a killed process has left.
+// removePartial removes the partial files left by a killed process.
 func (s *Shelf) removePartial() error {
 	left, err := s.times(backupSuffix + partialSuffix)
 	for _, at := range left {
@@ -98,27 +98,27 @@ func (s *Shelf) Keep(last time.Time, count int) error {
 	return err
 }
 
-// checkedEvery is how many bytes are written between two looks at the free space.
-const checkedEvery = 16 << 20
+// spaceCheckBytes is the number of bytes written between two checks of the free space.
+const spaceCheckBytes = 16 << 20
 
-// carefulWriter stops writing before the disk is full, because the node may need the space for writes.
-type carefulWriter struct {
+// spaceCheckingWriter fails before the disk is full, because the node may need the space for ingestion.
+type spaceCheckingWriter struct {
 	to    io.Writer
 	shelf *Shelf
-	until int64 // bytes that may be written before the next look
+	until int64 // bytes left before the next check
 }
 
 // Write implements io.Writer.
-func (w *carefulWriter) Write(b []byte) (int, error) {
+func (w *spaceCheckingWriter) Write(b []byte) (int, error) {
 	if w.until -= int64(len(b)); w.until < 0 {
 		free, err := w.shelf.Free()
 		if err != nil {
 			return 0, fmt.Errorf("read the free space of the backups' disk: %w", err)
 		}
-		if free-checkedEvery-int64(len(b)) < w.shelf.FreeBytesMin {
+		if free-spaceCheckBytes-int64(len(b)) < w.shelf.FreeBytesMin {
 			return 0, fault.Newf(fault.DiskFull, "backup_disk_full", "the disk of BACKUP_DIR has only %d MiB free, and %d MiB must stay free", free>>20, w.shelf.FreeBytesMin>>20)
 		}
-		w.until = checkedEvery
+		w.until = spaceCheckBytes
 	}
 	return w.to.Write(b)
 }

@@ -61,7 +61,7 @@ func TestShelf(t *testing.T) {
 	if err != nil || len(entries) != len(others)+2 {
 		t.Errorf("%v, %v; want two backups and what is not this node's", entries, err)
 	}
-	// The clock was ahead for the last two backups, and is right for the next one.
+	// The clock was ahead for the last two backups and is correct for the next one.
 	free = 1 << 40
 	if err := errors.Join(add(1, nil), s.Keep(begun.Add(time.Hour), 2)); err != nil {
 		t.Error(err)

@@ -17,12 +17,12 @@ const fileMode = 0o600
 // Writer writes a backup. It implements outbound.BackupWriter.
 type Writer struct {
 	tar  *tar.Writer
-	sums bytes.Buffer // the text of SHA256SUMS
+	sums bytes.Buffer // the content of SHA256SUMS
 }
 
 var _ outbound.BackupWriter = (*Writer)(nil)
 
-// NewWriter returns a writer of a backup to to. It keeps no data back.
+// NewWriter returns a Writer that streams a backup to to, without buffering.
 func NewWriter(to io.Writer) *Writer { return &Writer{tar: tar.NewWriter(to)} }
 
 // WriteShard implements outbound.BackupWriter.
@@ -45,19 +45,19 @@ func (w *Writer) WriteShard(s outbound.BackupShard, data io.Reader) error {
 
 // Finish implements outbound.BackupWriter.
 func (w *Writer) Finish(b outbound.Backup) error {
-	text, err := encodeManifest(b)
+	content, err := encodeManifest(b)
 	if err != nil {
 		return err
 	}
-	w.addSum(manifestName, sha256.Sum256(text))
+	w.addSum(manifestName, sha256.Sum256(content))
 	for _, file := range []struct {
-		name string
-		text []byte
-	}{{manifestName, text}, {sumsName, w.sums.Bytes()}} {
-		if err := w.begin(file.name, int64(len(file.text)), b.TakenAt); err != nil {
+		name    string
+		content []byte
+	}{{manifestName, content}, {sumsName, w.sums.Bytes()}} {
+		if err := w.begin(file.name, int64(len(file.content)), b.TakenAt); err != nil {
 			return err
 		}
-		if _, err := w.tar.Write(file.text); err != nil {
+		if _, err := w.tar.Write(file.content); err != nil {
 			return fmt.Errorf("write %s: %w", file.name, err)
 		}
 	}

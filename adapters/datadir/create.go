@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Create locks an empty directory that will be filled with restored data. It creates the directory if it does not exist,
-// and empties one that an earlier Create has left unfinished. An error of kind Invalid (data_dir_used) means that there
-// is something else in it. Until Finish, Open refuses the directory.
+// Create locks an empty directory for a restore. It creates the directory if needed, and empties one that an earlier
+// Create left unfinished. It returns Invalid (data_dir_used) if the directory holds anything else. Open rejects the
+// directory until Finish is called.
 func Create(path string) (*Dir, error) {
 	d, err := openAny(path)
 	if err != nil {
@@ -41,13 +41,13 @@ func (d *Dir) begin() error {
 	if err := os.WriteFile(filepath.Join(d.path, unfinishedFile), nil, 0o600); err != nil {
 		return fmt.Errorf("mark data directory: %w", err)
 	}
-	return syncFolder(d.path)
+	return syncDir(d.path)
 }
 
-// Finish makes a directory of Create complete, durable on return.
+// Finish durably marks a directory from Create as complete.
 func (d *Dir) Finish() error {
 	if err := os.Remove(filepath.Join(d.path, unfinishedFile)); err != nil {
 		return fmt.Errorf("unmark data directory: %w", err)
 	}
-	return syncFolder(d.path)
+	return syncDir(d.path)
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-func TestAnUnfinishedDirectoryIsNotOpened(t *testing.T) {
+func TestOpenRejectsUnfinishedDirectory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
-	for range 2 { // The second one finds what the first has left.
+	for range 2 { // The second Create finds the leftovers of the first.
 		d, err := Create(path)
 		if err != nil {
 			t.Fatal(err)
@@ -18,7 +18,7 @@ func TestAnUnfinishedDirectoryIsNotOpened(t *testing.T) {
 		if _, err := d.Identify("node-1", "duckdb", 7); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.Close(); err != nil { // It was killed.
+		if err := d.Close(); err != nil { // Simulate a kill.
 			t.Fatal(err)
 		}
 		if _, err := Open(path); fault.From(err).Code() != "data_dir_unfinished" {
@@ -41,7 +41,7 @@ func TestAnUnfinishedDirectoryIsNotOpened(t *testing.T) {
 	open(t, path)
 }
 
-func TestOnlyAnEmptyDirectoryIsFilled(t *testing.T) {
+func TestCreateRequiresEmptyDirectory(t *testing.T) {
 	path := t.TempDir()
 	file := filepath.Join(path, "precious")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -55,7 +55,7 @@ func TestOnlyAnEmptyDirectoryIsFilled(t *testing.T) {
 	}
 }
 
-func TestReadingChangesNothing(t *testing.T) {
+func TestOpenReadOnlyChangesNothing(t *testing.T) {
 	path := t.TempDir()
 	if _, err := OpenReadOnly(path); fault.From(err).Code() != "data_dir_foreign" {
 		t.Errorf("an empty directory: %v, want data_dir_foreign", err)
@@ -70,7 +70,7 @@ func TestReadingChangesNothing(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(filepath.Join(path, identityFile)); err != nil { // its copy is left
+	if err := os.Remove(filepath.Join(path, identityFile)); err != nil { // its copy remains
 		t.Fatal(err)
 	}
 	r, err := OpenReadOnly(path)

@@ -1,8 +1,8 @@
-// Package datadir locks a node's data directory and keeps the node's records in it: its identity, its membership in a
-// cluster, and the newest cluster state that it knows.
+// Package datadir locks a node's data directory and stores the node's records in it: its identity, its cluster
+// membership and the latest cluster state that it knows.
 //
-// Open returns a Dir, which one process at a time may use. Each record has a checksum and a copy, see record.go. Memory
-// has the same records for a node that stores nothing on disk.
+// Open returns a Dir, which only one process at a time may use. Each record has a checksum and a backup copy; see
+// record.go. Memory holds the same records for a node without disk storage.
 package datadir
 
 import (
@@ -25,25 +25,25 @@ const (
 	identityFile   = "node.json"       // the identity of the node
 	nodeKeyFile    = "key.json"        // the private key of the node
 	membershipFile = "membership.json" // the node's cluster and its key
-	stateFile      = "state.json"      // the newest cluster state that the node knows
+	stateFile      = "state.json"      // the latest known cluster state
 	metaFile       = "meta.json"       // the applied state of the meta group, on its members
-	retentionFile  = "retention.json"  // the time for retention
-	retiringFile   = "RETIRING"        // exists while the directory is emptied
+	retentionFile  = "retention.json"  // the retention time
+	retiringFile   = "RETIRING"        // exists while the directory is being emptied
 	unfinishedFile = "UNFINISHED"      // exists while a restore fills the directory, see Create
 )
 
-// Dir is a data directory. Until Close no other process can open it.
+// Dir is a data directory. No other process can open it until Close.
 type Dir struct {
 	// Rebuilt, when not nil, is called for each record that was corrupt or missing and was rebuilt from its copy.
 	Rebuilt func(record string)
 
 	path     string
-	lock     *os.File // nil in a copy of a directory without its lock
+	lock     *os.File // nil if the directory was copied without its lock file
 	readOnly bool
 }
 
-// Open locks the directory, and creates it if it does not exist. An error of kind Conflict (data_dir_locked) means that
-// another process uses it, one of kind Invalid (data_dir_unfinished) that a restore into it has not ended.
+// Open locks the directory, creating it if needed. It returns Conflict (data_dir_locked) if another process uses the
+// directory, and Invalid (data_dir_unfinished) if a restore into it has not finished.
 func Open(path string) (*Dir, error) {
 	d, err := openAny(path)
 	if err != nil {
@@ -56,17 +56,17 @@ func Open(path string) (*Dir, error) {
 	return d, nil
 }
 
-// openAny is Open for directories that may be incomplete.
+// openAny is like Open but accepts an unfinished directory.
 func openAny(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, fmt.Errorf("resolve data directory: %w", err)
 	}
-	if i := strings.IndexFunc(path, unusable); i >= 0 {
+	if i := strings.IndexFunc(path, isUnsupportedInPath); i >= 0 {
 		return nil, fault.Newf(fault.Invalid, "data_dir_name",
 			"DATA_DIR: %q has a character that DuckDB cannot have in a path: %q; choose another name", path, path[i:i+1])
 	}
-	if err := makeFolder(path, syncFolder); err != nil {
+	if err := makeDir(path, syncDir); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
@@ -90,18 +90,17 @@ func openAny(path string) (*Dir, error) {
 	return d, nil
 }
 
-// unusable reports whether DuckDB cannot use paths with r: it takes what follows the first question mark for options, and
-// wants UTF-8.
-func unusable(r rune) bool { return r == '?' || r == utf8.RuneError }
+// isUnsupportedInPath reports whether DuckDB cannot use a path that contains r. DuckDB parses everything after the
+// first '?' as options, and requires UTF-8.
+func isUnsupportedInPath(r rune) bool { return r == '?' || r == utf8.RuneError }
 
-// makeFolder creates a folder, and those above it that are missing. sync makes the entries of a folder durable, as those of the
-// new folders are on return.
-func makeFolder(path string, sync func(string) error) error {
+// makeDir durably creates a directory and its missing parents. sync makes the entries of a directory durable.
+func makeDir(path string, sync func(string) error) error {
 	if _, err := os.Stat(path); err == nil || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	parent := filepath.Dir(path)
-	if err := makeFolder(parent, sync); err != nil {
+	if err := makeDir(parent, sync); err != nil {
 		return err
 	}
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -119,7 +118,7 @@ func Used(path string) (bool, error) {
 	return err == nil, err
 }
 
-// has reports whether there is a file of this name.
+// has reports whether the directory contains the named file.
 func (d *Dir) has(name string) bool {
 	_, err := os.Stat(filepath.Join(d.path, name))
 	return err == nil
@@ -136,12 +135,12 @@ func (d *Dir) Close() error {
 	return d.lock.Close()
 }
 
-// syncFolder makes the entries of a folder durable.
-func syncFolder(path string) (err error) {
-	folder, err := os.Open(path)
+// syncDir makes the entries of a directory durable.
+func syncDir(path string) (err error) {
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, folder.Close()) }()
-	return folder.Sync()
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	return dir.Sync()
 }

@@ -47,12 +47,12 @@ func TestLockExcludesASecondOpen(t *testing.T) {
 	open(t, path)
 }
 
-func TestNewFoldersAreDurable(t *testing.T) {
+func TestNewDirectoriesAreDurable(t *testing.T) {
 	top := t.TempDir()
 	var synced []string
 	record := func(path string) error { synced = append(synced, path); return nil }
-	for range 2 { // the second time there is nothing new
-		if err := makeFolder(filepath.Join(top, "a", "b"), record); err != nil {
+	for range 2 { // the second call creates nothing
+		if err := makeDir(filepath.Join(top, "a", "b"), record); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -84,17 +84,17 @@ func TestIdentityStaysWithTheDirectory(t *testing.T) {
 	if again, err := d.Identify("worker-1", "duckdb", 8); err != nil || again != first {
 		t.Fatalf("Identify again=%+v, %v, want %+v", again, err, first)
 	}
-	for name, ask := range map[string]func() error{
+	for name, identify := range map[string]func() error{
 		"NODE_ID": func() error { _, err := d.Identify("worker-2", "duckdb", 9); return err },
 		"STORAGE": func() error { _, err := d.Identify("worker-1", "memory", 9); return err },
 	} {
-		if err := ask(); fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), name+":") {
+		if err := identify(); fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), name+":") {
 			t.Errorf("%s changed: %v, want an Invalid error that names it", name, err)
 		}
 	}
 }
 
-func TestRecordsComeBack(t *testing.T) {
+func TestRecordsRoundTrip(t *testing.T) {
 	d := open(t, t.TempDir())
 	if _, found, err := d.Membership(); err != nil || found {
 		t.Fatalf("a new directory has a membership (%v, %v)", found, err)
@@ -161,7 +161,7 @@ func TestRecordsGolden(t *testing.T) {
 
 func TestARecordWithoutAChecksumIsRead(t *testing.T) {
 	d := open(t, t.TempDir())
-	record := `{"format":1,"node_id":"worker-1","incarnation":7,"storage":"duckdb"}` // of an older version
+	record := `{"format":1,"node_id":"worker-1","incarnation":7,"storage":"duckdb"}` // written by an older version
 	if err := os.WriteFile(filepath.Join(d.Path(), identityFile), []byte(record), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +170,7 @@ func TestARecordWithoutAChecksumIsRead(t *testing.T) {
 	}
 }
 
-func TestRetiringEndsOneLifeAndLetsAnotherBegin(t *testing.T) {
+func TestRetireAllowsNewIncarnation(t *testing.T) {
 	path := t.TempDir()
 	d := open(t, path)
 	fill := func() {
@@ -190,7 +190,7 @@ func TestRetiringEndsOneLifeAndLetsAnotherBegin(t *testing.T) {
 		t.Fatalf("after Retire: %+v, %v, want another incarnation", got, err)
 	}
 	fill()
-	// A crash in the middle: the mark stands, some content is left.
+	// Simulate a crash halfway: the marker exists and some content remains.
 	if err := os.WriteFile(filepath.Join(path, retiringFile), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -203,8 +203,8 @@ func TestRetiringEndsOneLifeAndLetsAnotherBegin(t *testing.T) {
 	}
 }
 
-// TestADamagedRecordComesBackFromItsCopy damages each record in several ways, and its copy too.
-func TestADamagedRecordComesBackFromItsCopy(t *testing.T) {
+// TestCorruptRecordIsRebuiltFromCopy corrupts each record in several ways, and then its copy too.
+func TestCorruptRecordIsRebuiltFromCopy(t *testing.T) {
 	flip := func(content []byte) []byte { // a digit of a number or of the key: still JSON
 		at := bytes.IndexAny(content, "789")
 		content[at]--
@@ -223,7 +223,7 @@ func TestADamagedRecordComesBackFromItsCopy(t *testing.T) {
 				var rebuilt []string
 				d.Rebuilt = func(record string) { rebuilt = append(rebuilt, record) }
 				path := filepath.Join(d.Path(), name)
-				before := spoil(t, path, damage)
+				before := corruptFile(t, path, damage)
 				if err := readRecords(d); err != nil {
 					t.Fatalf("with a whole copy: %v", err)
 				}
@@ -233,11 +233,11 @@ func TestADamagedRecordComesBackFromItsCopy(t *testing.T) {
 				if !slices.Equal(rebuilt, []string{name}) {
 					t.Errorf("reported %v, want %s", rebuilt, name)
 				}
-				spoil(t, path+copySuffix, damage)
+				corruptFile(t, path+copySuffix, damage)
 				if err := readRecords(d); err != nil {
 					t.Fatalf("with a damaged copy only: %v", err)
 				}
-				spoil(t, path, damage)
+				corruptFile(t, path, damage)
 				err := readRecords(d)
 				if fault.KindOf(err) != fault.Corrupt || !strings.Contains(err.Error(), "keep DATA_DIR") {
 					t.Errorf("with both damaged: %v, want Corrupt and the advice to keep DATA_DIR", err)
@@ -264,8 +264,8 @@ func readRecords(d *Dir) error {
 	return errors.Join(identity, membership, state, meta)
 }
 
-// spoil damages a file and returns what it held.
-func spoil(t *testing.T, path string, damage func([]byte) []byte) []byte {
+// corruptFile corrupts a file and returns its previous content.
+func corruptFile(t *testing.T, path string, damage func([]byte) []byte) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -277,7 +277,7 @@ func spoil(t *testing.T, path string, damage func([]byte) []byte) []byte {
 	return content
 }
 
-func TestRejectsWhatItDoesNotKnow(t *testing.T) {
+func TestUnknownContentIsRejected(t *testing.T) {
 	for name, c := range map[string]struct{ file, content, code string }{
 		"foreign file":  {"photos.txt", "x", "data_dir_foreign"},
 		"lost identity": {LogFolder, "x", "data_dir_foreign"},

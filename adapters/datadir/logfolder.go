@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 )
 
-// LogFolder is the folder of the Raft log in the data directory.
+// LogFolder is the subdirectory that holds the Raft log.
 const LogFolder = "raftlog"
 
-// DamagedLogFolder is where SetLogAside keeps a damaged log.
+// DamagedLogFolder is where SetLogAside moves a corrupt log.
 const DamagedLogFolder = LogFolder + ".damaged"
 
-// SetLogAside moves the Raft log in a data directory to DamagedLogFolder, in place of an older one. It does nothing more
-// if there is no log.
+// SetLogAside moves the Raft log of a data directory to DamagedLogFolder, replacing any older log there. If there is no
+// log, it only removes the older one.
 func SetLogAside(directory string) error {
 	log, kept := filepath.Join(directory, LogFolder), filepath.Join(directory, DamagedLogFolder)
 	if err := os.RemoveAll(kept); err != nil {

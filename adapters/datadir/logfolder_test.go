@@ -8,10 +8,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 )
 
-// TestSetLogAside sets two logs aside, of which the newer one is kept, and then none.
+// TestSetLogAside moves two logs aside, of which the newer is kept, and then runs without a log.
 func TestSetLogAside(t *testing.T) {
-	folder := t.TempDir()
-	log, kept := filepath.Join(folder, datadir.LogFolder), filepath.Join(folder, datadir.DamagedLogFolder, "table")
+	dir := t.TempDir()
+	log, kept := filepath.Join(dir, datadir.LogFolder), filepath.Join(dir, datadir.DamagedLogFolder, "table")
 	for _, content := range []string{"old", "new"} {
 		if err := os.Mkdir(log, 0o700); err != nil {
 			t.Fatal(err)
@@ -19,7 +19,7 @@ func TestSetLogAside(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(log, "table"), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := datadir.SetLogAside(folder); err != nil {
+		if err := datadir.SetLogAside(dir); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(kept); err != nil || string(got) != content {
@@ -29,7 +29,7 @@ func TestSetLogAside(t *testing.T) {
 			t.Error("the log is still in its place")
 		}
 	}
-	if err := datadir.SetLogAside(folder); err != nil {
+	if err := datadir.SetLogAside(dir); err != nil {
 		t.Errorf("without a log: %v", err)
 	}
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// FormatVersion numbers the layout of the whole data directory and of every record in it.
+// FormatVersion versions the layout of the data directory and of every record in it.
 const FormatVersion = 1
 
 // Identity identifies one incarnation of a node.
 type Identity struct {
 	Format      int    `json:"format"`
 	NodeID      string `json:"node_id"`
-	Incarnation uint64 `json:"incarnation"` // random, never 0; a new one for each empty directory
+	Incarnation uint64 `json:"incarnation"` // random, nonzero, new for each empty directory
 	StorageKind string `json:"storage"`
 }
 
@@ -43,8 +43,8 @@ type metaRecord struct {
 	State       json.RawMessage `json:"state"`
 }
 
-// Identify returns the stored identity, or stores a new one with this incarnation. The error is Invalid when the
-// directory belongs to another node, has another kind of storage, or has files of another program.
+// Identify returns the stored identity, or stores a new one with the given incarnation. It returns Invalid if the
+// directory belongs to another node, uses another storage kind or contains files of another program.
 func (d *Dir) Identify(nodeID, storageKind string, incarnation uint64) (Identity, error) {
 	var stored Identity
 	found, err := d.load(identityFile, &stored)
@@ -60,7 +60,7 @@ func (d *Dir) Identify(nodeID, storageKind string, incarnation uint64) (Identity
 	}
 	switch {
 	case stored.Incarnation == 0 || stored.NodeID == "":
-		return Identity{}, corrupt(identityFile, errors.New("a member is missing"))
+		return Identity{}, corrupt(identityFile, errors.New("a required field is missing"))
 	case stored.NodeID != nodeID:
 		return Identity{}, mismatch("NODE_ID", nodeID, stored.NodeID)
 	case stored.StorageKind != storageKind:
@@ -79,24 +79,24 @@ func (d *Dir) Membership() (outbound.Membership, bool, error) {
 	var r membershipRecord
 	found, err := d.load(membershipFile, &r)
 	if err == nil && found && (r.ClusterID == "" || len(r.Key) == 0 || len(r.Founding) == 0) {
-		err = corrupt(membershipFile, errors.New("a member is missing"))
+		err = corrupt(membershipFile, errors.New("a required field is missing"))
 	}
 	return outbound.Membership{
 		ClusterID: r.ClusterID, Key: r.Key, Address: r.Address, Listen: r.Listen, Founding: r.Founding, LogCreated: r.LogCreated,
 	}, found, err
 }
 
-// SaveMembership stores the membership, durable on return.
+// SaveMembership durably stores the membership.
 func (d *Dir) SaveMembership(m outbound.Membership) error {
 	return d.publish(membershipFile, membershipRecord{
 		Format: FormatVersion, ClusterID: m.ClusterID, Key: m.Key, Address: m.Address, Listen: m.Listen, Founding: m.Founding, LogCreated: m.LogCreated,
 	})
 }
 
-// SaveState implements outbound.StateStore. The node finds the others by this state after a restart.
+// SaveState implements outbound.StateStore. After a restart the node uses this state to find its peers.
 func (d *Dir) SaveState(encoded []byte) error { return d.publish(stateFile, json.RawMessage(encoded)) }
 
-// State returns the newest stored cluster state, nil when there is none.
+// State returns the latest stored cluster state, or nil if there is none.
 func (d *Dir) State() ([]byte, error) {
 	return d.read(stateFile)
 }
@@ -120,19 +120,19 @@ func (d *Dir) LoadMeta(context.Context) (outbound.AppliedState, error) {
 	}, nil
 }
 
-// ForgetMeta removes what SaveMeta stored: the node is no longer a member of the meta group.
+// ForgetMeta removes the state stored by SaveMeta, after the node has left the meta group.
 func (d *Dir) ForgetMeta() error {
 	return d.remove(metaFile)
 }
 
-// Retire deletes everything but the lock, durable on return. The next Identify begins a new incarnation. After a crash
-// in between, Open finishes the work: a file marks the directory until it is empty.
+// Retire durably deletes everything except the lock. The next Identify begins a new incarnation. A marker file exists
+// until the directory is empty, so that Open can finish the work after a crash.
 func (d *Dir) Retire() error {
 	mark := filepath.Join(d.path, retiringFile)
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {
 		return fmt.Errorf("mark data directory: %w", err)
 	}
-	if err := syncFolder(d.path); err != nil {
+	if err := syncDir(d.path); err != nil {
 		return fmt.Errorf("sync data directory: %w", err)
 	}
 	entries, err := os.ReadDir(d.path)
@@ -147,13 +147,13 @@ func (d *Dir) Retire() error {
 			return fmt.Errorf("empty data directory: %w", err)
 		}
 	}
-	if err := syncFolder(d.path); err != nil {
+	if err := syncDir(d.path); err != nil {
 		return fmt.Errorf("sync data directory: %w", err)
 	}
 	if err := os.Remove(mark); err != nil {
 		return fmt.Errorf("unmark data directory: %w", err)
 	}
-	return syncFolder(d.path)
+	return syncDir(d.path)
 }
 
 // rejectForeignContent returns an error for a directory that has files but no identity: the identity was lost, or the

@@ -26,7 +26,7 @@ type records struct {
 	retention  outbound.RetentionTime
 }
 
-// Identify returns the identity of the first call.
+// Identify returns the identity that the first call created.
 func (m *Memory) Identify(nodeID, storageKind string, incarnation uint64) (Identity, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,7 +52,7 @@ func (m *Memory) SaveMembership(membership outbound.Membership) error {
 	return nil
 }
 
-// State returns the newest stored cluster state, nil when there is none.
+// State returns the latest stored cluster state, or nil if there is none.
 func (m *Memory) State() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -13,8 +13,8 @@ type nodeKeyRecord struct {
 	Seed   []byte `json:"ed25519_seed"`
 }
 
-// NodeKey returns the private key by which the node proves its identity to others. A directory without a key gets a random
-// one, durable on return.
+// NodeKey returns the private key with which the node authenticates to its peers. If the directory has none, it
+// generates one and stores it durably.
 func (d *Dir) NodeKey() ([]byte, error) {
 	var r nodeKeyRecord
 	found, err := d.load(nodeKeyFile, &r)
@@ -30,7 +30,7 @@ func (d *Dir) NodeKey() ([]byte, error) {
 	return r.Seed, nil
 }
 
-// NodeKey returns the node's private key, which the first call draws.
+// NodeKey returns the node's private key, which the first call generates.
 func (m *Memory) NodeKey() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -42,6 +42,6 @@ func (m *Memory) NodeKey() ([]byte, error) {
 
 func newNodeKey() []byte {
 	seed := make([]byte, nodeKeyBytes)
-	_, _ = rand.Read(seed) // never fails: it ends the process where there is no entropy
+	_, _ = rand.Read(seed) // never fails: it crashes the process instead
 	return seed
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// OpenReadOnly returns the data directory of a node that does not run, and keeps the node from starting until Close. Only
-// the methods that read records may be called: nothing in the directory changes. The error is Conflict (data_dir_locked)
-// if a process uses the directory, and Invalid (data_dir_foreign) if there is no node's identity in it.
+// OpenReadOnly opens the data directory of a stopped node and keeps the node from starting until Close. It changes
+// nothing in the directory, and only methods that read records may be called. It returns Conflict (data_dir_locked) if
+// a process uses the directory, and Invalid (data_dir_foreign) if the directory has no node identity.
 func OpenReadOnly(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {

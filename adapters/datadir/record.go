@@ -14,16 +14,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Each record is stored twice, because on a single node no other node has it: first as a copy, then under its name. So
-// the copy is never older than the record. A record that fails its check is rebuilt from the copy.
+// Each record is stored twice, because a single node has no peer to recover it from. The copy is written first, so it
+// is never older than the record. A record that fails verification is rebuilt from the copy.
 const (
 	copySuffix = ".copy"
-	newSuffix  = ".new" // of a file that is being written
+	newSuffix  = ".new" // marks a file that is being written
 )
 
-// checksumHead begins the last member of a record: the CRC-32C of the record without that member. Records of older
-// versions have no checksum.
-var checksumHead = []byte(",\n  \"crc32c\": ")
+// checksumPrefix starts the last JSON field of a record, which holds the CRC-32C of the record without that field.
+// Records written by older versions have no checksum.
+var checksumPrefix = []byte(",\n  \"crc32c\": ")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -33,16 +33,16 @@ var recordEnd = []byte("\n}\n")
 // seal adds the checksum to an encoded record.
 func seal(content []byte) []byte {
 	body := bytes.TrimSuffix(content, recordEnd)
-	sealed := append(bytes.Clone(body), checksumHead...)
+	sealed := append(bytes.Clone(body), checksumPrefix...)
 	return append(fmt.Appendf(sealed, "%d", crc32.Checksum(content, castagnoli)), recordEnd...)
 }
 
-// unseal checks a record and returns it without its checksum.
+// unseal verifies a record and returns it without its checksum.
 func unseal(sealed []byte) ([]byte, error) {
 	if !json.Valid(sealed) {
 		return nil, errors.New("it is not valid JSON")
 	}
-	at := bytes.LastIndex(sealed, checksumHead)
+	at := bytes.LastIndex(sealed, checksumPrefix)
 	if at < 0 {
 		return sealed, nil
 	}
@@ -75,7 +75,7 @@ func (d *Dir) load(name string, v any) (bool, error) {
 	return true, nil
 }
 
-// read returns a record, nil when there is none. It rebuilds a corrupt or missing record from its copy.
+// read returns a record, or nil if there is none. It rebuilds a corrupt or missing record from its copy.
 func (d *Dir) read(name string) ([]byte, error) {
 	content, reason, err := d.readFile(name)
 	if err != nil || content != nil {
@@ -103,8 +103,8 @@ func (d *Dir) read(name string) ([]byte, error) {
 	return kept, nil
 }
 
-// readFile returns the record in a file. It is nil when the file does not exist, and when the file is corrupt, with the
-// reason.
+// readFile returns the record in a file. content is nil if the file does not exist or is corrupt; in the latter case
+// reason describes the corruption.
 func (d *Dir) readFile(name string) (content []byte, reason, err error) {
 	sealed, err := os.ReadFile(filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -120,10 +120,10 @@ func (d *Dir) readFile(name string) (content []byte, reason, err error) {
 func corrupt(name string, cause error) error {
 	return fault.Wrap(cause, fault.Corrupt, "record_damaged", "the record "+name+" in DATA_DIR is corrupt, and so is its copy. "+
 		"The samples are in other files, so keep DATA_DIR: restore "+name+" from a backup of this directory. "+
-		"Only a node whose cluster has copies of all its shards elsewhere may start with a new, empty DATA_DIR instead")
+		"Only a node whose cluster has replicas of all its shards elsewhere may start with a new, empty DATA_DIR instead")
 }
 
-// publish stores a record, durable on return. After a crash there is the old record or the new one.
+// publish stores a record durably and atomically: a crash leaves either the old record or the new one.
 func (d *Dir) publish(name string, v any) error {
 	content, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
@@ -140,7 +140,7 @@ func (d *Dir) publish(name string, v any) error {
 	return err
 }
 
-// replace writes a file atomically, durable on return.
+// replace writes a file atomically and durably.
 func (d *Dir) replace(name string, content []byte) error {
 	path := filepath.Join(d.path, name)
 	f, err := os.OpenFile(path+newSuffix, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -154,19 +154,19 @@ func (d *Dir) replace(name string, content []byte) error {
 	if err := os.Rename(path+newSuffix, path); err != nil {
 		return fmt.Errorf("publish %s: %w", name, err)
 	}
-	if err := syncFolder(d.path); err != nil {
+	if err := syncDir(d.path); err != nil {
 		return fmt.Errorf("sync data directory: %w", err)
 	}
 	return nil
 }
 
-// remove removes a record: its copy first, because read would rebuild the record from it.
+// remove deletes a record. The copy goes first, because read would otherwise rebuild the record from it.
 func (d *Dir) remove(name string) error {
 	for _, file := range []string{name + copySuffix, name} {
 		if err := os.Remove(filepath.Join(d.path, file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove %s: %w", file, err)
 		}
-		if err := syncFolder(d.path); err != nil {
+		if err := syncDir(d.path); err != nil {
 			return fmt.Errorf("sync data directory: %w", err)
 		}
 	}

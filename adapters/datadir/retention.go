@@ -11,18 +11,18 @@ import (
 
 type retentionRecord struct {
 	Format int   `json:"format"`
-	Micros int64 `json:"micros"` // since 1970
+	Micros int64 `json:"micros"` // since the Unix epoch
 	Young  bool  `json:"young,omitempty"`
 }
 
-// SaveRetentionTime stores the retention time, see retain.Clock.
+// SaveRetentionTime stores the retention time.
 func (d *Dir) SaveRetentionTime(r outbound.RetentionTime) error {
 	return d.publish(retentionFile, retentionRecord{Format: FormatVersion, Micros: int64(r.At), Young: r.Young})
 }
 
-// RetentionTime returns the stored retention time, or zero before the node is a member of a cluster. If release 03c388b or 301cb36 wrote
-// the directory, or the record is corrupt, it is the time of the last write to a record or the Raft log: until then the node ran.
-// Call it before anything in the directory changes.
+// RetentionTime returns the stored retention time, or zero if the node has not joined a cluster. If release 03c388b or
+// 301cb36 wrote the directory, or the record is corrupt, it falls back to the last write to a record or the Raft log,
+// since the node was running until then. Call it before anything modifies the directory.
 func (d *Dir) RetentionTime() (known outbound.RetentionTime, err error) {
 	var r retentionRecord
 	if found, err := d.load(retentionFile, &r); found && err == nil {
@@ -37,10 +37,11 @@ func (d *Dir) RetentionTime() (known outbound.RetentionTime, err error) {
 	return known, err
 }
 
-// lastWrite returns when a file in one of these folders was last written to. It leaves out what it cannot read.
-func lastWrite(folders ...string) (last time.Time) {
-	for _, folder := range folders {
-		entries, _ := os.ReadDir(folder)
+// lastWrite returns the latest modification time of the files in the given directories. It skips entries that it cannot
+// read.
+func lastWrite(dirs ...string) (last time.Time) {
+	for _, dir := range dirs {
+		entries, _ := os.ReadDir(dir)
 		for _, entry := range entries {
 			if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && info.ModTime().After(last) {
 				last = info.ModTime()

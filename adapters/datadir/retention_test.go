@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestRetentionTimeComesBack also opens a directory of a version that did not store it.
-func TestRetentionTimeComesBack(t *testing.T) {
+// TestRetentionTimeRoundTrip also opens a directory written by a version that did not store the retention time.
+func TestRetentionTimeRoundTrip(t *testing.T) {
 	d := open(t, t.TempDir())
 	want := func(what string, want outbound.RetentionTime) {
 		t.Helper()
@@ -39,7 +39,8 @@ func TestRetentionTimeComesBack(t *testing.T) {
 	if err := os.Chtimes(log, last, last); err != nil {
 		t.Fatal(err)
 	}
-	// A disk of its own has a folder that only root can read. Nor do folders of samples count, which may have many files.
+	// A dedicated disk has a directory that only root can read. Sample directories, which may hold many files, are not
+	// scanned either.
 	found := filepath.Join(d.Path(), "lost+found")
 	if err := os.Mkdir(found, 0o700); err != nil {
 		t.Fatal(err)
@@ -64,7 +65,7 @@ func TestRetentionTimeComesBack(t *testing.T) {
 	}
 	want("what was saved", saved)
 	for _, name := range []string{retentionFile, retentionFile + copySuffix} {
-		spoil(t, filepath.Join(d.Path(), name), func(content []byte) []byte { return content[:len(content)/2] })
+		corruptFile(t, filepath.Join(d.Path(), name), func(content []byte) []byte { return content[:len(content)/2] })
 	}
 	want("a corrupt record", of)
 }
