@@ -23,8 +23,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// strangers are Authorization headers that must not give access.
-func strangers() map[string][]string {
+// invalidCredentials returns Authorization headers that must be rejected.
+func invalidCredentials() map[string][]string {
 	return map[string][]string{
 		"none": nil, "empty": {""}, "no scheme": {token}, "wrong": {"Bearer x"}, "empty token": {"Bearer "},
 		"longer": {"Bearer " + token + "x"}, "shorter": {"Bearer " + token[1:]}, "other scheme": {"Token " + token},
@@ -33,7 +33,7 @@ func strangers() map[string][]string {
 }
 
 func TestEveryRouteNeedsTheToken(t *testing.T) {
-	rg := newRig(t, nil) // no port may be asked: the mocks expect nothing
+	rg := newRig(t, nil) // the mocks expect no calls
 	targets := []string{"/nowhere", "/metrics/a/b", "/metrics?token=" + token, "/health?access_token=" + token}
 	for pattern, found := range rg.routes {
 		if !found.Open {
@@ -45,10 +45,10 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 	}
 	for _, target := range targets {
 		_, found, _ := rg.match(request("GET", target, ""))
-		influx := found.Influx || found.Dialect != nil // clients of Prometheus may authenticate in the same ways
+		influx := found.Influx || found.Dialect != nil // Prometheus clients may use the same schemes
 		for _, method := range []string{"GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "BREW"} {
-			for why, headers := range strangers() {
-				if influx && why == "other scheme" { // is theirs
+			for why, headers := range invalidCredentials() {
+				if influx && why == "other scheme" { // valid for these clients
 					continue
 				}
 				r := request(method, target, "")
@@ -58,7 +58,7 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 					t.Errorf("%s %s with token %s: %d %v, want 401", method, target, why, w.Code, w.Header())
 				}
 				says := `"unauthenticated"`
-				if strings.HasPrefix(target, "/api/v2/silence") { // errors of Alertmanager have no code
+				if strings.HasPrefix(target, "/api/v2/silence") { // Alertmanager errors have no code
 					says = "no valid token"
 				}
 				if method != "HEAD" && !strings.Contains(w.Body.String(), says) {
@@ -71,7 +71,7 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 
 func TestProbesNeedNoToken(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.RequestsInFlightMax = 1 })
-	rg.requests.Enter(-1) // nor room among the requests
+	rg.requests.Enter(-1) // nor a free request slot
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
 	for _, target := range []string{"/livez", "/readyz"} {
 		r := request("GET", target, "")
@@ -85,8 +85,8 @@ func TestProbesNeedNoToken(t *testing.T) {
 	}
 }
 
-// TestHealthIsNoRequestOfAToken asks for it while the token has as many requests as it may.
-func TestHealthIsNoRequestOfAToken(t *testing.T) {
+// TestHealthIsExemptFromTokenLimit requests /health while the token is at its concurrency limit.
+func TestHealthIsExemptFromTokenLimit(t *testing.T) {
 	rg := newRig(t, func(c *Config) {
 		if err := c.Tokens.Replace([]byte("probe read probe-token requests-at-once=1")); err != nil {
 			t.Fatal(err)
@@ -120,7 +120,7 @@ func TestAnyConfiguredTokenGivesAccess(t *testing.T) {
 }
 
 func FuzzTokenHeader(f *testing.F) {
-	for _, headers := range strangers() {
+	for _, headers := range invalidCredentials() {
 		f.Add(strings.Join(headers, "\n"))
 	}
 	f.Add("Bearer " + token)
@@ -146,9 +146,9 @@ func FuzzTokenHeader(f *testing.F) {
 func TestNothingSecretIsLogged(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
-	for headers := range strangers() {
+	for headers := range invalidCredentials() {
 		r := request("GET", "/health?token="+token, "", response.HeaderRequestID, token+" \"quoted\"")
-		r.Header["Authorization"] = strangers()[headers]
+		r.Header["Authorization"] = invalidCredentials()[headers]
 		rg.do(r)
 	}
 	rg.do(request("GET", "/health?token="+token, ""))
@@ -156,7 +156,7 @@ func TestNothingSecretIsLogged(t *testing.T) {
 	rg.do(request(token, "/health", ""))
 	rg.do(request("POST", "/metrics", token))
 	log := rg.log.String()
-	if lines := strings.Count(log, "\n"); lines < len(strangers())+4 {
+	if lines := strings.Count(log, "\n"); lines < len(invalidCredentials())+4 {
 		t.Fatalf("only %d lines were logged:\n%s", lines, log)
 	}
 	if strings.Contains(log, token) {
@@ -164,9 +164,9 @@ func TestNothingSecretIsLogged(t *testing.T) {
 	}
 }
 
-func TestAccessLogTellsWhatHappened(t *testing.T) {
+func TestAccessLogFields(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.SlowAfter = time.Nanosecond })
-	rg.stores()
+	rg.acceptWrites()
 	rg.do(request("POST", "/metrics?timeout=1s", `{"metric_name":"a","value":1}`, response.HeaderRequestID, "req-7"))
 	var line struct {
 		Level, Method, Route, Remote, Message, Code string
@@ -189,18 +189,18 @@ func TestAccessLogTellsWhatHappened(t *testing.T) {
 	}
 }
 
-func TestStrangersCannotFillTheLog(t *testing.T) {
+func TestUnauthenticatedRequestsCannotFloodLog(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
 	for _, target := range []string{"/health", "/livez", "/nowhere"} {
-		for range 10 * strangersLinesMax {
+		for range 10 * sampledLinesMax {
 			r := request("POST", target, "")
 			r.Header.Del("Authorization")
 			rg.do(r)
 		}
 	}
-	if lines := strings.Count(rg.log.String(), "\n"); lines < 1 || lines > 2*strangersLinesMax { // two periods, should one end meanwhile
-		t.Errorf("requests without a token wrote %d lines, want 1 to %d", lines, strangersLinesMax)
+	if lines := strings.Count(rg.log.String(), "\n"); lines < 1 || lines > 2*sampledLinesMax { // allow for a period boundary
+		t.Errorf("requests without a token wrote %d lines, want 1 to %d", lines, sampledLinesMax)
 	}
 	rg.do(request("GET", "/nowhere", "", response.HeaderRequestID, "known"))
 	if !strings.Contains(rg.log.String(), `"request_id":"known"`) {
@@ -208,7 +208,7 @@ func TestStrangersCannotFillTheLog(t *testing.T) {
 	}
 }
 
-func TestGoodRequestsAreLoggedForDebuggingOnly(t *testing.T) {
+func TestSuccessfulRequestsAreLoggedAtDebugLevel(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Logger = c.Logger.Level(zerolog.InfoLevel) })
 	condition := healthy
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().DoAndReturn(func(context.Context) inbound.Health { return condition })
@@ -220,7 +220,7 @@ func TestGoodRequestsAreLoggedForDebuggingOnly(t *testing.T) {
 	if got := rg.log.String(); got != "" {
 		t.Fatalf("logged %s", got)
 	}
-	rg.stores()
+	rg.acceptWrites()
 	rg.do(request("GET", "/nowhere", ""))
 	rg.do(request("POST", "/metrics", `{"metric_name":"a","value":1}`))
 	if got := rg.log.String(); got != "" {
@@ -233,22 +233,22 @@ func TestGoodRequestsAreLoggedForDebuggingOnly(t *testing.T) {
 	}
 }
 
-// TestSlowQueriesAreLoggedWithWhatTheyAskFor, but without credentials.
-func TestSlowQueriesAreLoggedWithWhatTheyAskFor(t *testing.T) {
+// TestSlowQueriesAreLogged checks that the log has the query's parameters but no credentials.
+func TestSlowQueriesAreLogged(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Logger, c.SlowAfter = c.Logger.Level(zerolog.InfoLevel), time.Hour })
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{sample(t, "a", received, 1)}))
-	ask := func(query string) { rg.do(request("GET", "/aggregate?"+query, "")) }
-	ask("metric=a")
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver([]metric.Sample{sample(t, "a", received, 1)}))
+	send := func(query string) { rg.do(request("GET", "/aggregate?"+query, "")) }
+	send("metric=a")
 	if got := rg.log.String(); got != "" {
 		t.Fatalf("a quick query logged %s", got)
 	}
 	rg.SetSlowAfter(time.Nanosecond)
-	ask("metric=a&agg=p95&timeout=5s&window=1h&from=2024-08-01T00:00:00Z&group_by=host")
+	send("metric=a&agg=p95&timeout=5s&window=1h&from=2024-08-01T00:00:00Z&group_by=host")
 	const want = `"query":"metric=a&agg=p95&window=1h&group_by=host","span":"from=2024-08-01T00:00:00Z","samples_read":1,"message":"slow request"`
 	if got := rg.log.String(); !strings.Contains(got, want) {
 		t.Fatalf("logged %s, want %s", got, want)
 	}
-	ask("metric=a&token=" + token)
+	send("metric=a&token=" + token)
 	if got := rg.log.String(); strings.Contains(got, token) {
 		t.Fatalf("the token is in the log: %s", got)
 	}
@@ -261,7 +261,7 @@ func TestRequestIDs(t *testing.T) {
 		w := rg.do(request("GET", "/livez", "", response.HeaderRequestID, sent))
 		id := w.Header().Get(response.HeaderRequestID)
 		if id == sent || id == "" || seen[id] {
-			t.Errorf("X-Request-Id %q was answered with %q", sent, id)
+			t.Errorf("X-Request-Id %q was returned as %q", sent, id)
 		}
 		seen[id] = true
 	}
@@ -270,11 +270,11 @@ func TestRequestIDs(t *testing.T) {
 	}
 }
 
-func TestPanicsAreAnsweredAndLogged(t *testing.T) {
+func TestPanicsAreRecoveredAndLogged(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context) inbound.Health { panic("out of cheese") })
-	for range 2 { // the second finds the counts of the first restored
+	for range 2 { // the first panic must not leak a request slot
 		w := rg.do(request("GET", "/health", ""))
 		if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), `"code":"internal"`) {
 			t.Fatalf("%d %s, want 500", w.Code, w.Body)
@@ -290,7 +290,7 @@ func TestPanicsAreAnsweredAndLogged(t *testing.T) {
 	}
 }
 
-func TestPanicBehindTheHeaderCutsTheAnswer(t *testing.T) {
+func TestPanicAfterHeaderAbortsResponse(t *testing.T) {
 	rg := newRig(t, func(c *Config) {
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusOK)
@@ -327,7 +327,7 @@ func TestNamesMayHoldAnyCharacter(t *testing.T) {
 	}
 }
 
-func TestNewRejectsWhatCannotWork(t *testing.T) {
+func TestNewRejectsInvalidConfig(t *testing.T) {
 	rg := newRig(t, nil)
 	good := rg.config
 	for why, change := range map[string]func(*Config){
@@ -335,7 +335,7 @@ func TestNewRejectsWhatCannotWork(t *testing.T) {
 		"no metrics":       func(c *Config) { c.Metrics = nil },
 		"no health":        func(c *Config) { c.Health = nil },
 		"a negative limit": func(c *Config) { c.ConnectionsMax = -1 },
-		"no room":          func(c *Config) { c.BodyBytesInFlightMax = admission.BodyBytesMax - 1 },
+		"small budget":     func(c *Config) { c.BodyBytesInFlightMax = admission.BodyBytesMax - 1 },
 	} {
 		config := good
 		change(&config)
@@ -353,7 +353,7 @@ func TestNewRejectsWhatCannotWork(t *testing.T) {
 	}
 }
 
-// TestStartingNode asks a server without ports for everything: only what needs none of them is answered.
+// TestStartingNode requests every route from a server without ports. Only routes that need no port are served.
 func TestStartingNode(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
@@ -378,7 +378,7 @@ func TestStartingNode(t *testing.T) {
 	if err := server.SetPorts(rg.ports); err != nil {
 		t.Fatal(err)
 	}
-	rg.stores()
+	rg.acceptWrites()
 	w := httptest.NewRecorder()
 	if server.ServeHTTP(w, request("POST", "/metrics", `{"metric_name":"m","value":1}`)); w.Code != http.StatusCreated {
 		t.Errorf("after SetPorts: %d %s", w.Code, w.Body)

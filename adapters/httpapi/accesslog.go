@@ -15,9 +15,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// logAccess writes one log line per request: failures of the server, slow requests and those without access are for
-// operators, all others for debugging. Lines for requests without access are sampled. It logs no credentials: of the
-// query string only what a query asks for.
+// logAccess writes one log line per request. Server errors, slow requests and denied requests are logged for operators,
+// all others at debug level. Lines for denied requests are sampled. It never logs credentials: from the query string it
+// logs only the parameters that describe a query.
 func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.Route, duration time.Duration) {
 	level, message := zerolog.DebugLevel, "request"
 	slowAfter := time.Duration(s.slowAfter.Load())
@@ -26,17 +26,17 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	case x.Status == http.StatusInternalServerError:
 		level = zerolog.ErrorLevel
 	case found.Quiet && r.Method != http.MethodPost && x.Status == http.StatusServiceUnavailable:
-		// It is an answer there, repeated for as long as the node is not ready.
+		// This is the normal response of a probe, repeated for as long as the node is not ready.
 	case x.Status > http.StatusInternalServerError:
 		level = zerolog.WarnLevel
 	case x.Status == http.StatusUnauthorized, x.Status == http.StatusForbidden:
-		level = zerolog.InfoLevel // somebody may be trying tokens
+		level = zerolog.InfoLevel // somebody may be guessing tokens
 	case slow:
 		level, message = zerolog.InfoLevel, "slow request"
 	}
 	logger := &s.config.Logger
-	if !x.Known || x.Status == http.StatusForbidden {
-		logger = &s.strangersLog
+	if !x.Authenticated || x.Status == http.StatusForbidden {
+		logger = &s.anonymousLog
 	}
 	event := logger.WithLevel(level)
 	if !event.Enabled() {
@@ -44,7 +44,7 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	}
 	event = event.Str("request_id", x.ID).Str("method", methodLabel(r.Method)).Str("route", x.Route).Int("status", x.Status).
 		Int64("bytes", x.Sent).Dur("duration_ms", duration).Str("remote", r.RemoteAddr)
-	if x.Known {
+	if x.Authenticated {
 		event = event.Str("caller", x.Caller.Name())
 	}
 	if x.Fault != nil {
@@ -53,19 +53,19 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 			event = event.AnErr("error", x.Fault)
 		}
 	}
-	if x.Asked.Route != "" {
-		event = event.Str("query", x.Asked.Text).Str("span", x.Asked.Span).Int64("samples_read", x.SamplesRead)
+	if x.Query.Route != "" {
+		event = event.Str("query", x.Query.Text).Str("span", x.Query.Span).Int64("samples_read", x.SamplesRead)
 	}
 	event.Msg(message)
 }
 
-// logHandshake logs that a client could not begin TLS.
+// logHandshake logs a failed TLS handshake.
 func (s *Server) logHandshake(remote net.Addr, err error) {
-	s.strangersLog.Info().Err(err).Stringer("remote", remote).Msg("tls handshake failed")
+	s.anonymousLog.Info().Err(err).Stringer("remote", remote).Msg("tls handshake failed")
 }
 
-// rejectionLogs has a logger for each caller whose administrative requests are refused. Each writes a bounded number of lines,
-// so nobody can fill the log or hide what another one tries.
+// rejectionLogs holds a sampled logger for each caller whose administrative requests are rejected, so that no caller
+// can flood the log or hide the attempts of another.
 type rejectionLogs struct {
 	logger zerolog.Logger
 	mu     struct {
@@ -74,7 +74,7 @@ type rejectionLogs struct {
 	}
 }
 
-// rejectionLogsMax bounds the callers that are remembered.
+// rejectionLogsMax bounds the number of callers that have a logger.
 const rejectionLogsMax = 1000
 
 func (l *rejectionLogs) of(caller string) zerolog.Logger {
@@ -91,12 +91,12 @@ func (l *rejectionLogs) of(caller string) zerolog.Logger {
 	return logger
 }
 
-// sampled returns a logger that writes at most strangersLinesMax lines per strangersLinesPeriod.
+// sampled returns a logger that writes at most sampledLinesMax lines per sampledLinesPeriod.
 func sampled(logger zerolog.Logger) zerolog.Logger {
-	return logger.Sample(&zerolog.BurstSampler{Burst: strangersLinesMax, Period: strangersLinesPeriod})
+	return logger.Sample(&zerolog.BurstSampler{Burst: sampledLinesMax, Period: sampledLinesPeriod})
 }
 
-// beginAudit makes finish write an audit line, also when the request is refused. vars are what the path names.
+// beginAudit makes finish write an audit line, even if the request is rejected. vars are the path variables.
 func beginAudit(x *response.Exchange, method string, vars map[string]string) {
 	x.Audited = methodLabel(method) + " " + x.Route
 	for name, encoded := range vars {
@@ -104,11 +104,11 @@ func beginAudit(x *response.Exchange, method string, vars map[string]string) {
 		if err != nil {
 			value = encoded
 		}
-		x.Changes(name, value[:min(len(value), metric.NameBytesMax)]) // longer ones are refused
+		x.Changes(name, value[:min(len(value), metric.NameBytesMax)]) // longer names are rejected
 	}
 }
 
-// logAudit writes who asked for an administrative request, what it changes, and how it ended. LOG_LEVEL does not hide it.
+// logAudit logs the caller of an administrative request, its changes and its outcome, regardless of LOG_LEVEL.
 func (s *Server) logAudit(x *response.Exchange, r *http.Request) {
 	if x.Audited == "" {
 		return

@@ -21,7 +21,7 @@ func attribute(key, value string) *common.KeyValue {
 	return &common.KeyValue{Key: key, Value: &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: value}}}
 }
 
-// longOTLP returns a body of more than 20 MB, with so many data points.
+// longOTLP returns a body of more than 20 MB and its number of data points.
 func longOTLP(t *testing.T) (body string, points int) {
 	t.Helper()
 	request := &metrics.MetricsData{}
@@ -46,7 +46,7 @@ func longOTLP(t *testing.T) (body string, points int) {
 	return string(text), points
 }
 
-// longWrite returns a remote write that has more than 20 MB before its compression, with so many samples.
+// longWrite returns a remote write request of more than 20 MB before compression, and its number of samples.
 func longWrite(t *testing.T) (body string, samples int) {
 	t.Helper()
 	series := prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: "up"}}}
@@ -60,8 +60,9 @@ func longWrite(t *testing.T) (body string, samples int) {
 	return string(snappy.Encode(nil, text)), len(series.Samples)
 }
 
-// TestAgentsMaySendLongBodies: they drop what gets 413. Without room for a body they get 503, and send it again.
-func TestAgentsMaySendLongBodies(t *testing.T) {
+// TestAgentsMaySendLargeBodies matters because agents drop a request that gets 413. If the memory budget is exhausted
+// they get 503 and retry.
+func TestAgentsMaySendLargeBodies(t *testing.T) {
 	rg := newRig(t, nil)
 	stored := 0
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
@@ -89,9 +90,9 @@ func TestAgentsMaySendLongBodies(t *testing.T) {
 		if status := send(); status != c.status || stored < c.count {
 			t.Errorf("%s: %d, %d samples are stored, want %d and %d", c.path, status, stored, c.status, c.count)
 		}
-		release := rg.fillRoom(t, c.path)
+		release := rg.exhaustBodyBudget(t, c.path)
 		if status := send(); status != http.StatusServiceUnavailable {
-			t.Errorf("%s without room: %d, want 503", c.path, status)
+			t.Errorf("%s over the budget: %d, want 503", c.path, status)
 		}
 		release()
 	}

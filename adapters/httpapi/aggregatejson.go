@@ -8,94 +8,94 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// errNotFinite reports a defect: JSON cannot represent the value.
-var errNotFinite = fault.New(fault.Internal, "not_finite", "a value of the answer is not finite; this is a defect, please report it")
+// errNotFinite reports a bug: a result has a value that JSON cannot represent.
+var errNotFinite = fault.New(fault.Internal, "not_finite", "a value of the result is not finite; this is a bug, please report it")
 
-// textBytes estimates the size of answers with this many aggregations.
-func textBytes(responses []aggregate.Result, aggregations int) int {
+// estimateBytes estimates the encoded size of results with the given number of aggregations.
+func estimateBytes(results []aggregate.Result, aggregations int) int {
 	const (
 		cellBytes  = len(`{"start":"2006-01-02T15:04:05Z","end":"2006-01-02T15:04:05Z","aggregations":{}},`)
 		valueBytes = len(`"count":12.123456789012345,`)
 	)
 	bytes := response.ShortBytes
-	for i := range responses {
-		bytes += responses[i].CellCount * (cellBytes + aggregations*valueBytes)
+	for i := range results {
+		bytes += results[i].CellCount * (cellBytes + aggregations*valueBytes)
 	}
 	return bytes
 }
 
-// writeResponses appends the answers about several metrics.
-func writeResponses(t *response.Text, responses []aggregate.Result, approximate bool) {
-	t.Text = append(t.Text, `{"results":[`...)
-	for i := range responses {
+// writeResults appends the results for several metrics.
+func writeResults(t *response.Encoder, results []aggregate.Result, approximate bool) {
+	t.Buf = append(t.Buf, `{"results":[`...)
+	for i := range results {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		writeResponse(t, &responses[i], approximate)
+		writeResult(t, &results[i], approximate)
 	}
-	t.Text = append(t.Text, "]}"...)
+	t.Buf = append(t.Buf, "]}"...)
 }
 
-// writeResponse appends the answer to an aggregate question, in one of four shapes: with window or without, with
-// group_by or without. To a client that asked for approximate quantiles it says by how much they are off.
-func writeResponse(t *response.Text, a *aggregate.Result, approximate bool) {
+// writeResult appends the result of an aggregate query in one of four shapes: with or without window, and with or
+// without group_by. If the client requested approximate quantiles, it includes their error bound.
+func writeResult(t *response.Encoder, a *aggregate.Result, approximate bool) {
 	var heads *windowHeads
-	t.Text = append(t.Text, `{"metric":`...)
-	t.Text = response.AppendText(t.Text, a.Query.Metric().String())
+	t.Buf = append(t.Buf, `{"metric":`...)
+	t.Buf = response.AppendText(t.Buf, a.Query.Metric().String())
 	if !a.Query.Window().IsZero() {
 		heads = headsOf(a)
-		t.Text = append(t.Text, `,"window":`...)
-		t.Text = response.AppendText(t.Text, a.Query.Window().String())
+		t.Buf = append(t.Buf, `,"window":`...)
+		t.Buf = response.AppendText(t.Buf, a.Query.Window().String())
 	}
 	if approximate {
-		t.Text = append(t.Text, `,"approximate":{"relative_error":0}`...)
+		t.Buf = append(t.Buf, `,"approximate":{"relative_error":0}`...)
 	}
-	t.Text = append(t.Text, ',')
+	t.Buf = append(t.Buf, ',')
 	groups := a.Read()
 	if len(a.Query.GroupBy()) == 0 {
 		if groups.NextGroup() {
 			writeGroup(t, groups, heads)
 		}
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 		return
 	}
-	t.Text = append(t.Text, `"groups":[`...)
-	for some := false; groups.NextGroup() && t.GoOn(); some = true {
+	t.Buf = append(t.Buf, `"groups":[`...)
+	for some := false; groups.NextGroup() && t.FlushIfFull(); some = true {
 		if some {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = append(t.Text, `{"tags":`...)
-		t.Text = appendTags(t.Text, groups.Tags)
-		t.Text = append(t.Text, ',')
+		t.Buf = append(t.Buf, `{"tags":`...)
+		t.Buf = appendTags(t.Buf, groups.Tags)
+		t.Buf = append(t.Buf, ',')
 		writeGroup(t, groups, heads)
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 	}
-	t.Text = append(t.Text, "]}"...)
+	t.Buf = append(t.Buf, "]}"...)
 }
 
-// writeGroup appends the member that holds the values of the group that r is at; heads are nil without windows.
-func writeGroup(t *response.Text, r *aggregate.ResultReader, heads *windowHeads) {
+// writeGroup appends the field with the values of r's current group. heads is nil for a query without windows.
+func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads) {
 	if heads == nil {
-		t.Text = append(t.Text, `"aggregations":`...)
+		t.Buf = append(t.Buf, `"aggregations":`...)
 		r.NextWindow()
 		writeValues(t, r.Values)
 		return
 	}
-	t.Text = append(t.Text, `"windows":[`...)
-	for some := false; r.NextWindow() && t.GoOn(); some = true {
+	t.Buf = append(t.Buf, `"windows":[`...)
+	for some := false; r.NextWindow() && t.FlushIfFull(); some = true {
 		if some {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = heads.append(t.Text, r.Start, r.End)
-		t.Text = append(t.Text, `,"aggregations":`...)
+		t.Buf = heads.append(t.Buf, r.Start, r.End)
+		t.Buf = append(t.Buf, `,"aggregations":`...)
 		writeValues(t, r.Values)
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
-func writeValues(t *response.Text, values []aggregate.Value) {
-	b := append(t.Text, '{')
+func writeValues(t *response.Encoder, values []aggregate.Value) {
+	b := append(t.Buf, '{')
 	for i := range values {
 		v := &values[i]
 		if i > 0 {
@@ -115,5 +115,5 @@ func writeValues(t *response.Text, values []aggregate.Value) {
 			b = response.AppendNumber(b, v.Number)
 		}
 	}
-	t.Text = append(b, '}')
+	t.Buf = append(b, '}')
 }

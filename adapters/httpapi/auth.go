@@ -12,10 +12,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// unauthenticated returns the error for a request without a valid token. ended is who had it until it ended, if anybody.
-func unauthenticated(d *response.Dialect, ended access.Caller) error {
-	if ended.Name() != "" {
-		return fault.Newf(fault.Unauthenticated, "unauthenticated", "the token of %s has ended; ask for another one", ended.Name())
+// unauthenticated returns the error for a request without a valid token. expired is the token's owner if the token has
+// expired.
+func unauthenticated(d *response.Dialect, expired access.Caller) error {
+	if expired.Name() != "" {
+		return fault.Newf(fault.Unauthenticated, "unauthenticated", "the token of %s has expired; request a new one", expired.Name())
 	}
 	header := "Bearer <token>"
 	if d != nil {
@@ -24,7 +25,8 @@ func unauthenticated(d *response.Dialect, ended access.Caller) error {
 	return fault.New(fault.Unauthenticated, "unauthenticated", "the request carries no valid token; send the header Authorization: "+header)
 }
 
-// caller returns who sent r, false if it has no valid token. Clients of Influx may send it in their own ways.
+// caller authenticates r. It returns false if r has no valid token. Influx clients may use their own authentication
+// schemes.
 func (s *Server) caller(r *http.Request, to routes.Route) (access.Caller, bool) {
 	headers := r.Header.Values("Authorization")
 	if len(headers) == 0 && to.Dialect != nil && to.Dialect.PasswordInQuery {
@@ -46,7 +48,7 @@ func (s *Server) caller(r *http.Request, to routes.Route) (access.Caller, bool) 
 	return access.Caller{}, false
 }
 
-// queryPassword returns the parameter p, which clients of InfluxDB 1.x without headers use for the password.
+// queryPassword returns the parameter p, in which InfluxDB 1.x clients send the password if they set no header.
 func queryPassword(r *http.Request) string {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -55,7 +57,7 @@ func queryPassword(r *http.Request) string {
 	return values.Get("p")
 }
 
-// now returns the cluster's time, or this node's until that is known.
+// now returns the cluster time, or the local time until the cluster time is known.
 func (s *Server) now() time.Time {
 	if s.started.Load() {
 		return s.ports.Now()

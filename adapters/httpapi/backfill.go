@@ -11,37 +11,37 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// What recording rules would have recorded, as clients see it.
+// The JSON form of a backfill result.
 type (
-	pastJSON struct {
-		Samples  int             `json:"samples"`
-		Complete bool            `json:"complete"`
-		Next     string          `json:"next,omitempty"`
-		Later    []pastBeginJSON `json:"later,omitempty"`
+	backfillJSON struct {
+		Samples  int                 `json:"samples"`
+		Complete bool                `json:"complete"`
+		Next     string              `json:"next,omitempty"`
+		Later    []backfillStartJSON `json:"later,omitempty"`
 	}
-	pastBeginJSON struct {
+	backfillStartJSON struct {
 		Group  string `json:"group"`
 		Record string `json:"record"`
 		From   string `json:"from"`
 	}
 )
 
-func pastJSONOf(p inbound.BackfillReply) pastJSON {
-	j := pastJSON{Samples: p.Samples, Complete: p.Complete}
+func backfillJSONOf(p inbound.BackfillReply) backfillJSON {
+	j := backfillJSON{Samples: p.Samples, Complete: p.Complete}
 	if !p.Complete {
 		j.Next = p.Next.String()
 	}
 	for _, l := range p.Later {
-		j.Later = append(j.Later, pastBeginJSON{Group: l.Group, Record: l.Record, From: l.From.String()})
+		j.Later = append(j.Later, backfillStartJSON{Group: l.Group, Record: l.Record, From: l.From.String()})
 	}
 	return j
 }
 
-// postRulePast stores what recording rules would have recorded. Each part of the work is a query that others see and can end.
-func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[string]string) error {
+// postBackfill backfills recording rules. Each part of the work is tracked as a query that others can list and cancel.
+func (s *Server) postBackfill(x *response.Exchange, r *http.Request, vars map[string]string) error {
 	req := inbound.BackfillRequest{}
 	var err error
-	if req.File, err = nameIn(vars); err != nil {
+	if req.File, err = pathName(vars); err != nil {
 		return err
 	}
 	p, err := s.timedParams(r, "from", "to", "group", "overwrite", "timeout")
@@ -53,16 +53,16 @@ func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[st
 		return err
 	}
 	if _, given := p.Get("from"); !given {
-		return fault.Field("from", "is missing", "the time from which on the past is wanted, such as -30d")
+		return fault.Field("from", "is missing", "the start of the backfill, such as -30d")
 	}
 	req.From, req.To = times.From(), times.To()
 	req.Group, _ = p.Get("group")
-	others, err := p.Whole("overwrite", math.MaxInt)
+	others, err := p.PositiveInt("overwrite", math.MaxInt)
 	if err != nil {
 		return err
 	}
 	req.Overwrite = int64(others)
-	query := askedBy(x, r)
+	query := describeQuery(x, r)
 	query.Text = "rules=" + req.File
 	req.Watch = func(ctx context.Context, from, to metric.Timestamp) (context.Context, func(error) error) {
 		query.Span = "from=" + from.String() + "&to=" + to.String()
@@ -74,7 +74,7 @@ func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[st
 			x.Changes(name, text)
 		}
 	}
-	ctx, cancel, err := adminWithin(x, p, r, AdminTimeoutDefault)
+	ctx, cancel, err := adminContextFromParams(x, p, r, AdminTimeoutDefault)
 	if err != nil {
 		return err
 	}
@@ -83,5 +83,5 @@ func (s *Server) postRulePast(x *response.Exchange, r *http.Request, vars map[st
 	if err != nil {
 		return err
 	}
-	return x.SendValue(r, http.StatusOK, pastJSONOf(reply))
+	return x.SendValue(r, http.StatusOK, backfillJSONOf(reply))
 }

@@ -10,12 +10,12 @@ import (
 
 const (
 	contentTypeTar = "application/x-tar"
-	// backupStallMax is how long a client may take to read the next piece of a backup. The whole has no limit: it takes as
-	// long as its size needs.
+	// backupStallMax is how long a client may take to read the next piece of a backup. There is no overall timeout,
+	// because the duration depends on the size.
 	backupStallMax = 30 * time.Second
 )
 
-// getBackup sends a copy of the cluster as a tar archive, while it is made.
+// getBackup streams a backup of the cluster as a tar archive.
 func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err
@@ -25,16 +25,17 @@ func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]s
 		to.begin()
 		return nil
 	}
-	// The copy of the first shard may take longer than answers normally do. This fails only without a connection.
+	// The snapshot of the first shard may take longer than the normal write timeout. This call fails only without a
+	// connection.
 	_ = http.NewResponseController(x).SetWriteDeadline(time.Time{})
 	err := s.ports.Storage.WriteBackup(r.Context(), to)
 	if err != nil {
-		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(backupStallMax)) // for the error's answer
+		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(backupStallMax)) // for the error response
 	}
 	return err
 }
 
-// backupStream sends what is written to it, and the headers first. A write fails when the client stops reading.
+// backupStream writes the response headers and then the archive. A write fails if the client stops reading.
 type backupStream struct {
 	x *response.Exchange
 	r *http.Request

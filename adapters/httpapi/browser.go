@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// defaultHeaders are those of every answer that sets no others. They forbid browsers everything that an answer of the API
-// does not need. Answers share the values.
+// defaultHeaders are set on every response, unless the endpoint overrides them. They disable all browser features that
+// an API response does not need. All responses share the value slices.
 var defaultHeaders = http.Header{
 	"Cache-Control":                {"no-store"},
 	"Content-Security-Policy":      {"default-src 'none'; frame-ancestors 'none'"},
@@ -26,9 +26,10 @@ var (
 		"the development token is public, so it is accepted only for localhost, an IP address or a name without a dot; set AUTH_TOKEN")
 )
 
-// fromOtherSite returns an error if a browser sent r for a page of another site that needed no permission for it. Browsers
-// send Basic and certificates by themselves. Bearer and Token are from the page, which has to ask this server first.
-func (s *Server) fromOtherSite(r *http.Request) error {
+// checkCrossOrigin rejects a request that a browser sent for a cross-origin page without a CORS preflight. Browsers
+// attach Basic credentials and client certificates automatically. Bearer and Token headers are set by the page, which
+// requires a preflight.
+func (s *Server) checkCrossOrigin(r *http.Request) error {
 	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") || strings.EqualFold(scheme, "Token") {
 		return nil
 	}
@@ -38,8 +39,9 @@ func (s *Server) fromOtherSite(r *http.Request) error {
 	return nil
 }
 
-// isLocalName reports whether the Host of a request can only be a machine of the client's own network. Any other name may
-// belong to a page whose owner lets it resolve to this server, and to the browser they are then the same site.
+// isLocalName reports whether the Host of a request can only refer to a machine on the client's own network. Any other
+// name is open to DNS rebinding: a page's owner can point it at this server, and the browser then treats both as the
+// same site.
 func isLocalName(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -48,7 +50,7 @@ func isLocalName(host string) bool {
 	return err == nil || !strings.Contains(host, ".")
 }
 
-// proxyHeaders are those that reverse proxies add.
+// proxyHeaders are the headers that reverse proxies add.
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 
 func isForwarded(header http.Header) bool {

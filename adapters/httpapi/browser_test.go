@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 )
 
-// TestPagesOfOtherSites sends what a browser sends for a form or a script of another site.
-func TestPagesOfOtherSites(t *testing.T) {
+// TestCrossOriginRequests sends what a browser sends for a form or script of another site.
+func TestCrossOriginRequests(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Tokens.AddAdmin("AUTH_TOKEN", access.DevelopmentToken) })
-	rg.stores()
+	rg.acceptWrites()
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
 	public := access.DevelopmentToken
 	f := func(want int, host string, headers ...string) {
@@ -42,7 +42,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 	f(no, "localhost:8080", "Origin", "null")
 	for _, public = range []string{"raftmetrics-dev-token", access.DevelopmentToken} {
 		f(yes, "localhost:8080")
-		// A name of the page's owner that resolves to this server is the same site.
+		// With DNS rebinding, the page's name resolves to this server and counts as the same site.
 		f(no, "example.com:8080", "Origin", "http://example.com:8080", "Sec-Fetch-Site", "same-origin")
 		f(no, "example.com")
 		f(no, "127.0.0.1.example.com:8080")
@@ -50,14 +50,14 @@ func TestPagesOfOtherSites(t *testing.T) {
 	for _, host := range []string{"127.0.0.1:8080", "[::1]:8080", "::1", "worker-1:8080", "worker-1"} {
 		f(yes, host)
 	}
-	// Browsers add Basic by themselves. Bearer and Token are from programs, or from pages that asked first.
+	// Browsers attach Basic automatically. Bearer and Token come from programs, or from pages that passed a preflight.
 	for scheme, want := range map[string]int{"Bearer " + token: yes, "Token " + token: yes, "Basic " + base64.StdEncoding.EncodeToString([]byte("u:"+token)): no} {
 		r := request("POST", "/write", "m a=1", "Authorization", scheme, "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site")
 		if w := rg.do(r); w.Code != want {
 			t.Errorf("%.6s for another site: %d %s, want %d", scheme, w.Code, w.Body, want)
 		}
 	}
-	// A token of one's own may be used under any name.
+	// A private token is accepted under any host name.
 	r := request("GET", "/health", "")
 	r.Host = "metrics.example.com"
 	if w := rg.do(r); w.Code != http.StatusOK {

@@ -19,9 +19,9 @@ import (
 // adminBodyBytesMax bounds the body of an administrative request.
 const adminBodyBytesMax = 4 << 10
 
-// getCluster shows the whole cluster.
+// getCluster serves the cluster overview.
 func (s *Server) getCluster(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Cluster.Overview, overviewJSONOf)
+	return serveAdmin(x, r, s.ports.Cluster.Overview, overviewJSONOf)
 }
 
 // postNode adds a waiting node to the cluster.
@@ -31,7 +31,7 @@ func (s *Server) postNode(x *response.Exchange, r *http.Request, _ map[string]st
 		return err
 	}
 	x.Changes("address", address)
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (s *Server) deleteNode(x *response.Exchange, r *http.Request, vars map[stri
 	if err != nil {
 		return fault.New(fault.NotFound, "unknown_node", "a node cannot have this id; GET /cluster lists the nodes")
 	}
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (s *Server) deleteNode(x *response.Exchange, r *http.Request, vars map[stri
 	return x.SendValue(r, http.StatusAccepted, removalJSON{ID: id.String(), State: "draining", Replicas: removal.Replicas})
 }
 
-// postKey changes the key that the nodes share.
+// postKey rotates the key that the nodes share.
 func (s *Server) postKey(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -92,17 +92,17 @@ func (s *Server) postKey(x *response.Exchange, r *http.Request, _ map[string]str
 
 // postRebalance starts the moves that even out the replicas.
 func (s *Server) postRebalance(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Cluster.Rebalance, rebalanceJSONOf)
+	return serveAdmin(x, r, s.ports.Cluster.Rebalance, rebalanceJSONOf)
 }
 
-// postUpgrade switches on the newest formats that all nodes can read.
+// postUpgrade enables the newest formats that all nodes can read.
 func (s *Server) postUpgrade(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Cluster.Upgrade, func(level cluster.FormatLevel) upgradeJSON { return upgradeJSON{FormatLevel: level} })
+	return serveAdmin(x, r, s.ports.Cluster.Upgrade, func(level cluster.FormatLevel) upgradeJSON { return upgradeJSON{FormatLevel: level} })
 }
 
-// postFlush lets every node flush and merge its data, which may rewrite a lot.
+// postFlush makes every node flush and compact its data, which may rewrite much of it.
 func (s *Server) postFlush(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	ctx, cancel, err := adminFor(x, r, AdminTimeoutMax)
+	ctx, cancel, err := adminContextWithDefault(x, r, AdminTimeoutMax)
 	if err != nil {
 		return err
 	}
@@ -115,30 +115,30 @@ func (s *Server) postFlush(x *response.Exchange, r *http.Request, _ map[string]s
 
 // getVerify compares the replicas of every shard.
 func (s *Server) getVerify(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Storage.Verify, verificationJSONOf)
+	return serveAdmin(x, r, s.ports.Storage.Verify, verificationJSONOf)
 }
 
-// showAdmin answers an administrative request with what ask returns, as show makes it JSON.
-func showAdmin[T, J any](x *response.Exchange, r *http.Request, ask func(context.Context) (T, error), show func(T) J) error {
-	ctx, cancel, err := admin(x, r)
+// serveAdmin serves an administrative request: it calls run and responds with the result, converted by toJSON.
+func serveAdmin[T, J any](x *response.Exchange, r *http.Request, run func(context.Context) (T, error), toJSON func(T) J) error {
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	value, err := ask(ctx)
+	value, err := run(ctx)
 	if err != nil {
 		return err
 	}
-	return x.SendValue(r, http.StatusOK, show(value))
+	return x.SendValue(r, http.StatusOK, toJSON(value))
 }
 
-// removeNamed answers an administrative request that removes what the path names.
+// removeNamed serves an administrative request that removes the object named in the path.
 func removeNamed(x *response.Exchange, r *http.Request, vars map[string]string, remove func(context.Context, string) error) error {
-	name, err := nameIn(vars)
+	name, err := pathName(vars)
 	if err != nil {
 		return err
 	}
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -150,37 +150,38 @@ func removeNamed(x *response.Exchange, r *http.Request, vars map[string]string, 
 	return nil
 }
 
-// nameIn reads the name from an encoded segment of the path.
-func nameIn(vars map[string]string) (string, error) {
+// pathName decodes the path variable "name".
+func pathName(vars map[string]string) (string, error) {
 	name, err := url.PathUnescape(vars["name"])
 	if err != nil {
-		return "", fault.Field("name", "has a broken escape in the path", "%XX with two hexadecimal digits")
+		return "", fault.Field("name", "has an invalid escape in the path", "%XX with two hexadecimal digits")
 	}
 	return name, nil
 }
 
-// admin returns the context of an administrative request. Its default timeout is longer than that of others.
-func admin(x *response.Exchange, r *http.Request) (context.Context, context.CancelFunc, error) {
-	return adminFor(x, r, AdminTimeoutDefault)
+// adminContext returns the context of an administrative request, whose default timeout is longer than that of other
+// requests.
+func adminContext(x *response.Exchange, r *http.Request) (context.Context, context.CancelFunc, error) {
+	return adminContextWithDefault(x, r, AdminTimeoutDefault)
 }
 
-// adminFor is admin with another default timeout.
-func adminFor(x *response.Exchange, r *http.Request, otherwise time.Duration) (context.Context, context.CancelFunc, error) {
+// adminContextWithDefault is like adminContext with a different default timeout.
+func adminContextWithDefault(x *response.Exchange, r *http.Request, fallback time.Duration) (context.Context, context.CancelFunc, error) {
 	p, err := params.Parse(r, "timeout")
 	if err != nil {
 		return nil, nil, err
 	}
-	return adminWithin(x, p, r, otherwise)
+	return adminContextFromParams(x, p, r, fallback)
 }
 
-// adminWithin is adminFor for a request with parameters of its own.
-func adminWithin(x *response.Exchange, p params.Params, r *http.Request, otherwise time.Duration) (context.Context, context.CancelFunc, error) {
+// adminContextFromParams is like adminContextWithDefault for a request whose parameters are already parsed.
+func adminContextFromParams(x *response.Exchange, p params.Params, r *http.Request, fallback time.Duration) (context.Context, context.CancelFunc, error) {
 	timeout, err := p.Timeout()
 	if err != nil {
 		return nil, nil, err
 	}
 	if timeout == 0 {
-		timeout = otherwise
+		timeout = fallback
 	}
 	timeout = min(timeout, AdminTimeoutMax)
 	if timeout > writeMargin-adminMargin {
@@ -193,7 +194,7 @@ func adminWithin(x *response.Exchange, p params.Params, r *http.Request, otherwi
 
 // readAddress reads {"address":"host:port"}.
 func (s *Server) readAddress(x *response.Exchange, r *http.Request) (string, error) {
-	if lines, err := admission.IsLines(r.Header); err != nil || lines {
+	if lines, err := admission.IsNDJSON(r.Header); err != nil || lines {
 		return "", fault.New(fault.Unsupported, "unsupported_media_type", "cannot read this Content-Type here; send application/json")
 	}
 	body, done := s.bodies.SmallBody(x, r, adminBodyBytesMax)

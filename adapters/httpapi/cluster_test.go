@@ -28,7 +28,7 @@ func member(t *testing.T, name string, role cluster.Role) cluster.Node {
 	return n
 }
 
-// overview is a cluster in which everything is somewhere.
+// overview returns a cluster overview that covers every field.
 func overview(t *testing.T) inbound.ClusterOverview {
 	t.Helper()
 	c, w, g := member(t, "control", cluster.Control), member(t, "worker-1", cluster.Worker), member(t, "gone", cluster.Worker)
@@ -187,7 +187,7 @@ func TestGoldenCluster(t *testing.T) {
 	golden(t, "cluster.txt", tr.String())
 }
 
-func TestAdministrationMayTakeLonger(t *testing.T) {
+func TestAdminRequestsHaveLongerTimeout(t *testing.T) {
 	rg := newRig(t, nil)
 	f := func(target string, want time.Duration) {
 		t.Helper()
@@ -213,7 +213,7 @@ func TestAdministrationMayTakeLonger(t *testing.T) {
 	}
 }
 
-func TestAdministrationFails(t *testing.T) {
+func TestAdminRequestErrors(t *testing.T) {
 	rg := newRig(t, nil)
 	failure := errors.New("disk on fire")
 	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{}, failure)
@@ -233,9 +233,9 @@ func TestAdministrationFails(t *testing.T) {
 	}
 }
 
-// TestLongAdministrationKeepsItsConnection checks that the deadlines of a connection, which are made for
-// queries, give way to what an administrative request may take.
-func TestLongAdministrationKeepsItsConnection(t *testing.T) {
+// TestLongAdminRequestKeepsItsConnection checks that an administrative request extends the connection's deadlines,
+// which are sized for queries.
+func TestLongAdminRequestKeepsItsConnection(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		var takes time.Duration

@@ -8,9 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// These types are the answers about the cluster. Clients depend on the JSON names, so fields may be added but not
-// renamed. To add one: set it in the function …JSONOf below, run "go test ./adapters/httpapi -rewrite", review the
-// changes in testdata, and describe it in docs/api.md under "GET /cluster".
+// These types are the responses of the cluster endpoints. Clients depend on the JSON names, so fields may be added but
+// not renamed. To add one, set it in the matching …JSONOf function below, run "go test ./adapters/httpapi -rewrite",
+// review the changes in testdata, and describe it in docs/api.md under "GET /cluster".
 type (
 	identityJSON struct {
 		ID      string `json:"id"`
@@ -70,7 +70,7 @@ type (
 	}
 	keyChangeJSON struct {
 		State    string   `json:"state"`               // changed or changing
-		WaitsFor []string `json:"waits_for,omitempty"` // the nodes that do not answer
+		WaitsFor []string `json:"waits_for,omitempty"` // the unreachable nodes
 	}
 	moveJSON struct {
 		Group string  `json:"group"`
@@ -116,7 +116,7 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 		ClusterID: o.ClusterID, Epoch: o.Epoch, Retention: retentionJSONOf(o.Retention), FormatLevel: o.FormatLevel,
 		Nodes: []nodeJSON{}, Meta: metaJSON{Leader: nameOf(o.Meta.Leader), Members: []replicaJSON{}}, Shards: []shardJSON{},
 	}
-	version := "" // of a node before
+	version := "" // of an earlier node
 	for _, n := range o.Nodes {
 		node := nodeJSON{identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version

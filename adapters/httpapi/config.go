@@ -19,14 +19,14 @@ import (
 const (
 	// HeaderBytesMax bounds a request's line and headers.
 	HeaderBytesMax = 16 << 10
-	// AdminTimeoutDefault is the default timeout of administrative requests, except of those that flush, which have
-	// AdminTimeoutMax.
+	// AdminTimeoutDefault is the default timeout of administrative requests. Requests that flush default to
+	// AdminTimeoutMax instead.
 	AdminTimeoutDefault = time.Minute
 	// AdminTimeoutMax bounds the timeout parameter of administrative requests.
 	AdminTimeoutMax = 15 * time.Minute
 )
 
-// Defaults of Config, and times that cannot be configured.
+// Defaults of Config, and fixed timeouts.
 const (
 	ConnectionsMaxDefault       = 4096
 	RequestsInFlightMaxDefault  = 1024
@@ -35,17 +35,17 @@ const (
 	ShutdownTimeoutDefault      = 10 * time.Second
 
 	readHeaderTimeout = 5 * time.Second
-	// writeMargin is what a connection gets after the headers besides the time of a query: to read the body, and to send
-	// the answer.
+	// writeMargin is added to the query timeout to get a connection's write timeout. It covers reading the body and
+	// sending the response.
 	writeMargin = admission.ReadTimeoutMax + 15*time.Second
-	// idleTimeout is longer than load balancers keep idle connections: 10 minutes those of Google, 1 those of Amazon. If it were
-	// shorter, they would send requests on connections that are just being closed, and answer 502.
+	// idleTimeout exceeds the idle timeouts of load balancers (10 minutes at Google, 1 minute at Amazon). Otherwise
+	// they would send requests on connections that are being closed, and return 502.
 	idleTimeout = 11 * time.Minute
-	// strangersLinesMax bounds the log lines per strangersLinesPeriod for requests without a token, and for the
-	// administrative requests of one caller that are refused.
-	strangersLinesMax    = 20
-	strangersLinesPeriod = 10 * time.Second
-	// adminMargin is the time for sending an administrative answer.
+	// sampledLinesMax bounds the log lines per sampledLinesPeriod for unauthenticated requests, and for the rejected
+	// administrative requests of each caller.
+	sampledLinesMax    = 20
+	sampledLinesPeriod = 10 * time.Second
+	// adminMargin is the time allowed for sending the response to an administrative request.
 	adminMargin = 15 * time.Second
 )
 
@@ -64,26 +64,27 @@ type Ports struct {
 	Dashboards    inbound.Dashboards
 	Targets       inbound.Targets
 	Notifications inbound.Notifications
-	// Now returns the time for samples without one, and for questions such as from=-1h. A node with a wrong clock answers as
-	// the others.
+	// Now returns the time for samples without a timestamp and for relative times such as from=-1h, so that a node with
+	// a skewed clock responds like the others.
 	Now func() time.Time
 }
 
-// complete reports whether every port is set.
-func (p Ports) complete() bool {
+// isComplete reports whether every port is set.
+func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil && p.Running != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.
 type Observer interface {
-	// RequestDone is called after each answer. method is an HTTP method or "other"; route is the pattern of a route or
-	// "none"; code is that of the error that was answered, or "". None contains text of the client, so they have few values.
+	// RequestDone is called after each response. method is an HTTP method or "other", route is a route pattern or
+	// "none", and code is the error code of the response or "". None of them contains client input, so their
+	// cardinality is low.
 	RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration)
 	// SamplesRecorded is called after each successful write with the number of samples it stored.
 	SamplesRecorded(samples int)
-	// StringFieldsSkipped is called after each successful write in line protocol with the number of string fields that
-	// were skipped, if any.
+	// StringFieldsSkipped is called with the number of skipped string fields after each successful line protocol write
+	// that skipped any.
 	StringFieldsSkipped(fields int)
 }
 
@@ -91,41 +92,42 @@ type Observer interface {
 type Config struct {
 	// Tokens are the valid tokens of clients; required.
 	Tokens *access.Tokens
-	// Certificate makes the server speak HTTPS with clients, and plain HTTP only for NodeLink. If it is nil, clients use
-	// plain HTTP.
+	// Certificate enables HTTPS for clients, which leaves plain HTTP to NodeLink only. If it is nil, clients use plain
+	// HTTP.
 	Certificate *https.Certificate
-	// Metrics answers GET /metrics; required.
+	// Metrics serves GET /metrics; required.
 	Metrics http.Handler
-	// Health reports the node's condition, from its start on; required.
+	// Health reports the node's health, including during startup; required.
 	Health inbound.HealthReporter
-	// NodeLink serves NodeLinkPath. It needs no client's token, because it authenticates nodes by itself, and the limits on
-	// requests do not apply. If it is nil, the path does not exist.
+	// NodeLink serves NodeLinkPath. It authenticates nodes itself, so it needs no client token, and the request limits
+	// do not apply. If it is nil, the path does not exist.
 	NodeLink http.Handler
 	// Observer may be nil.
 	Observer Observer
 	// Logger receives the access log.
 	Logger zerolog.Logger
-	// SlowAfter is the duration from which on a request is logged at level info. Zero logs none for being slow.
+	// SlowAfter is the latency at which a request is logged at info level. Zero disables slow request logging.
 	SlowAfter time.Duration
 	// QueryTimeout is how long a read may take.
 	QueryTimeout time.Duration
 	// PromQL configures the engine of Prometheus' query API.
 	PromQL promql.Options
-	// ConnectionsMax bounds the open connections of clients. A new connection beyond it closes the one that was idle
-	// longest. If none is idle, the new one gets 503.
+	// ConnectionsMax bounds the open client connections. At the limit, a new connection evicts the one that has been
+	// idle longest. If none is idle, the new one gets 503.
 	ConnectionsMax int
-	// RequestsInFlightMax bounds requests being answered; further ones get 429.
+	// RequestsInFlightMax bounds the requests in flight; further ones get 429.
 	RequestsInFlightMax int
-	// BodyBytesInFlightMax bounds the memory for the bodies of all writes that are being read; more gets 429.
+	// BodyBytesInFlightMax is the memory budget for all request bodies that are being read; requests that exceed it get
+	// 429.
 	BodyBytesInFlightMax int64
-	// DrainWait is how long a stopping server still accepts connections while /readyz answers 503, so that load balancers
-	// can notice. Zero is no wait.
+	// DrainWait is how long a stopping server still accepts connections while /readyz returns 503, so that load
+	// balancers can react. Zero disables the wait.
 	DrainWait time.Duration
 	// ShutdownTimeout bounds how long a stopping server waits for requests in flight.
 	ShutdownTimeout time.Duration
 }
 
-func (c *Config) fill() error {
+func (c *Config) validate() error {
 	if c.Tokens == nil {
 		return errors.New("http api: no tokens given")
 	}
@@ -155,7 +157,7 @@ func (c *Config) fill() error {
 	case c.ConnectionsMax < 0, c.RequestsInFlightMax < 0, c.DrainWait < 0, c.SlowAfter < 0, c.ShutdownTimeout < 0:
 		return errors.New("http api: a limit is negative")
 	case c.BodyBytesInFlightMax < admission.BodyBytesMax:
-		return errors.New("http api: BodyBytesInFlightMax leaves no room for one body")
+		return errors.New("http api: BodyBytesInFlightMax is smaller than one body")
 	}
 	return nil
 }

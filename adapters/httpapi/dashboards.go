@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Dashboards as clients see them.
+// The JSON forms of dashboards.
 type (
 	dashboardsJSON struct {
 		Dashboards []dashboardJSON `json:"dashboards"`
@@ -43,21 +43,21 @@ func dashboardsJSONOf(all []inbound.Dashboard) dashboardsJSON {
 
 // getDashboards lists all dashboards.
 func (s *Server) getDashboards(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Dashboards.Dashboards, dashboardsJSONOf)
+	return serveAdmin(x, r, s.ports.Dashboards.Dashboards, dashboardsJSONOf)
 }
 
-// getDashboard answers with one dashboard.
+// getDashboard serves one dashboard.
 func (s *Server) getDashboard(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name, err := nameIn(vars)
+	name, err := pathName(vars)
 	if err != nil {
 		return err
 	}
-	return showAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.Dashboard(ctx, name) }, dashboardJSONOf)
+	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.Dashboard(ctx, name) }, dashboardJSONOf)
 }
 
-// putDashboard sets the charts of a dashboard. With a revision it replaces no other one.
+// putDashboard sets the charts of a dashboard. If the body has a revision, only that revision is replaced.
 func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name, err := nameIn(vars)
+	name, err := pathName(vars)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 		Charts   *[]chartJSON `json:"charts"`
 	}
 	const example = `charts and, if wanted, revision; send {"charts":[{"title":"Load","questions":"metric=load&by=host"}]}`
-	if err := s.readWhole(x, r, &body, example); err != nil {
+	if err := s.readStrictJSON(x, r, &body, example); err != nil {
 		return err
 	}
 	if body.Charts == nil {
@@ -79,7 +79,7 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 	for _, c := range *body.Charts {
 		d.Charts = append(d.Charts, inbound.Chart(c))
 	}
-	return showAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.SetDashboard(ctx, d) }, dashboardJSONOf)
+	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.SetDashboard(ctx, d) }, dashboardJSONOf)
 }
 
 // deleteDashboard removes a dashboard.

@@ -11,10 +11,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// shelf keeps dashboards by name.
-type shelf map[string]inbound.Dashboard
+// fakeDashboards stores dashboards by name.
+type fakeDashboards map[string]inbound.Dashboard
 
-func (s shelf) Dashboards(context.Context) ([]inbound.Dashboard, error) {
+func (s fakeDashboards) Dashboards(context.Context) ([]inbound.Dashboard, error) {
 	var all []inbound.Dashboard
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		all = append(all, s[name])
@@ -22,7 +22,7 @@ func (s shelf) Dashboards(context.Context) ([]inbound.Dashboard, error) {
 	return all, nil
 }
 
-func (s shelf) Dashboard(_ context.Context, name string) (inbound.Dashboard, error) {
+func (s fakeDashboards) Dashboard(_ context.Context, name string) (inbound.Dashboard, error) {
 	d, ok := s[name]
 	if !ok {
 		return d, fault.New(fault.NotFound, "document_unknown", "there is no such dashboard")
@@ -30,7 +30,7 @@ func (s shelf) Dashboard(_ context.Context, name string) (inbound.Dashboard, err
 	return d, nil
 }
 
-func (s shelf) SetDashboard(_ context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
+func (s fakeDashboards) SetDashboard(_ context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
 	if stored := s[d.Name].Revision; d.Revision != inbound.AnyRevision && d.Revision != stored {
 		return d, fault.New(fault.Conflict, "document_changed", "it was changed meanwhile")
 	}
@@ -39,7 +39,7 @@ func (s shelf) SetDashboard(_ context.Context, d inbound.Dashboard) (inbound.Das
 	return d, nil
 }
 
-func (s shelf) RemoveDashboard(ctx context.Context, name string) error {
+func (s fakeDashboards) RemoveDashboard(ctx context.Context, name string) error {
 	_, err := s.Dashboard(ctx, name)
 	delete(s, name)
 	return err

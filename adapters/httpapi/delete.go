@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// headerDeleted says how many samples a deletion deleted. It is missing if that is not known exactly. It is sent in this
-// spelling, not in Go's canonical one.
+// headerDeleted reports the number of deleted samples, and is omitted if the exact number is unknown. It is sent with
+// this capitalization, not Go's canonical one.
 const headerDeleted = "X-RaftMetrics-Deleted"
 
 // deleteMetric deletes a metric's samples, all or those in a time range.
@@ -23,7 +23,7 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 		return err
 	}
 	var req inbound.DeleteRequest
-	if req.Metric, err = nameInPath(vars["name"]); err != nil {
+	if req.Metric, err = pathMetric(vars["name"]); err != nil {
 		return err
 	}
 	if req.Range, err = p.TimeRange(); err != nil {
@@ -51,11 +51,11 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	return nil
 }
 
-// nameInPath reads a metric's name from an encoded segment of the path.
-func nameInPath(encoded string) (metric.Metric, error) {
+// pathMetric decodes a metric name from an encoded path segment.
+func pathMetric(encoded string) (metric.Metric, error) {
 	text, err := url.PathUnescape(encoded)
 	if err != nil {
-		return metric.Metric{}, fault.Field("metric_name", "has a broken escape in the path", "%XX with two hexadecimal digits")
+		return metric.Metric{}, fault.Field("metric_name", "has an invalid escape in the path", "%XX with two hexadecimal digits")
 	}
 	return metric.New(text)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 )
 
-// TestClientsThatSendEverythingFirstSeeTheAnswer uses TCP, where closing a connection with unread bytes resets it.
-func TestClientsThatSendEverythingFirstSeeTheAnswer(t *testing.T) {
+// TestEarlyRejectionReachesUploadingClient uses TCP, where closing a connection with unread bytes resets it.
+func TestEarlyRejectionReachesUploadingClient(t *testing.T) {
 	rg := newRig(t, nil)
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -48,7 +48,7 @@ func TestClientsThatSendEverythingFirstSeeTheAnswer(t *testing.T) {
 			t.Errorf("%s: sending failed: %v", what, err)
 			return
 		}
-		if status, text := ask(t, conn, ""); status != want {
+		if status, text := roundTrip(t, conn, ""); status != want {
 			t.Errorf("%s: %d %s, want %d", what, status, text, want)
 		}
 		wantClosed(t, what, conn)
@@ -59,9 +59,9 @@ func TestClientsThatSendEverythingFirstSeeTheAnswer(t *testing.T) {
 	f("100 MiB", 100*mebibyte, auth+fmt.Sprintf(length, 100*mebibyte), http.StatusRequestEntityTooLarge)
 	f("no token", 17*mebibyte, long, http.StatusUnauthorized)
 	f("a type that is unknown", 17*mebibyte, auth+long+"Content-Type: text/csv\r\n", http.StatusUnsupportedMediaType)
-	release := rg.fillRoom(t, "after that")
+	release := rg.exhaustBodyBudget(t, "after that")
 	defer release()
-	f("no room", 16*mebibyte, auth+fmt.Sprintf(length, 16*mebibyte), http.StatusTooManyRequests)
+	f("over the budget", 16*mebibyte, auth+fmt.Sprintf(length, 16*mebibyte), http.StatusTooManyRequests)
 }
 
 func TestClientsThatWaitFor100ContinueAreNotWaitedFor(t *testing.T) {
@@ -70,7 +70,7 @@ func TestClientsThatWaitFor100ContinueAreNotWaitedFor(t *testing.T) {
 		began := time.Now()
 		conn := s.raw(t, "POST /metrics HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
 		defer closeNow(t, conn)
-		if status, text := ask(t, conn, ""); status != http.StatusRequestEntityTooLarge {
+		if status, text := roundTrip(t, conn, ""); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("%d %s, want 413", status, text)
 		}
 		wantClosed(t, "the connection", conn)
@@ -85,10 +85,10 @@ func TestDiscardsAreBoundedAndEndWithTheServer(t *testing.T) {
 		t.Helper()
 		began := time.Now()
 		var conns []net.Conn
-		for range admission.DiscardsMax + 1 { // strangers that never send what they announce
+		for range admission.DiscardsMax + 1 { // unauthenticated clients that never send the announced body
 			conn := s.raw(t, "POST /metrics HTTP/1.1\r\nHost: node\r\nContent-Length: 99999999\r\n\r\n")
 			defer closeNow(t, conn)
-			if status, text := ask(t, conn, ""); status != http.StatusUnauthorized {
+			if status, text := roundTrip(t, conn, ""); status != http.StatusUnauthorized {
 				t.Fatalf("%d %s, want 401", status, text)
 			}
 			synctest.Wait()

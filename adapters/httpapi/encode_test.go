@@ -15,13 +15,13 @@ func BenchmarkAppendResponse(b *testing.B) {
 		b.Run(fmt.Sprintf("%d hosts of %d hours", c.hosts, c.hours), func(b *testing.B) {
 			resp := hourly(b, c.hosts, c.hours)
 			sent := 0
-			text := response.NewText(nil, response.PieceBytes, func(piece []byte) error { sent += len(piece); return nil })
+			text := response.NewEncoder(nil, response.PieceBytes, func(piece []byte) error { sent += len(piece); return nil })
 			b.ReportAllocs()
 			for b.Loop() {
-				sent, text.Text = 0, text.Text[:0]
-				writeResponse(text, &resp, false)
+				sent, text.Buf = 0, text.Buf[:0]
+				writeResult(text, &resp, false)
 			}
-			b.SetBytes(int64(sent + len(text.Text)))
+			b.SetBytes(int64(sent + len(text.Buf)))
 		})
 	}
 }
@@ -43,7 +43,7 @@ func hourly(tb testing.TB, hosts, hours int) aggregate.Result {
 			tb.Fatal(err)
 		}
 	}
-	return answerOf(tb, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, b.Table())
+	return resultOf(tb, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, b.Table())
 }
 
 func byHostAndHour(tb testing.TB) aggregate.Query {
@@ -63,8 +63,8 @@ func byHostAndHour(tb testing.TB) aggregate.Query {
 	return q
 }
 
-// answerOf leads a question of one round to its answer.
-func answerOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggregate.Result {
+// resultOf computes the result of a single-round query.
+func resultOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggregate.Result {
 	tb.Helper()
 	search := aggregate.NewSearch(query)
 	if err := search.Take(t); err != nil {

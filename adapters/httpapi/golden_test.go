@@ -29,7 +29,7 @@ func reply(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, e
 	return inbound.RecordReply{Received: received, Stored: len(req.Observations)}, nil
 }
 
-// transcript writes requests and their answers one below the other.
+// transcript records requests and their responses in order.
 type transcript struct{ bytes.Buffer }
 
 func (tr *transcript) add(r *http.Request, shown string, w *httptest.ResponseRecorder) {
@@ -44,7 +44,7 @@ func (tr *transcript) add(r *http.Request, shown string, w *httptest.ResponseRec
 
 func TestGoldenWrites(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.stores()
+	rg.acceptWrites()
 	var tr transcript
 	f := func(body string, headers ...string) {
 		r := request("POST", "/metrics", body, headers...)
@@ -104,8 +104,8 @@ func TestGoldenLatest(t *testing.T) {
 	golden(t, "latest.txt", tr.String())
 }
 
-// answer computes what a store that holds the given samples, those of a series in order, would answer.
-func answer(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
+// aggregateOver returns a fake Aggregate over the given samples, which must be in order within each series.
+func aggregateOver(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
 	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 		search := aggregate.NewSearch(aggregate.Request{
 			Query: req.Query, Aggregations: req.Aggregations, Fill: req.Fill,
@@ -154,7 +154,7 @@ func tableOf(q aggregate.Query, samples []metric.Sample) (aggregate.Table, error
 func TestGoldenAggregate(t *testing.T) {
 	rg := newRig(t, nil)
 	const hour = metric.Timestamp(3_600_000_000)
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer([]metric.Sample{
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver([]metric.Sample{
 		sample(t, `cpu_usage{host="a"}`, received, 45.2), sample(t, `cpu_usage{host="a"}`, received+1, 92.1),
 		sample(t, `cpu_usage{host="b"}`, received+3*hour, 68.25), sample(t, `cpu_usage`, received+3*hour, 1e300),
 	}))
@@ -192,8 +192,8 @@ func TestGoldenAggregate(t *testing.T) {
 	golden(t, "aggregate.txt", tr.String())
 }
 
-// TestGoldenRicher asks what goes beyond the plain functions.
-func TestGoldenRicher(t *testing.T) {
+// TestGoldenAdvancedAggregate covers the features beyond the basic aggregations.
+func TestGoldenAdvancedAggregate(t *testing.T) {
 	rg := newRig(t, nil)
 	const minute = metric.Timestamp(60_000_000)
 	var samples []metric.Sample
@@ -203,7 +203,7 @@ func TestGoldenRicher(t *testing.T) {
 			sample(t, `requests{az="1",host="b"}`, at, float64(i)), sample(t, `requests{az="2",host="c"}`, at, 0.5),
 			sample(t, `load`, at, float64(i)))
 	}
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(samples))
 	var tr transcript
 	f := func(query string) {
 		r := request("GET", "/aggregate?"+query, "")
@@ -252,7 +252,7 @@ func TestGoldenRicher(t *testing.T) {
 	golden(t, "richer.txt", tr.String())
 }
 
-// tagsOf returns n conditions.
+// tagsOf returns n tag matchers.
 func tagsOf(n int) string {
 	var b strings.Builder
 	for i := range n {
@@ -319,7 +319,7 @@ func TestGoldenFaults(t *testing.T) {
 		t.Error("the log lacks the cause of an internal error")
 	}
 	if strings.Contains(tr.String(), "inside") {
-		t.Error("an answer has the cause")
+		t.Error("a response has the cause")
 	}
 }
 
@@ -358,11 +358,11 @@ func TestEveryKindHasAStatus(t *testing.T) {
 	}
 }
 
-func TestHeadAnswersWhereGetDoes(t *testing.T) {
+func TestHeadMatchesGet(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
 	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, "a", received, 1), nil)
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(nil))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(nil))
 	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Result{nil}, func() {}, nil)
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
 	rg.cluster.EXPECT().Overview(gomock.Any()).AnyTimes().Return(inbound.ClusterOverview{}, nil)
@@ -373,7 +373,7 @@ func TestHeadAnswersWhereGetDoes(t *testing.T) {
 	rg.dashboards["a"] = inbound.Dashboard{Name: "a"}
 	server := httptest.NewServer(rg)
 	defer server.Close()
-	different := []string{"/ping", "/cluster/backup", "/debug/pprof/{profile}"} // each time, or as they are made
+	different := []string{"/ping", "/cluster/backup", "/debug/pprof/{profile}"} // these vary or are streamed
 	for pattern, found := range rg.routes {
 		if _, ok := found.Methods[http.MethodGet]; !ok || found.Dialect != nil || slices.Contains(different, pattern) {
 			continue
@@ -389,7 +389,7 @@ func TestHeadAnswersWhereGetDoes(t *testing.T) {
 				t.Fatal(err)
 			}
 			r.Header.Set("Authorization", "Bearer "+token)
-			r.Header.Set("Accept-Encoding", "identity") // the length of what is compressed is not known before
+			r.Header.Set("Accept-Encoding", "identity") // the compressed length is not known in advance
 			resp, err := server.Client().Do(r)
 			if err != nil {
 				t.Fatal(err)
@@ -406,16 +406,16 @@ func TestHeadAnswersWhereGetDoes(t *testing.T) {
 	}
 }
 
-func TestLongAnswersAreCompressed(t *testing.T) {
+func TestLongResponsesAreCompressed(t *testing.T) {
 	rg := newRig(t, nil)
 	var samples []metric.Sample
 	for i := range 100 {
 		samples = append(samples, sample(t, "a", received+metric.Timestamp(i)*60_000_000, float64(i)))
 	}
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(samples))
 	plain := rg.do(request("GET", "/aggregate?metric=a&window=1m", ""))
 	if plain.Header().Get("Content-Encoding") != "" || plain.Header().Get("Vary") != "Accept-Encoding" {
-		t.Fatalf("plain answer: %v", plain.Header())
+		t.Fatalf("plain response: %v", plain.Header())
 	}
 	for header, compressed := range map[string]bool{"gzip": true, "br, GZIP;q=0.5": true, "gzip;q=0": false, "br": false, "gzip; q=x": false} {
 		w := rg.do(request("GET", "/aggregate?metric=a&window=1m", "", "Accept-Encoding", header))
@@ -431,7 +431,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 		}
 		var text bytes.Buffer
 		if _, err := text.ReadFrom(z); err != nil || !slices.Equal(text.Bytes(), plain.Body.Bytes()) {
-			t.Errorf("the compressed answer differs: %v", err)
+			t.Errorf("the compressed response differs: %v", err)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// ServeHTTP answers one request. It finds the route, checks the token and the limits, calls the endpoint, and logs and
-// counts the answer.
+// ServeHTTP serves one request. It matches the route, checks the token and the limits, calls the endpoint, and logs and
+// counts the response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Compare what the client sent: r.URL.Path is decoded, and a proxy that hides the path may compare the encoded form.
 	if s.config.NodeLink != nil && r.RequestURI == NodeLinkPath {
@@ -32,45 +32,45 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x.Header().Set(response.HeaderRequestID, x.ID)
 	defer s.discards.Run(x, r.Body)
 	defer s.finish(x, r, found, began)
-	if err := s.answer(x, r, found, vars); err != nil {
+	if err := s.dispatch(x, r, found, vars); err != nil {
 		x.SendFault(r, err)
 	}
 }
 
-var errPlain = fault.New(fault.Invalid, "https_required", "this server speaks HTTPS; use a URL that begins with https://")
+var errHTTPSRequired = fault.New(fault.Invalid, "https_required", "this server speaks HTTPS; use a URL that begins with https://")
 
-// answer is ServeHTTP without what must happen on any way out.
-func (s *Server) answer(x *response.Exchange, r *http.Request, found routes.Route, vars map[string]string) error {
-	if admission.PlainRejected(r.Context()) {
-		return errPlain
+// dispatch is the part of ServeHTTP that authorizes the request and calls the endpoint.
+func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Route, vars map[string]string) error {
+	if admission.IsPlaintextRejected(r.Context()) {
+		return errHTTPSRequired
 	}
-	if err := s.fromOtherSite(r); err != nil {
+	if err := s.checkCrossOrigin(r); err != nil {
 		return err
 	}
-	if found.Open { // strangers may leave answers unread, so neither their requests nor their connections take a client's place
+	if found.Open { // unauthenticated clients may never read the response, so they do not count against the request and connection limits
 		op, err := operationOf(found, x, r.Method)
 		if err != nil {
 			return err
 		}
-		return op.Answer(x, r, vars)
+		return op.Handler(x, r, vars)
 	}
-	if x.Caller, x.Known = s.caller(r, found); !x.Known {
+	if x.Caller, x.Authenticated = s.caller(r, found); !x.Authenticated {
 		x.Header().Set("WWW-Authenticate", `Bearer realm="raftmetrics"`)
-		if found.Dialect != nil && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" { // a browser would ask for a password
+		if found.Dialect != nil && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" { // a browser would prompt for a password
 			x.Header().Add("WWW-Authenticate", `Basic realm="raftmetrics"`)
 		}
 		return unauthenticated(found.Dialect, x.Caller)
 	}
-	done, served := admission.ServeOn(r.Context())
+	done, served := admission.MarkServing(r.Context())
 	defer done()
 	if !served {
 		x.Header().Set("Connection", "close")
 		return admission.ErrTooManyConnections
 	}
-	if x.Caller.Public() && isForwarded(r.Header) {
+	if x.Caller.IsPublic() && isForwarded(r.Header) {
 		s.exposed.Store(true)
 	}
-	if x.Caller.Public() && !isLocalName(r.Host) {
+	if x.Caller.IsPublic() && !isLocalName(r.Host) {
 		return errHostName
 	}
 	op, err := operationOf(found, x, r.Method)
@@ -80,11 +80,11 @@ func (s *Server) answer(x *response.Exchange, r *http.Request, found routes.Rout
 	if op.Scope == access.Admin {
 		beginAudit(x, r.Method, vars)
 	}
-	if err := x.Caller.Need(op.Scope); err != nil {
+	if err := x.Caller.Require(op.Scope); err != nil {
 		return err
 	}
-	// A request whose body has stalled makes room for this one: it is about to leave.
-	if !s.requests.Enter(s.config.RequestsInFlightMax) && (!s.bodies.CutStalled() || !s.requests.Enter(-1)) {
+	// At the limit, evict a request whose body has stalled. It is about to return, so this one can take its slot.
+	if !s.requests.Enter(s.config.RequestsInFlightMax) && (!s.bodies.EvictStalled() || !s.requests.Enter(-1)) {
 		return admission.ErrTooManyRequests
 	}
 	defer s.requests.Leave()
@@ -98,10 +98,10 @@ func (s *Server) answer(x *response.Exchange, r *http.Request, found routes.Rout
 	if permission, limited := x.Caller.Permission(); limited {
 		r = r.WithContext(inbound.WithPermission(r.Context(), permission))
 	}
-	return op.Answer(x, r, vars)
+	return op.Handler(x, r, vars)
 }
 
-// finish turns a panic into an answer, then writes the access log and notifies the observer.
+// finish turns a panic into an error response, then writes the access log and notifies the observer.
 func (s *Server) finish(x *response.Exchange, r *http.Request, found routes.Route, began time.Time) {
 	recovered := recover()
 	if err, ok := recovered.(error); ok && errors.Is(err, http.ErrAbortHandler) {
@@ -110,7 +110,7 @@ func (s *Server) finish(x *response.Exchange, r *http.Request, found routes.Rout
 	if recovered != nil {
 		s.config.Logger.Error().Str("request_id", x.ID).Str("panic", fmt.Sprint(recovered)).
 			Str("stack", string(debug.Stack())).Msg("request panicked")
-		if x.Status != 0 { // an answer has started: close the connection so that the client notices
+		if x.Status != 0 { // the response has started: abort the connection so that the client sees the failure
 			panic(http.ErrAbortHandler)
 		}
 		x.SendFault(r, fault.New(fault.Internal, "internal", "panicked"))
@@ -122,12 +122,12 @@ func (s *Server) finish(x *response.Exchange, r *http.Request, found routes.Rout
 	s.logAccess(x, r, found, duration)
 	s.logAudit(x, r)
 	s.config.Observer.RequestDone(methodLabel(r.Method), x.Route, x.Status, x.Code(), x.Sent, duration)
-	if x.Cut {
+	if x.Aborted {
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// methodLabel replaces methods that clients invent, to keep them out of logs and metrics.
+// methodLabel maps unknown methods to "other", to keep client input out of logs and metrics.
 func methodLabel(method string) string {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions:

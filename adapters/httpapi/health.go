@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// getLive answers as long as the process can.
+// getLive is the liveness probe. It always succeeds.
 func (s *Server) getLive(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	x.SendText(r, http.StatusOK, "live")
 	return nil
@@ -31,8 +31,8 @@ func (s *Server) getReady(x *response.Exchange, r *http.Request, _ map[string]st
 	return nil
 }
 
-// getHealth shows the node's health. Its status is 200 as long as no request is refused, so that problems of which only
-// an operator should know do not make a container count as failed.
+// getHealth serves the node's health. The status is 200 unless the node rejects requests, so that problems which only
+// concern an operator do not fail a container's health check.
 func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 		now = s.ports.Now()
 	}
 	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); !strings.EqualFold(scheme, "Bearer") {
-		h.Status = "pass" // what clients of InfluxDB wait for
+		h.Status = "pass" // the status that InfluxDB clients expect
 		if h.Rejects {
 			h.Status = "fail"
 		}
@@ -56,7 +56,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 	return nil
 }
 
-// getMetrics shows the node's own metrics.
+// getMetrics serves the node's own metrics.
 func (s *Server) getMetrics(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err

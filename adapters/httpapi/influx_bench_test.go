@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/influx"
 )
 
-// BenchmarkPostLines is a batch of 10,000 samples, ten on a line, over a loopback connection, all that HTTP
-// costs included, the client's part too.
+// BenchmarkPostLines sends a batch of 10,000 samples, ten per line, over a loopback connection. It includes all HTTP
+// overhead, also the client's.
 func BenchmarkPostLines(b *testing.B) {
 	const lines, fields = 1000, 10
 	var text bytes.Buffer

@@ -98,7 +98,7 @@ func TestGoldenInflux(t *testing.T) {
 	golden(t, "influx.txt", tr.String())
 }
 
-// TestInfluxWritesArePartial sends lines of which some can never be stored, and all.
+// TestInfluxWritesArePartial sends batches in which some or all lines can never be stored.
 func TestInfluxWritesArePartial(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
@@ -153,9 +153,9 @@ func TestInfluxQueriesAreBounded(t *testing.T) {
 	}
 }
 
-func TestInfluxClientsAuthenticateInTheirWays(t *testing.T) {
+func TestInfluxAuthenticationSchemes(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.stores()
+	rg.acceptWrites()
 	f := func(target string, status int, header ...string) {
 		t.Helper()
 		r := request("POST", target, "m value=1")
@@ -182,7 +182,7 @@ func TestInfluxClientsAuthenticateInTheirWays(t *testing.T) {
 		f(path, no, basic(token, "x"))
 		f(path, no, "Basic "+token)
 		f(path, no, "Token "+token, "Token "+token)
-		f(path+"?p="+token, no, "Token x") // a header outweighs the parameter
+		f(path+"?p="+token, no, "Token x") // the header takes precedence
 	}
 	f("/write?u=me&p="+token, yes)
 	f("/write?u=me&p=x", no)
@@ -196,7 +196,7 @@ func TestInfluxClientsAuthenticateInTheirWays(t *testing.T) {
 	}
 }
 
-func TestKeysCoverWhatABodyMeans(t *testing.T) {
+func TestIdempotencyDigestCoversParameters(t *testing.T) {
 	rg := newRig(t, nil)
 	seen := map[[32]byte]string{}
 	var digest [32]byte
@@ -220,7 +220,7 @@ func TestKeysCoverWhatABodyMeans(t *testing.T) {
 	f("/write?strings=error", "m a=1 5", false)
 	f("/write", "m a=1 6", false)
 	f("/api/v2/write?precision=ns&bucket=b&timeout=1s", "m a=1 5", true)
-	// Releases have stored such digests: by them a write is known that is sent again after an upgrade.
+	// Releases have stored these digests, which must still identify a write that is retried after an upgrade.
 	if want := sha256.Sum256([]byte("line protocol\x00ns\x00false\x00\x00m a=1 5")); digest != want {
 		t.Errorf("the digest is %x, want %x", digest, want)
 	}
@@ -242,6 +242,6 @@ func TestLinesAreBounded(t *testing.T) {
 	f(zipped(t, comment), -1, http.StatusRequestEntityTooLarge, `"limit":16777216`, "Content-Encoding", "gzip")
 	f(comment[1:], -1, http.StatusNoContent, "")
 	f(strings.Repeat("m a=1\n", metric.BatchSamplesMax+1), -1, http.StatusRequestEntityTooLarge, `"limit":100000`)
-	defer rg.fillRoom(t, "after all that")()
+	defer rg.exhaustBodyBudget(t, "after all that")()
 	f("m a=1", 5, http.StatusServiceUnavailable, "too_many_bytes")
 }

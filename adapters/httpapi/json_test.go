@@ -13,7 +13,7 @@ func readText(quoted []byte) (string, error) {
 	return text, err
 }
 
-// jsonNumber is how encoding/json writes v.
+// jsonNumber returns v as encoding/json encodes it.
 func jsonNumber(v float64) (string, error) {
 	b, err := json.Marshal(v)
 	return strings.TrimSpace(string(b)), err

@@ -22,11 +22,11 @@ import (
 const (
 	askLive = "GET /livez HTTP/1.1\r\nHost: node\r\n\r\n"
 	askLink = "GET " + NodeLinkPath + " HTTP/1.1\r\nHost: node\r\n\r\n"
-	// askHealth is a client's request.
-	askHealth = "GET /health HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer " + token + "\r\n\r\n"
+	// healthRequest is a raw client request.
+	healthRequest = "GET /health HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer " + token + "\r\n\r\n"
 )
 
-// linker takes connections over, as links do, and holds them.
+// linker hijacks connections, as node links do, and holds them.
 type linker chan net.Conn
 
 func (l linker) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
@@ -35,7 +35,7 @@ func (l linker) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// hold sends a request for a link, which must not wait, and returns both ends of it.
+// hold requests a link, which must be served immediately, and returns both of its ends.
 func (l linker) hold(t *testing.T, s *served) (node, here net.Conn) {
 	t.Helper()
 	began := time.Now()
@@ -52,8 +52,8 @@ func (l linker) hold(t *testing.T, s *served) (node, here net.Conn) {
 	return node, here
 }
 
-// ask sends text on conn, if there is any, and returns the answer with its text.
-func ask(t *testing.T, conn net.Conn, text string) (int, string) {
+// roundTrip sends text on conn, if it is not empty, and returns the status and body of the response.
+func roundTrip(t *testing.T, conn net.Conn, text string) (int, string) {
 	t.Helper()
 	if text != "" {
 		if _, err := io.WriteString(conn, text); err != nil {
@@ -79,7 +79,7 @@ func wantClosed(t *testing.T, what string, conn net.Conn) {
 	}
 }
 
-func TestTheLongestIdleConnectionMakesRoom(t *testing.T) {
+func TestLongestIdleConnectionIsEvicted(t *testing.T) {
 	links := make(linker, 1)
 	serve(t, func(c *Config) { c.NodeLink, c.ConnectionsMax = links, 3 }, func(t *testing.T, s *served) {
 		t.Helper()
@@ -90,8 +90,8 @@ func TestTheLongestIdleConnectionMakesRoom(t *testing.T) {
 			conns = append(conns, conn)
 			<-time.After(time.Second)
 		}
-		for _, i := range []int{0, 2} { // nothing was ever asked on the second
-			if status, text := ask(t, conns[i], askLive); status != http.StatusOK {
+		for _, i := range []int{0, 2} { // the second connection never carried a request
+			if status, text := roundTrip(t, conns[i], askLive); status != http.StatusOK {
 				t.Fatalf("connection %d: %d %s", i, status, text)
 			}
 			<-time.After(time.Second)
@@ -104,7 +104,7 @@ func TestTheLongestIdleConnectionMakesRoom(t *testing.T) {
 		for range 2 {
 			conn := s.raw(t, "")
 			defer closeNow(t, conn)
-			if status, text := ask(t, conn, askLive); status != http.StatusOK {
+			if status, text := roundTrip(t, conn, askLive); status != http.StatusOK {
 				t.Errorf("a client over the limit: %d %s", status, text)
 			}
 		}
@@ -112,13 +112,13 @@ func TestTheLongestIdleConnectionMakesRoom(t *testing.T) {
 		if waited := time.Since(began); waited > 0 {
 			t.Errorf("clients waited %s for a connection", waited)
 		}
-		if status, text := ask(t, conns[2], askLive); status != http.StatusOK {
+		if status, text := roundTrip(t, conns[2], askLive); status != http.StatusOK {
 			t.Errorf("a connection that was idle less long: %d %s", status, text)
 		}
 	})
 }
 
-func TestClientsWithoutRoomAreRejectedAndNodesAreNot(t *testing.T) {
+func TestConnectionLimitRejectsClientsButNotNodes(t *testing.T) {
 	links := make(linker, 1)
 	serve(t, func(c *Config) { c.NodeLink, c.ConnectionsMax = links, 2 }, func(t *testing.T, s *served) {
 		t.Helper()
@@ -137,11 +137,11 @@ func TestClientsWithoutRoomAreRejectedAndNodesAreNot(t *testing.T) {
 		synctest.Wait()
 		client := s.raw(t, "")
 		defer closeNow(t, client)
-		if status, text := ask(t, client, askLive); status != http.StatusOK {
-			t.Errorf("a question that needs no token: %d %s", status, text)
+		if status, text := roundTrip(t, client, askLive); status != http.StatusOK {
+			t.Errorf("a request that needs no token: %d %s", status, text)
 		}
-		if status, text := ask(t, client, askHealth); status != http.StatusServiceUnavailable || !strings.Contains(text, "too_many_connections") {
-			t.Errorf("a client without room: %d %s, want 503", status, text)
+		if status, text := roundTrip(t, client, healthRequest); status != http.StatusServiceUnavailable || !strings.Contains(text, "too_many_connections") {
+			t.Errorf("a client over the limit: %d %s, want 503", status, text)
 		}
 		wantClosed(t, "its connection", client)
 		node, here := links.hold(t, s)
@@ -150,20 +150,20 @@ func TestClientsWithoutRoomAreRejectedAndNodesAreNot(t *testing.T) {
 		close(release)
 		for range cap(busy) {
 			if status := <-busy; status != http.StatusOK {
-				t.Errorf("a request that was being answered: %d", status)
+				t.Errorf("a request that was in flight: %d", status)
 			}
 		}
 	})
 }
 
-// TestUnreadAnswersTakeNoRoomFromClients: strangers ask, and do not read the answer.
-func TestUnreadAnswersTakeNoRoomFromClients(t *testing.T) {
+// TestUnreadResponsesDoNotBlockClients has unauthenticated clients send requests and never read the responses.
+func TestUnreadResponsesDoNotBlockClients(t *testing.T) {
 	serve(t, func(c *Config) { c.ConnectionsMax, c.RequestsInFlightMax = 2, 1 }, func(t *testing.T, s *served) {
 		t.Helper()
 		s.health.EXPECT().Health(gomock.Any()).Return(healthy)
-		for _, text := range []string{askLive, strings.Replace(askHealth, token, "wrong", 1)} {
-			stranger := s.raw(t, text)
-			defer closeNow(t, stranger)
+		for _, text := range []string{askLive, strings.Replace(healthRequest, token, "wrong", 1)} {
+			anonymous := s.raw(t, text)
+			defer closeNow(t, anonymous)
 		}
 		synctest.Wait()
 		if status, text := s.do(t, "GET", "/health", ""); status != http.StatusOK {
@@ -172,7 +172,7 @@ func TestUnreadAnswersTakeNoRoomFromClients(t *testing.T) {
 	})
 }
 
-func TestLinksTakeNoRoomFromClients(t *testing.T) {
+func TestLinksAreExemptFromConnectionLimit(t *testing.T) {
 	links := make(linker, 1)
 	serve(t, func(c *Config) { c.NodeLink, c.ConnectionsMax = links, 1 }, func(t *testing.T, s *served) {
 		t.Helper()
@@ -190,10 +190,10 @@ func TestLinksTakeNoRoomFromClients(t *testing.T) {
 		wantClosed(t, "a client that was idle while a node came", client)
 		client = s.raw(t, "")
 		defer closeNow(t, client)
-		if status, text := ask(t, client, askLive); status != http.StatusOK {
+		if status, text := roundTrip(t, client, askLive); status != http.StatusOK {
 			t.Errorf("next to three links: %d %s", status, text)
 		}
-		// Links that end give back nothing that they did not have.
+		// Closed links must not free connection slots that they never held.
 		for _, here := range held {
 			closeNow(t, here)
 		}
@@ -203,7 +203,7 @@ func TestLinksTakeNoRoomFromClients(t *testing.T) {
 	})
 }
 
-func TestServerOutlivesAMomentWithoutMemory(t *testing.T) {
+func TestServerSurvivesTransientAcceptError(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.health.EXPECT().Health(gomock.Any()).Return(healthy)

@@ -36,7 +36,7 @@ const token = "a-token-that-must-not-be-logged"
 // received is the time of receipt in these tests.
 const received = metric.Timestamp(1_722_513_600_000_000) // 2024-08-01T12:00:00Z
 
-// rig is a server over mocks, with what it logged.
+// rig is a server over mocks, with its captured log.
 type rig struct {
 	memory queryMemory
 	*Server
@@ -47,12 +47,12 @@ type rig struct {
 	cluster    *inboundmock.MockCluster
 	storage    *inboundmock.MockStorage
 	running    *watcher
-	rules      *ruleBook
-	dashboards shelf
+	rules      *fakeRules
+	dashboards fakeDashboards
 	log        *syncBuffer
 }
 
-// syncBuffer takes log lines from several goroutines.
+// syncBuffer collects log lines from several goroutines.
 type syncBuffer struct {
 	mu struct {
 		sync.Mutex
@@ -74,8 +74,8 @@ func (b *syncBuffer) String() string {
 
 const rejectedRead = 100
 
-// rejectSweep leaves every aggregation to the engine, after it has read rejectedRead samples for it.
-func rejectSweep(_ context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
+// rejectPushdown leaves every aggregation to the engine, and reports rejectedRead samples as read.
+func rejectPushdown(_ context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
 	response := make(rangefunc.Result, len(req.Query.Parts()))
 	for i := range response {
 		response[i].Rejected, response[i].SamplesRead = true, rejectedRead
@@ -83,11 +83,11 @@ func rejectSweep(_ context.Context, req inbound.PushdownRequest) (rangefunc.Resu
 	return response, nil
 }
 
-// queryMemory is the memory of a rig's queries. It has 100 MiB, and notes how much was held.
-type queryMemory struct{ held, most int64 }
+// queryMemory is the 100 MiB memory budget of a rig's queries. It records the peak usage.
+type queryMemory struct{ held, peak int64 }
 
 func (m *queryMemory) Take(bytes int64) error {
-	m.most = max(m.most, m.held+bytes)
+	m.peak = max(m.peak, m.held+bytes)
 	if m.held+bytes > 100<<20 {
 		return fault.New(fault.Unprocessable, "question_too_large", "too large")
 	}
@@ -111,8 +111,8 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		cluster:    inboundmock.NewMockCluster(ctrl),
 		storage:    inboundmock.NewMockStorage(ctrl),
 		running:    &watcher{MockRunning: inboundmock.NewMockRunning(ctrl)},
-		rules:      &ruleBook{Rules: &oneFile{file: inbound.RuleFile{Name: "a"}}},
-		dashboards: shelf{},
+		rules:      &fakeRules{Rules: &oneFile{file: inbound.RuleFile{Name: "a"}}},
+		dashboards: fakeDashboards{},
 		log:        &syncBuffer{},
 	}
 	config := Config{
@@ -131,7 +131,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	if rg.Server, err = New(config); err != nil {
 		tb.Fatal(err)
 	}
-	rg.queries.EXPECT().Pushdown(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(rejectSweep)
+	rg.queries.EXPECT().Pushdown(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(rejectPushdown)
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
@@ -143,7 +143,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	return rg
 }
 
-// request makes an authorised request; headers come as name, value, ….
+// request returns an authorized request. headers are name, value pairs.
 func request(method, target, body string, headers ...string) *http.Request {
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	if body == "" {
@@ -162,8 +162,8 @@ func (rg *rig) do(r *http.Request) *httptest.ResponseRecorder {
 	return w
 }
 
-// stores makes the recorder store whatever comes, any number of times.
-func (rg *rig) stores() {
+// acceptWrites makes the recorder accept any number of writes.
+func (rg *rig) acceptWrites() {
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(reply)
 }
 

@@ -12,31 +12,32 @@ import (
 const (
 	// MetricsMax bounds the metrics of one request.
 	MetricsMax = 20
-	// metricsAtOnce bounds how many metrics are computed at the same time.
-	metricsAtOnce = 4
+	// metricsConcurrencyMax bounds how many metrics of a request are computed concurrently.
+	metricsConcurrencyMax = 4
 )
 
-// aggregateAll answers all requests or none. The caller must release the answers, also after an error.
+// aggregateAll runs all requests and fails if any of them fails. The caller must release the results, even after an
+// error.
 func (s *Server) aggregateAll(ctx context.Context, requests []inbound.AggregateRequest) ([]aggregate.Result, error) {
-	responses, errs := make([]aggregate.Result, len(requests)), make([]error, len(requests))
+	results, errs := make([]aggregate.Result, len(requests)), make([]error, len(requests))
 	if len(requests) == 1 {
-		responses[0], errs[0] = s.ports.Queries.Aggregate(ctx, requests[0])
+		results[0], errs[0] = s.ports.Queries.Aggregate(ctx, requests[0])
 	} else {
-		s.aggregateEach(ctx, requests, responses, errs)
+		s.aggregateEach(ctx, requests, results, errs)
 	}
-	return responses, fault.Decisive(errs)
+	return results, fault.Decisive(errs)
 }
 
-// aggregateEach answers the requests, a few at a time. An error that a retry would not change cancels only the requests
-// after it. So the same request always gets the same error, whichever metric is faster.
-func (s *Server) aggregateEach(ctx context.Context, requests []inbound.AggregateRequest, responses []aggregate.Result, errs []error) {
+// aggregateEach runs the requests with bounded concurrency. A permanent error cancels only the requests after it, so
+// the same HTTP request always gets the same error, whichever metric finishes first.
+func (s *Server) aggregateEach(ctx context.Context, requests []inbound.AggregateRequest, results []aggregate.Result, errs []error) {
 	work, cancels := make([]func(), len(requests)), make([]context.CancelFunc, len(requests))
 	for i, request := range requests {
 		own, cancel := context.WithCancel(ctx)
 		defer cancel()
 		cancels[i] = cancel
 		work[i] = func() {
-			responses[i], errs[i] = s.ports.Queries.Aggregate(own, request)
+			results[i], errs[i] = s.ports.Queries.Aggregate(own, request)
 			if errs[i] == nil || !fault.KindOf(errs[i]).Lasting() {
 				return
 			}
@@ -45,13 +46,13 @@ func (s *Server) aggregateEach(ctx context.Context, requests []inbound.Aggregate
 			}
 		}
 	}
-	turns := make(chan struct{}, metricsAtOnce)
+	slots := make(chan struct{}, metricsConcurrencyMax)
 	var working sync.WaitGroup
-	for _, answer := range work {
-		turns <- struct{}{}
+	for _, run := range work {
+		slots <- struct{}{}
 		working.Go(func() {
-			defer func() { <-turns }()
-			answer()
+			defer func() { <-slots }()
+			run()
 		})
 	}
 	working.Wait()

@@ -15,9 +15,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestOneErrorEndsAll asks about several metrics that fail, each after a time of its own: the answer is the first error
-// that lasts, however long others take, and what comes after it is canceled.
-func TestOneErrorEndsAll(t *testing.T) {
+// TestFirstPermanentErrorWins queries several metrics that fail after different delays. The response must be the first
+// permanent error, however long the others take, and later metrics must be canceled.
+func TestFirstPermanentErrorWins(t *testing.T) {
 	missing := func(name string) error { return fault.New(fault.NotFound, "metric_not_found", name+" has no series") }
 	busy := fault.New(fault.Unavailable, "no_leader", "no leader")
 	fails := map[string]struct {
@@ -44,10 +44,10 @@ func TestOneErrorEndsAll(t *testing.T) {
 			begin := time.Now()
 			w := rg.do(request("GET", "/aggregate?metric="+strings.ReplaceAll(metrics, ",", "&metric="), ""))
 			if w.Code != status || !strings.Contains(w.Body.String(), text) {
-				t.Errorf("%s: answer %d %s, want %d with %q", metrics, w.Code, w.Body, status, text)
+				t.Errorf("%s: response %d %s, want %d with %q", metrics, w.Code, w.Body, status, text)
 			}
 			if took := time.Since(begin); took > most {
-				t.Errorf("%s: the answer took %v, want at most %v", metrics, took, most)
+				t.Errorf("%s: the response took %v, want at most %v", metrics, took, most)
 			}
 		})
 	}

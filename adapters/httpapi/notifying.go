@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// What receivers of notifications answered, as clients see it.
+// The JSON form of the receivers' responses to a test alert.
 type (
 	responsesJSON struct {
 		Receivers []receiverJSON `json:"receivers"`
@@ -16,11 +16,11 @@ type (
 	receiverJSON struct {
 		Receiver string  `json:"receiver"`
 		Accepted bool    `json:"accepted"`
-		Error    *string `json:"error"` // null: it accepted the alert
+		Error    *string `json:"error"` // null if the alert was accepted
 	}
 )
 
-func answersJSONOf(responses []notification.Response) responsesJSON {
+func responsesJSONOf(responses []notification.Response) responsesJSON {
 	j := responsesJSON{Receivers: make([]receiverJSON, len(responses))}
 	for i, a := range responses {
 		j.Receivers[i] = receiverJSON{Receiver: a.Receiver, Accepted: a.Err == nil}
@@ -32,7 +32,7 @@ func answersJSONOf(responses []notification.Response) responsesJSON {
 	return j
 }
 
-// postTestAlert sends an alert for a test to all receivers.
+// postTestAlert sends a test alert to all receivers.
 func (s *Server) postTestAlert(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Notifications.TryNotifying, answersJSONOf)
+	return serveAdmin(x, r, s.ports.Notifications.TryNotifying, responsesJSONOf)
 }

@@ -12,10 +12,10 @@ import (
 //go:embed openapi.yaml
 var openAPIText string
 
-// openAPI describes every route of the API for programs. Tests compare it with routes.go and with all golden answers.
+// openAPI is the OpenAPI description of every route. Tests compare it with routes.go and with all golden responses.
 var openAPI = []byte(strings.Replace(openAPIText, "AGGREGATIONS", strings.Join(aggregate.AggregationNames(), ", "), 1))
 
-// getOpenAPI sends the description of the API. It needs no token, because it says nothing about this node.
+// getOpenAPI serves the OpenAPI description. It needs no token, because it reveals nothing about this node.
 func (s *Server) getOpenAPI(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	x.Send(r, http.StatusOK, "application/yaml", openAPI)
 	return nil

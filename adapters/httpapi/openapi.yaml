@@ -3,25 +3,25 @@ info:
   title: RaftMetrics
   version: "1"
   description: >-
-    Samples in, charts and aggregates out. Every node answers every request. docs/api.md explains the parameters with
-    examples; this file has all paths, and tests hold each answer of the server against it.
+    A distributed time series store. Every node serves every request. docs/api.md explains the parameters with
+    examples; this file lists all paths, and tests validate the server's responses against it.
   license: {name: See the repository}
 servers:
   - url: http://localhost:{port}
     description: A node
     variables:
-      port: {default: "8080", enum: ["8080", "8081", "8082"], description: "control on 8080, the workers on 8081 and 8082"}
+      port: {default: "8080", enum: ["8080", "8081", "8082"], description: "The control node on 8080, the workers on 8081 and 8082"}
 security:
   - token: []
 tags:
-  - {name: Samples, description: Write and read}
-  - {name: Series, description: What there is}
-  - {name: Influx, description: For what writes to InfluxDB}
-  - {name: Prometheus, description: For Grafana and others that speak PromQL}
-  - {name: Rules, description: What the cluster evaluates}
-  - {name: Dashboards, description: Pages of charts that the console keeps}
-  - {name: Alerts, description: Who gets to know of them}
-  - {name: Alertmanager, description: For amtool and others that silence alerts}
+  - {name: Samples, description: Write and query samples}
+  - {name: Series, description: "List series, metrics and tags"}
+  - {name: Influx, description: For InfluxDB clients}
+  - {name: Prometheus, description: For Grafana and other PromQL clients}
+  - {name: Rules, description: Recording and alerting rules}
+  - {name: Dashboards, description: The console's dashboards}
+  - {name: Alerts, description: Alert notifications}
+  - {name: Alertmanager, description: For amtool and other clients that manage silences}
   - {name: Cluster, description: Nodes and their shards}
   - {name: Health, description: For load balancers and monitoring}
 
@@ -30,9 +30,9 @@ paths:
     post:
       tags: [Samples]
       summary: Store samples
-      description: One sample, a JSON array, or one object a line. All of it is stored, or nothing.
+      description: One sample, a JSON array, or one object per line. The write is atomic.
       parameters:
-        - {name: Idempotency-Key, in: header, schema: {type: string, maxLength: 255}, description: The same key and body count once}
+        - {name: Idempotency-Key, in: header, schema: {type: string, maxLength: 255}, description: A retry with the same key and body is applied once}
         - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
@@ -43,23 +43,23 @@ paths:
           application/x-ndjson: {schema: {type: string}}
       responses:
         "201":
-          description: On disk on a majority of its copies
+          description: Durable on a quorum of replicas
           content:
             application/json:
               schema: {oneOf: [{$ref: "#/components/schemas/Sample"}, {$ref: "#/components/schemas/Stored"}]}
         default: {$ref: "#/components/responses/Error"}
     get:
       tags: [Health]
-      summary: The node's own metrics, as Prometheus reads them
+      summary: The node's own metrics in the Prometheus exposition format
       responses:
         "200": {$ref: "#/components/responses/Text"}
         default: {$ref: "#/components/responses/Error"}
   /metrics/{name}:
     parameters:
-      - {name: name, in: path, required: true, schema: {type: string}, example: cpu_usage, description: of the metric}
+      - {name: name, in: path, required: true, schema: {type: string}, example: cpu_usage, description: The metric name}
     get:
       tags: [Samples]
-      summary: The newest sample of a metric
+      summary: The latest sample of a metric
       parameters:
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
@@ -72,13 +72,13 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       tags: [Samples]
-      summary: Forget a metric, or a span of it
+      summary: Delete a metric, or a time range of it
       parameters:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
         - $ref: "#/components/parameters/timeout"
       responses:
-        "204": {description: "Gone for every read; the header X-RaftMetrics-Deleted says how many samples were deleted, if every shard knows it"}
+        "204": {description: Deleted for all reads; the header X-RaftMetrics-Deleted has the number of deleted samples if every shard knows it}
         default: {$ref: "#/components/responses/Error"}
   /aggregate:
     get:
@@ -91,23 +91,23 @@ paths:
         - name: agg
           in: query
           schema: {type: string, default: "avg,min,max,count"}
-          description: Comma list of AGGREGATIONS, p50 and other quantiles
-        - {name: window, in: query, schema: {type: string}, example: 1h, description: "One result a window: 30s, 5m, 1h, 1d, 1w, 1mo, 1y"}
-        - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "Whose days, weeks, months and years windows are, and times without an offset"}
-        - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: Windows without samples}
-        - {name: where, in: query, schema: {type: string}, description: Only samples such as value>90}
-        - {name: group_by, in: query, schema: {type: string}, description: Comma list of tags}
-        - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: The groups with the greatest first aggregation}
-        - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: Those with the least}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: At most that many groups}
-        - {name: approx, in: query, deprecated: true, schema: {type: string, enum: ["0", "1"]}, description: Of no effect. Quantiles are exact}
+          description: Comma-separated list of AGGREGATIONS, p50 and other quantiles
+        - {name: window, in: query, schema: {type: string}, example: 1h, description: "One result per window: 30s, 5m, 1h, 1d, 1w, 1mo, 1y"}
+        - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
+        - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: The value of empty windows}
+        - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
+        - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
+        - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: Return the groups with the highest value of the first aggregation}
+        - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: Return the groups with the lowest value of the first aggregation}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: The maximum number of groups}
+        - {name: approx, in: query, deprecated: true, schema: {type: string, enum: ["0", "1"]}, description: Has no effect; quantiles are exact}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: A result, or one for each metric in their order
+          description: One result, or one for each metric in request order
           content:
             application/json:
               schema:
@@ -121,23 +121,23 @@ paths:
   /samples:
     get:
       tags: [Samples]
-      summary: The samples themselves, series by series
+      summary: Raw samples, series by series
       parameters:
         - {name: metric, in: query, required: true, schema: {type: string}, example: cpu_usage}
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
         - {name: format, in: query, schema: {type: string, enum: [ndjson, csv, parquet], default: ndjson}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000000}, description: "Samples of a page; everything if left out"}
-        - {name: cursor, in: query, schema: {type: string}, description: "With limit: X-RaftMetrics-Next of the page before, empty for the first page"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000000}, description: The page size in samples; by default all samples are returned}
+        - {name: cursor, in: query, schema: {type: string}, description: "With limit: X-RaftMetrics-Next of the previous page, or empty for the first page"}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: Lines that POST /metrics takes, CSV or Parquet
+          description: NDJSON that POST /metrics accepts, CSV or Parquet
           headers:
-            X-RaftMetrics-Next: {schema: {type: string}, description: "The cursor of the next page; missing after the last"}
+            X-RaftMetrics-Next: {schema: {type: string}, description: The cursor of the next page; absent on the last page}
           content:
             application/x-ndjson: {schema: {type: string}}
             text/csv: {schema: {type: string}}
@@ -147,8 +147,8 @@ paths:
   /sql:
     post:
       tags: [Samples]
-      summary: The result of a SELECT statement over metrics as tables
-      description: The body is one statement, which only reads. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN work, too.
+      summary: Run a SELECT statement over metrics as tables
+      description: The body is one read-only statement. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN are also supported.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: json}}
         - $ref: "#/components/parameters/level"
@@ -174,7 +174,7 @@ paths:
   /series:
     get:
       tags: [Series]
-      summary: Series, metrics, tags or their values
+      summary: List series, metrics, tag keys or tag values
       parameters:
         - {name: list, in: query, schema: {type: string, enum: [series, metrics, tag_keys, tag_values], default: series}}
         - {name: metric, in: query, schema: {type: string}}
@@ -186,7 +186,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: What there is, in order
+          description: The sorted items
           content:
             application/json:
               schema:
@@ -204,18 +204,18 @@ paths:
                   metrics: {$ref: "#/components/schemas/Names"}
                   tag_keys: {$ref: "#/components/schemas/Names"}
                   tag_values: {$ref: "#/components/schemas/Names"}
-                  truncated: {type: boolean, description: There is more}
+                  truncated: {type: boolean, description: More items exist than the limit allows}
         default: {$ref: "#/components/responses/Error"}
   /series/top:
     get:
       tags: [Series]
-      summary: Which metrics have most series, which tags most values
+      summary: The metrics and tags with the highest cardinality
       parameters:
         - {name: by, in: query, schema: {type: string, enum: [metric, tag], default: metric}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 20}}
       responses:
         "200":
-          description: The greatest first
+          description: In descending order
           content:
             application/json:
               schema:
@@ -247,7 +247,7 @@ paths:
       security: &influx1 [{token: []}, {influx: []}, {basic: []}, {password: []}]
       parameters:
         - {name: precision, in: query, schema: {type: string, enum: [n, ns, u, us, ms, s, m, h], default: ns}}
-        - {name: strings, in: query, schema: {type: string, enum: [skip, error], default: skip}, description: Fields that are text}
+        - {name: strings, in: query, schema: {type: string, enum: [skip, error], default: skip}, description: How to handle string fields}
         - $ref: "#/components/parameters/timeout"
       requestBody: {$ref: "#/components/requestBodies/Lines"}
       responses:
@@ -270,38 +270,38 @@ paths:
   /query:
     get: &influxQuery
       tags: [Influx]
-      summary: Answer CREATE DATABASE, which clients send before they write
+      summary: Accept CREATE DATABASE, which clients send before they write
       security: *influx1
       parameters:
         - {name: q, in: query, schema: {type: string}, example: CREATE DATABASE any}
         - {name: db, in: query, schema: {type: string}, description: Ignored}
       responses:
         "200":
-          description: Nothing was done
+          description: The statement has no effect
           content: {application/json: {schema: {type: object, required: [results]}}}
         default: {$ref: "#/components/responses/InfluxError"}
     post: *influxQuery
   /ping:
     get:
       tags: [Influx]
-      summary: Is there a server?
+      summary: Probe for a server
       security: []
       responses:
-        "204": {description: "Yes"}
+        "204": {description: The server is up}
 
   /api/v1/write:
     post:
       tags: [Prometheus]
       summary: Store samples that Prometheus sends (remote_write)
       security: *agents
-      description: Remote Write 1.0 and 2.0, which the Content-Type tells apart
+      description: Remote Write 1.0 and 2.0, selected by the Content-Type
       requestBody:
         required: true
         content: {application/x-protobuf: {schema: {type: string, format: binary}}}
       responses:
         "204": {description: Stored}
         default: &promError
-          description: As Prometheus answers
+          description: An error in the format of Prometheus
           content: {application/json: {schema: {$ref: "#/components/schemas/PrometheusError"}}}
   /v1/metrics:
     post: &otlp
@@ -315,7 +315,7 @@ paths:
           application/x-protobuf: {schema: {type: string, format: binary}}
       responses:
         "200":
-          description: Stored, but for the data points that partialSuccess counts
+          description: Stored, except for the data points that partialSuccess counts
           content: {application/json: {schema: {type: object, properties: {partialSuccess: {type: object}}}}, application/x-protobuf: {schema: {type: string, format: binary}}}
         default:
           description: A google.rpc.Status
@@ -325,25 +325,25 @@ paths:
   /api/v1/query:
     get: &promQuery
       tags: [Prometheus]
-      summary: PromQL at one time
+      summary: PromQL instant query
       security: *agents
       parameters:
-        - &expression {name: query, in: query, schema: {type: string}, example: avg by (host) (cpu_usage), description: Or in the body of a POST}
-        - {name: time, in: query, schema: {type: string}, description: RFC 3339 or seconds since 1970; now if left out}
+        - &expression {name: query, in: query, schema: {type: string}, example: avg by (host) (cpu_usage), description: May also be sent in the body of a POST}
+        - {name: time, in: query, schema: {type: string}, description: RFC 3339 or Unix seconds; defaults to now}
         - {name: limit, in: query, schema: {type: integer}}
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: &promResponses
         "200":
-          description: As Prometheus answers
+          description: A response in the format of Prometheus
           content: {application/json: {schema: {$ref: "#/components/schemas/PrometheusAnswer"}}}
         default: *promError
     post: *promQuery
   /api/v1/query_range:
     get: &promRange
       tags: [Prometheus]
-      summary: PromQL over a range
+      summary: PromQL range query
       security: *agents
       parameters:
         - *expression
@@ -359,11 +359,11 @@ paths:
   /api/v1/series:
     get: &promSeries
       tags: [Prometheus]
-      summary: Series that match
+      summary: Find series by matchers
       security: *agents
       parameters:
         - {name: "match[]", in: query, schema: {type: array, items: {type: string}}, example: [cpu_usage]}
-        - &since {name: start, in: query, schema: {type: string}, description: Series that ended 5 minutes before or earlier are left out}
+        - &since {name: start, in: query, schema: {type: string}, description: Series that ended 5 minutes or more before this time are omitted}
         - {name: end, in: query, schema: {type: string}, description: Series that began later are listed as well}
         - {name: limit, in: query, schema: {type: integer}}
         - $ref: "#/components/parameters/level"
@@ -374,7 +374,7 @@ paths:
   /api/v1/labels:
     get: &promLabels
       tags: [Prometheus]
-      summary: Names of labels
+      summary: List label names
       security: *agents
       parameters:
         - &matching {name: "match[]", in: query, schema: {type: array, items: {type: string}}}
@@ -387,10 +387,10 @@ paths:
     post: *promLabels
   /api/v1/label/{name}/values:
     parameters:
-      - {name: name, in: path, required: true, schema: {type: string}, example: host, description: of the label}
+      - {name: name, in: path, required: true, schema: {type: string}, example: host, description: The label name}
     get: &promValues
       tags: [Prometheus]
-      summary: Values of a label
+      summary: List the values of a label
       security: *agents
       parameters:
         - *matching
@@ -404,10 +404,10 @@ paths:
   /api/v1/metadata:
     get: &promMetadata
       tags: [Prometheus]
-      summary: Type, help and unit of metrics, as clients have sent them within a day
+      summary: Type, help and unit of metrics, as sent by clients within the last day
       security: *agents
       parameters:
-        - {name: metric, in: query, schema: {type: string}, description: All if left out}
+        - {name: metric, in: query, schema: {type: string}, description: Defaults to all metrics}
         - {name: limit, in: query, schema: {type: integer}}
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
@@ -431,7 +431,7 @@ paths:
   /api/v1/format_query:
     get: &promFormat
       tags: [Prometheus]
-      summary: An expression, neatly written
+      summary: Format a PromQL expression
       security: *agents
       parameters: [*expression]
       responses: *promResponses
@@ -439,14 +439,14 @@ paths:
   /api/v1/status/buildinfo:
     get: &promBuild
       tags: [Prometheus]
-      summary: Which version of the API this is
+      summary: The version of the Prometheus API
       security: *agents
       responses: *promResponses
     post: *promBuild
   /api/v1/status/tsdb:
     get: &promTSDB
       tags: [Prometheus]
-      summary: Which metrics have most series, and which labels most values
+      summary: The metrics and labels with the highest cardinality
       security: *agents
       parameters:
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 10}}
@@ -458,7 +458,7 @@ paths:
   /api/v1/rules:
     get:
       tags: [Prometheus]
-      summary: The groups of rules, with what their last evaluation has found
+      summary: Rule groups and the results of their last evaluation
       security: *agents
       parameters:
         - {name: type, in: query, schema: {type: string, enum: [alert, record]}}
@@ -468,18 +468,18 @@ paths:
         - {name: "match[]", in: query, description: "Selectors of the rules' own labels", schema: {type: array, items: {type: string}}}
         - {name: exclude_alerts, in: query, schema: {type: boolean}}
         - {name: group_limit, in: query, schema: {type: integer, minimum: 1}}
-        - {name: group_next_token, in: query, description: "`groupNextToken` of the last answer", schema: {type: string}}
+        - {name: group_next_token, in: query, description: "`groupNextToken` of the previous response", schema: {type: string}}
       responses: *promResponses
   /api/v1/alerts:
     get:
       tags: [Prometheus]
-      summary: The alerts that are pending or fire
+      summary: Pending and firing alerts
       security: *agents
       responses: *promResponses
   /api/v1/targets:
     get:
       tags: [Prometheus]
-      summary: What is scraped, and with which success
+      summary: Scrape targets and their health
       security: *agents
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [any, active, dropped], default: any}}
@@ -488,27 +488,27 @@ paths:
   /api/v1/alertmanagers:
     get:
       tags: [Prometheus]
-      summary: Where alerts are sent
+      summary: The Alertmanagers that alerts are sent to
       security: *agents
       responses: *promResponses
   /api/v2/silences:
     get:
       tags: [Alertmanager]
-      summary: The silences, those in force first
+      summary: List silences, active ones first
       security: *agents
       parameters:
         - {name: filter, in: query, description: 'Matchers such as alertname="DiskFull" that select silences', schema: {type: array, items: {type: string}}}
         - {name: creator, in: query, schema: {type: array, items: {type: string}}}
       responses:
         "200":
-          description: All that are asked for; expired ones are kept for 5 days
+          description: The matching silences; expired ones are kept for 5 days
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Silence"}}}}
         default: &alertmanagerError
-          description: What is wrong
+          description: The error message
           content: {application/json: {schema: {type: string}}}
     post:
       tags: [Alertmanager]
-      summary: Send no notifications of some alerts to ALERT_WEBHOOK_URL for a while, or change that
+      summary: Create or update a silence, which mutes notifications to ALERT_WEBHOOK_URL
       security: *agents
       requestBody:
         required: true
@@ -518,7 +518,7 @@ paths:
             example: {matchers: [{name: alertname, value: DiskFull, isRegex: false}], startsAt: "2026-01-02T15:00:00Z", endsAt: "2026-01-02T17:00:00Z", createdBy: ops, comment: new disks}
       responses:
         "200":
-          description: It is in force, on all nodes
+          description: The silence is in effect on all nodes
           content: {application/json: {schema: {type: object, required: [silenceID], additionalProperties: false, properties: {silenceID: {type: string}}}}}
         default: *alertmanagerError
   /api/v2/silence/{id}:
@@ -534,20 +534,20 @@ paths:
         default: *alertmanagerError
     delete:
       tags: [Alertmanager]
-      summary: End a silence
+      summary: Expire a silence
       security: *agents
       responses:
-        "200": {description: It has expired}
+        "200": {description: The silence has expired}
         default: *alertmanagerError
 
   /alerts/test:
     post:
       tags: [Alerts]
-      summary: Send an alert for a test to all receivers
+      summary: Send a test alert to all receivers
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
-          description: What each receiver answered
+          description: The response of each receiver
           content:
             application/json:
               schema:
@@ -567,17 +567,17 @@ paths:
   /cluster:
     get:
       tags: [Cluster]
-      summary: Nodes, shards and their copies
+      summary: Nodes, shards and their replicas
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
-          description: As this node and the leader of the meta group see it
+          description: As seen by this node and the leader of the meta group
           content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/nodes:
     post:
       tags: [Cluster]
-      summary: Take a waiting node in, or set a member's new address
+      summary: Add a waiting node, or change a member's address
       parameters: [$ref: "#/components/parameters/timeout"]
       requestBody:
         required: true
@@ -587,7 +587,7 @@ paths:
             example: {address: "worker-3:8080"}
       responses:
         "200": &member
-          description: It is a member
+          description: The node is a member
           content:
             application/json:
               schema:
@@ -600,13 +600,13 @@ paths:
   /cluster/nodes/{id}:
     delete:
       tags: [Cluster]
-      summary: Empty a node and let it go
+      summary: Drain and remove a node
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: worker-2}
         - $ref: "#/components/parameters/timeout"
       responses:
         "202":
-          description: It gives its copies away; ask again
+          description: The node is handing over its replicas; repeat the request
           content:
             application/json:
               schema:
@@ -614,16 +614,16 @@ paths:
                 required: [id, state, replicas]
                 additionalProperties: false
                 properties: {id: {type: string}, state: {type: string, enum: [draining]}, replicas: {type: integer}}
-        "204": {description: It has left}
+        "204": {description: The node has left}
         default: {$ref: "#/components/responses/Error"}
   /cluster/rebalance:
     post:
       tags: [Cluster]
-      summary: Even out the copies now
+      summary: Rebalance the replicas now
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
-          description: What has begun
+          description: The moves that were started
           content:
             application/json:
               schema:
@@ -643,7 +643,7 @@ paths:
   /cluster/retention:
     get:
       tags: [Cluster]
-      summary: How long samples are kept
+      summary: Get the retention policy
       responses:
         "200": &retention
           description: The policy
@@ -651,7 +651,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     put:
       tags: [Cluster]
-      summary: Change that
+      summary: Replace the retention policy
       parameters: [$ref: "#/components/parameters/timeout"]
       requestBody:
         required: true
@@ -665,20 +665,20 @@ paths:
   /cluster/retention/preview:
     post:
       tags: [Cluster]
-      summary: What a new retention would delete at once
+      summary: Preview what a new retention policy would delete immediately
       parameters: [$ref: "#/components/parameters/timeout"]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}
       responses:
         "200":
-          description: Nothing is changed
+          description: The preview; nothing is changed
           content: {application/json: {schema: {$ref: "#/components/schemas/Expiring"}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/retention/confirm:
     get:
       tags: [Cluster]
-      summary: What is kept only because the clocks have jumped
+      summary: Samples that are retained only because the clocks have jumped
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
@@ -687,7 +687,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     post:
       tags: [Cluster]
-      summary: Confirm the clocks, and delete what is too old by them
+      summary: Confirm the clocks and delete the samples that have expired by them
       parameters: [$ref: "#/components/parameters/timeout"]
       requestBody:
         required: true
@@ -698,7 +698,7 @@ paths:
               required: [cluster_time]
               additionalProperties: false
               properties:
-                cluster_time: {type: string, format: date-time, description: As GET shows it}
+                cluster_time: {type: string, format: date-time, description: As returned by GET}
             example: {cluster_time: "2026-01-02T03:04:05Z"}
       responses:
         "204":
@@ -707,11 +707,11 @@ paths:
   /cluster/verify:
     get:
       tags: [Cluster]
-      summary: Are all copies equal?
+      summary: Verify that all replicas are equal
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
-          description: A digest of every copy
+          description: A digest of every replica
           content:
             application/json:
               schema:
@@ -729,7 +729,7 @@ paths:
                       additionalProperties: false
                       properties:
                         shard: {type: integer}
-                        index: {type: integer, description: The entry of the shard's log as of which they were compared}
+                        index: {type: integer, description: The log index at which the replicas were compared}
                         equal: {type: boolean}
                         result: {$ref: "#/components/schemas/Verdict"}
                         digests: {type: object, additionalProperties: {type: string}}
@@ -738,7 +738,7 @@ paths:
   /cluster/flush:
     post:
       tags: [Cluster]
-      summary: Write all that is in memory into the files of every node
+      summary: Flush the memtables of every node to disk
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
@@ -750,7 +750,7 @@ paths:
   /cluster/backup:
     get:
       tags: [Cluster]
-      summary: A copy of the whole cluster while it runs
+      summary: Take an online backup of the whole cluster
       responses:
         "200":
           description: An archive for "raftmetrics backup restore"
@@ -759,11 +759,11 @@ paths:
   /cluster/key:
     post:
       tags: [Cluster]
-      summary: Change the key that the nodes share
+      summary: Rotate the key that the nodes share
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200": &keyChange
-          description: Changed, or changing while nodes do not answer (202)
+          description: Changed, or still changing while nodes are unreachable (202)
           content:
             application/json:
               schema:
@@ -776,11 +776,11 @@ paths:
   /cluster/upgrade:
     post:
       tags: [Cluster]
-      summary: Let the cluster write the formats of the newest version
+      summary: Enable the formats of the newest version
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
-          description: It does
+          description: The new format level
           content:
             application/json:
               schema: {type: object, required: [format_level], additionalProperties: false, properties: {format_level: {type: integer}}}
@@ -788,10 +788,10 @@ paths:
   /queries:
     get:
       tags: [Cluster]
-      summary: Queries that run, the slowest, and what took most time
+      summary: Running queries, the slowest queries, and those with the most total time
       responses:
         "200":
-          description: Of all nodes
+          description: From all nodes
           content:
             application/json:
               schema:
@@ -814,26 +814,26 @@ paths:
                         total_ms: {type: integer}
                         slowest_ms: {type: integer}
                         samples_read: {type: integer}
-                        caller: {type: string, description: Name of the token that asked}
-                  missing: {type: object, additionalProperties: {type: string}, description: Nodes that did not answer}
+                        caller: {type: string, description: The name of the token that sent the query}
+                  missing: {type: object, additionalProperties: {type: string}, description: Nodes that did not respond}
         default: {$ref: "#/components/responses/Error"}
   /queries/{id}:
     delete:
       tags: [Cluster]
-      summary: End the queries of a request
+      summary: Cancel the queries of a request
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: id-of-GET-queries}
       responses:
-        "204": {description: Ended}
+        "204": {description: Canceled}
         default: {$ref: "#/components/responses/Error"}
 
   /rules:
     get:
       tags: [Rules]
-      summary: The rule files that were set here
+      summary: List the rule files that are managed through the API
       responses:
         "200":
-          description: By name
+          description: Sorted by name
           content:
             application/json:
               schema:
@@ -848,7 +848,7 @@ paths:
       - {name: name, in: path, required: true, schema: {type: string}, example: web}
     get:
       tags: [Rules]
-      summary: A rule file, as it was set
+      summary: Get a rule file as it was uploaded
       responses:
         "200":
           description: The file
@@ -856,7 +856,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     put:
       tags: [Rules]
-      summary: Set a rule file of Prometheus for all nodes
+      summary: Upload a Prometheus rule file for all nodes
       requestBody:
         required: true
         content:
@@ -865,7 +865,7 @@ paths:
             example: {groups: [{name: web, interval: 15s, rules: [{record: "load:max", expr: max(load)}]}]}
       responses:
         "200": &ruleFile
-          description: What it says; 201 if it is new
+          description: A summary of the file; 201 if it is new
           content: {application/json: {schema: {$ref: "#/components/schemas/RuleFile"}}}
         "201": *ruleFile
         default: {$ref: "#/components/responses/Error"}
@@ -878,16 +878,16 @@ paths:
   /rules/{name}/evaluate:
     post:
       tags: [Rules]
-      summary: Store what recording rules would have recorded in the past
+      summary: Backfill recording rules
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}, example: web}
         - {name: from, in: query, required: true, schema: {type: string}, example: "-1d"}
         - {name: to, in: query, schema: {type: string}}
-        - {name: group, in: query, description: Only this one of the file, schema: {type: string}}
-        - {name: overwrite, in: query, description: How many samples no rule has written, schema: {type: integer, minimum: 1}}
+        - {name: group, in: query, description: Backfill only this group of the file, schema: {type: string}}
+        - {name: overwrite, in: query, description: The number of samples that no rule wrote and that may be overwritten, schema: {type: integer, minimum: 1}}
       responses:
         "200":
-          description: What was stored, and how far it came
+          description: The samples stored and the progress of the backfill
           content:
             application/json:
               schema:
@@ -897,7 +897,7 @@ paths:
                 properties:
                   samples: {type: integer}
                   complete: {type: boolean}
-                  next: {type: string, format: date-time, description: "If it is not complete: ask again from here"}
+                  next: {type: string, format: date-time, description: "If the backfill is incomplete, repeat the request from this time"}
                   later:
                     type: array
                     description: "Rules that begin later, because samples that they read have expired"
@@ -914,10 +914,10 @@ paths:
   /dashboards:
     get:
       tags: [Dashboards]
-      summary: All pages of charts
+      summary: List all dashboards
       responses:
         "200":
-          description: By name
+          description: Sorted by name
           content:
             application/json:
               schema:
@@ -932,15 +932,15 @@ paths:
       - {name: name, in: path, required: true, schema: {type: string}, example: team}
     get:
       tags: [Dashboards]
-      summary: A page of charts
+      summary: Get a dashboard
       responses:
         "200": &dashboard
-          description: The page
+          description: The dashboard
           content: {application/json: {schema: {$ref: "#/components/schemas/Dashboard"}}}
         default: {$ref: "#/components/responses/Error"}
     put:
       tags: [Dashboards]
-      summary: Set the charts of a page
+      summary: Set the charts of a dashboard
       requestBody:
         required: true
         content:
@@ -950,7 +950,7 @@ paths:
               required: [charts]
               additionalProperties: false
               properties:
-                revision: {type: integer, minimum: 0, description: "Replaces only this one; 0: only if there is none"}
+                revision: {type: integer, minimum: 0, description: Replace only this revision; 0 only creates a new dashboard}
                 charts: {$ref: "#/components/schemas/Charts"}
             example: {charts: [{title: Load, questions: metric=load&by=host}]}
       responses:
@@ -958,7 +958,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       tags: [Dashboards]
-      summary: Remove a page of charts
+      summary: Remove a dashboard
       responses:
         "204": {description: Removed}
         default: {$ref: "#/components/responses/Error"}
@@ -966,22 +966,22 @@ paths:
   /health:
     get:
       tags: [Health]
-      summary: How is the node?
-      description: Clients of InfluxDB, which send Token or Basic, read pass or fail as the status
+      summary: The health of the node
+      description: InfluxDB clients, which send Token or Basic, get pass or fail as the status
       security: *agents
       responses:
         "200": &health
-          description: It serves; degraded says that something needs somebody
+          description: The node's health; degraded means that it needs an operator's attention
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
         "503": *health
         default: {$ref: "#/components/responses/Error"}
   /debug/pprof/{profile}:
     get:
       tags: [Health]
-      summary: What the node's process does, for "go tool pprof"
+      summary: A profile of the node's process, for "go tool pprof"
       parameters:
         - {name: profile, in: path, required: true, schema: {type: string}, example: cpu, description: "cpu, heap, goroutine and others"}
-        - {name: seconds, in: query, schema: {type: integer, minimum: 1, maximum: 30, default: 10}, description: Of a CPU profile}
+        - {name: seconds, in: query, schema: {type: integer, minimum: 1, maximum: 30, default: 10}, description: The duration of a CPU profile}
       responses:
         "200":
           description: A profile
@@ -990,7 +990,7 @@ paths:
   /readyz:
     get:
       tags: [Health]
-      summary: Should a load balancer send requests here?
+      summary: Readiness probe for load balancers
       security: []
       responses:
         "200": {$ref: "#/components/responses/Text"}
@@ -999,7 +999,7 @@ paths:
   /livez:
     get:
       tags: [Health]
-      summary: Does the process live?
+      summary: Liveness probe
       security: []
       responses:
         "200": {$ref: "#/components/responses/Text"}
@@ -1016,24 +1016,24 @@ paths:
 
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: "AUTH_TOKEN of the node, or one of its TOKENS_FILE"}
+    token: {type: http, scheme: bearer, description: "The node's AUTH_TOKEN, or a token from its TOKENS_FILE"}
     basic: {type: http, scheme: basic, description: "The token as password, with any user"}
-    influx: {type: apiKey, in: header, name: Authorization, description: "Token and a space before the token, as clients of InfluxDB 2.x send it"}
-    password: {type: apiKey, in: query, name: p, description: "The token, as clients of InfluxDB 1.x send it"}
+    influx: {type: apiKey, in: header, name: Authorization, description: "Token and a space before the token, as InfluxDB 2.x clients send it"}
+    password: {type: apiKey, in: query, name: p, description: "The token, as InfluxDB 1.x clients send it"}
 
   parameters:
-    from: {name: from, in: query, schema: {type: string}, description: "Inclusive: 2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -6h, now-1d or an epoch such as 1764239400"}
-    to: {name: to, in: query, schema: {type: string}, description: "Inclusive, as from"}
+    from: {name: from, in: query, schema: {type: string}, description: "Inclusive: 2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -6h, now-1d or a Unix time such as 1764239400"}
+    to: {name: to, in: query, schema: {type: string}, description: "Inclusive, in the same formats as from"}
     tags:
       name: tags
       in: query
       style: form
       explode: true
       schema: {type: object, additionalProperties: {type: string}}
-      description: "Any number of tag.KEY=VALUE, not.KEY=VALUE and match.KEY=PATTERN (RE2): only series that fit"
-    level: {name: level, in: query, schema: {type: string, enum: [linearizable, none], default: linearizable}, description: "none: whatever the node has"}
-    freshness: {name: freshness, in: query, schema: {type: string}, description: "5s: like level=none, but at most that old"}
-    timeout: {name: timeout, in: query, schema: {type: string}, description: "2s: a shorter deadline than usual"}
+      description: Any number of tag.KEY=VALUE, not.KEY=VALUE and match.KEY=PATTERN (RE2), which select series
+    level: {name: level, in: query, schema: {type: string, enum: [linearizable, none], default: linearizable}, description: "The consistency level; none reads what the node has, which may be stale"}
+    freshness: {name: freshness, in: query, schema: {type: string}, description: "Like level=none, but with a bound on staleness, such as 5s"}
+    timeout: {name: timeout, in: query, schema: {type: string}, description: "A timeout shorter than the default, such as 2s"}
 
   requestBodies:
     Lines:
@@ -1043,10 +1043,10 @@ components:
 
   responses:
     Text:
-      description: For machines
+      description: Plain text
       content: {text/plain: {schema: {type: string}}}
     Error:
-      description: What is wrong, and what to do
+      description: The error and how to resolve it
       content:
         application/json:
           schema:
@@ -1060,7 +1060,7 @@ components:
                 properties: {code: {type: string}, message: {type: string}}
                 additionalProperties: true # details, such as field
     InfluxError:
-      description: What is wrong, as clients of InfluxDB 1.x and 2.x read it
+      description: The error, in the format of InfluxDB 1.x and 2.x
       content:
         application/json:
           schema:
@@ -1076,7 +1076,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
-        revision: {type: integer, description: Grows with each change}
+        revision: {type: integer, description: Increases with each change}
         charts: {$ref: "#/components/schemas/Charts"}
     Charts:
       type: array
@@ -1087,7 +1087,7 @@ components:
         additionalProperties: false
         properties:
           title: {type: string}
-          questions: {type: string, description: "What the console has in its address behind #/explore?"}
+          questions: {type: string, description: "The part of the console's URL after #/explore?"}
     RuleFile:
       type: object
       required: [name, groups]
@@ -1103,13 +1103,13 @@ components:
             properties:
               name: {type: string}
               interval: {type: number, description: Seconds}
-              rules: {type: integer, description: How many}
+              rules: {type: integer, description: The number of rules}
     Tags: {type: object, additionalProperties: {type: string}}
     Silence:
       type: object
       required: [matchers, startsAt, endsAt, createdBy, comment]
       properties:
-        id: {type: string, description: To change a silence}
+        id: {type: string, description: Set it to update a silence}
         status: {type: object, readOnly: true, properties: {state: {type: string, enum: [active, pending, expired]}}}
         updatedAt: {type: string, format: date-time, readOnly: true}
         matchers:
@@ -1133,7 +1133,7 @@ components:
       properties:
         metric_name: {type: string, minLength: 1, maxLength: 4096}
         value: {type: number}
-        timestamp: {type: string, format: date-time, description: The time of receipt if left out}
+        timestamp: {type: string, format: date-time, description: Defaults to the time of receipt}
         tags: {$ref: "#/components/schemas/Tags"}
     Sample:
       type: object
@@ -1151,7 +1151,7 @@ components:
       properties: {stored: {type: integer}}
     Aggregations:
       type: object
-      description: "By name; null: there are no samples"
+      description: By name; null if there are no samples
       additionalProperties: {type: number, nullable: true}
     Windows:
       type: array
@@ -1191,7 +1191,7 @@ components:
         default: {type: string, description: "30d, or 0 to keep everything"}
         rules:
           type: array
-          description: The first whose pattern matches the metric decides
+          description: The first rule whose pattern matches the metric applies
           items:
             type: object
             required: [metric, keep]
@@ -1205,22 +1205,22 @@ components:
         id: {type: string}
         node: {type: string}
         route: {type: string}
-        query: {type: string, description: Empty if another client asked and the token is not admin}
+        query: {type: string, description: Empty if another client sent the query and the token is not admin}
         span: {type: string}
         started: {type: string, format: date-time}
         duration_ms: {type: integer}
         samples_read: {type: integer}
-        code: {type: string, description: Of the error that ended it}
-        caller: {type: string, description: Name of the token that asked}
+        code: {type: string, description: "The error code, if the query failed"}
+        caller: {type: string, description: The name of the token that sent the query}
     Expiring:
       type: object
       required: [cluster_time, retention_time, samples, exact, spans]
       additionalProperties: false
       properties:
-        cluster_time: {type: string, format: date-time, description: What the cluster's clocks show}
-        retention_time: {type: string, format: date-time, description: The time by which samples are deleted until then}
+        cluster_time: {type: string, format: date-time, description: The time on the cluster's clocks}
+        retention_time: {type: string, format: date-time, description: The time that retention uses until the clocks are confirmed}
         samples: {type: integer}
-        exact: {type: boolean, description: "false: there are more samples, for which there was no time"}
+        exact: {type: boolean, description: "If false, there are more samples than could be counted in time"}
         spans:
           type: array
           items:
@@ -1228,14 +1228,14 @@ components:
             required: [metric, keep, from, to, samples]
             additionalProperties: false
             properties:
-              metric: {type: string, description: "The pattern of a rule; the last one has all other metrics"}
+              metric: {type: string, description: The pattern of a rule; the last span covers all other metrics}
               keep: {type: string}
               from: {type: string, format: date-time}
               to: {type: string, format: date-time, description: Samples at this time are kept}
               samples: {type: integer}
               metrics:
                 type: array
-                description: The metrics that lose samples, those that lose most first
+                description: The metrics that lose samples, in descending order of loss
                 items:
                   type: object
                   required: [name, samples]
@@ -1256,7 +1256,7 @@ components:
         version: {type: string}
         cluster_id: {type: string}
         shards: {type: integer}
-        under_replicated: {type: integer, description: Shards with too few copies}
+        under_replicated: {type: integer, description: Shards with too few replicas}
         impeded_shards: {type: array, items: {type: integer}}
         problems:
           type: array
@@ -1265,7 +1265,7 @@ components:
             required: [code, message, since]
             additionalProperties: false
             properties: {code: {type: string}, message: {type: string}, since: {type: string, format: date-time}}
-        time: {type: string, format: date-time, description: "What time it is for the cluster: that of samples without a timestamp, and now in from=-1h"}
+        time: {type: string, format: date-time, description: "The cluster time, used for samples without a timestamp and for relative times such as from=-1h"}
     Replica:
       type: object
       required: [id, node]
@@ -1274,17 +1274,17 @@ components:
         id: {type: integer}
         node: {type: string}
         role: {type: string, enum: [voter, learner, departing], description: A learner does not vote yet; a departing one is being removed}
-        term: {type: integer, description: "This and the following are missing if its node has not reported"}
-        commit: {type: integer, description: The last committed entry of the log that it knows}
-        applied: {type: integer, description: The last entry that it has applied}
-        lag: {type: integer, description: Entries of the log that it is behind}
+        term: {type: integer, description: This field and the following ones are omitted if the node has not reported}
+        commit: {type: integer, description: The replica's commit index}
+        applied: {type: integer, description: The replica's applied index}
+        lag: {type: integer, description: The number of log entries that the replica is behind}
     Cluster:
       type: object
       required: [cluster_id, epoch, format_level, mixed_versions, retention, nodes, meta, shards]
       additionalProperties: false
       properties:
         cluster_id: {type: string}
-        epoch: {type: integer, description: "Of the cluster's state; it grows with each change of nodes, replicas or retention"}
+        epoch: {type: integer, description: "The epoch of the cluster state; it increases with each change of nodes, replicas or retention"}
         format_level: {type: integer, description: The formats that the cluster writes; POST /cluster/upgrade raises it}
         mixed_versions: {type: boolean, description: Whether nodes run different versions}
         retention: {$ref: "#/components/schemas/Retention"}
@@ -1302,17 +1302,18 @@ components:
                 type: string
                 enum: [alive, silent, draining, unknown]
                 description: >-
-                  Silent: no report for a while. Draining: being removed. Without a leader in meta, whether the node answers the asked one
-              last_heard_ms: {type: integer, nullable: true, description: Since its last report}
+                  silent means that the node has not reported recently, draining that it is being removed. While the meta group
+                  has no leader, the state shows whether the node that serves the request can reach it
+              last_heard_ms: {type: integer, nullable: true, description: The time since its last report}
               disk_free_bytes:
                 type: integer
                 nullable: true
-                description: On the disk of its DATA_DIR, by its last report; null before that, and with STORAGE=memory
-              clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster's, which is the median of all; missing if unknown"}
-              version: {type: string, description: "Of its program, by its last report"}
+                description: Free space on the disk of its DATA_DIR, from its last report; null before that, and with STORAGE=memory
+              clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster time, which is the median of all clocks; omitted if unknown"}
+              version: {type: string, description: "The program version, from its last report"}
         meta:
           type: object
-          description: The Raft group that keeps the cluster's state
+          description: The Raft group that stores the cluster state
           required: [leader, members]
           additionalProperties: false
           properties: {leader: {type: string, nullable: true}, members: {type: array, items: {$ref: "#/components/schemas/Replica"}}}
@@ -1325,8 +1326,8 @@ components:
             properties:
               shard: {type: integer}
               leader: {type: string, nullable: true, description: The node that leads it; null if none is known}
-              epoch: {type: integer, description: Of the shard's placement}
-              settled: {type: boolean, description: Whether Raft has carried the placement out}
+              epoch: {type: integer, description: The epoch of the shard's placement}
+              settled: {type: boolean, description: Whether Raft has applied the placement}
               replicas: {type: array, items: {$ref: "#/components/schemas/Replica"}}
     PrometheusAnswer:
       type: object

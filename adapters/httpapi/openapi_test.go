@@ -34,7 +34,8 @@ func description(t *testing.T) *openapi3.T {
 	return doc
 }
 
-// TestEveryRouteIsDescribed compares routes.go with openapi.yaml, in both directions. The console is no part of the API.
+// TestEveryRouteIsDescribed compares routes.go with openapi.yaml in both directions. The console is not part of the
+// API.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	rg := newRig(t, nil)
 	var routes, described []string
@@ -54,7 +55,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	for _, route := range routes {
 		if !slices.Contains(described, route) {
 			t.Errorf("openapi.yaml lacks %s. Add it under paths, next to a route that is like it: tags (its folder in Postman), "+
-				"a summary, its parameters with an example for those that are needed, and a schema for each answer. "+
+				"a summary, its parameters with an example for those that are needed, and a schema for each response. "+
 				"Then run: go test ./adapters/httpapi -run 'Described|Postman' -rewrite", route)
 		}
 	}
@@ -65,15 +66,16 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
-// exampleStarts is where a request of a golden file begins, and contentTypes finds the type at the end of a line of headers.
+// exampleStarts matches the start of a request in a golden file, and contentTypes the content type at the end of a
+// header line.
 var (
 	exampleStarts = regexp.MustCompile(`(?m)^> `)
 	contentTypes  = regexp.MustCompile(`[a-z]+/[a-z.+-]+(; charset=utf-8)?$`)
 )
 
-// TestEveryAnswerIsAsDescribed checks all answers of the golden files, and the parameters of what was answered well. Each
-// operation has at least one such answer.
-func TestEveryAnswerIsAsDescribed(t *testing.T) {
+// TestResponsesMatchOpenAPI validates all responses in the golden files, and the parameters of the successful requests.
+// Each operation must have at least one successful response.
+func TestResponsesMatchOpenAPI(t *testing.T) {
 	for _, contentType := range []string{"application/x-ndjson", "text/html", "application/octet-stream", "application/x-protobuf", contentTypeTar, response.ContentTypeParquet, contentTypeArrow} {
 		openapi3filter.RegisterBodyDecoder(contentType, openapi3filter.PlainBodyDecoder)
 	}
@@ -93,12 +95,12 @@ func TestEveryAnswerIsAsDescribed(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, example := range exampleStarts.Split(string(text), -1) {
-			asked, answered, found := strings.Cut(example, "\n< ")
+			sent, received, found := strings.Cut(example, "\n< ")
 			if !found {
-				continue // the text before the first one, or another kind of file
+				continue // the text before the first request, or another kind of file
 			}
-			words := strings.SplitN(asked, " ", 3)
-			head, body, _ := strings.Cut(answered, "\n")
+			words := strings.SplitN(sent, " ", 3)
+			head, body, _ := strings.Cut(received, "\n")
 			status, err := strconv.Atoi(head[:3])
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
@@ -110,7 +112,7 @@ func TestEveryAnswerIsAsDescribed(t *testing.T) {
 			route, variables, err := router.FindRoute(request)
 			if err != nil {
 				if status != http.StatusNotFound && status != http.StatusMethodNotAllowed && words[0] != http.MethodHead && words[1] != "/" {
-					t.Errorf("%s: %s answers %d, and is not in openapi.yaml: %v", file, asked, status, err)
+					t.Errorf("%s: %s returns %d, and is not in openapi.yaml: %v", file, sent, status, err)
 				}
 				continue
 			}
@@ -119,14 +121,14 @@ func TestEveryAnswerIsAsDescribed(t *testing.T) {
 				Options: &openapi3filter.Options{ExcludeRequestBody: true, IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
 			}
 			if err := openapi3filter.ValidateRequest(t.Context(), input); err != nil && status < 300 {
-				t.Errorf("%s: %s is answered with %d, but openapi.yaml does not allow it: %v", file, asked, status, err)
+				t.Errorf("%s: %s gets status %d, but openapi.yaml does not allow it: %v", file, sent, status, err)
 			}
 			err = openapi3filter.ValidateResponse(t.Context(), &openapi3filter.ResponseValidationInput{
 				RequestValidationInput: input, Status: status, Header: http.Header{"Content-Type": {contentTypes.FindString(head)}},
 				Body: io.NopCloser(strings.NewReader(strings.TrimSpace(body))), Options: input.Options,
 			})
 			if err != nil {
-				t.Errorf("%s: the answer %d to %s differs from openapi.yaml: %v", file, status, asked, err)
+				t.Errorf("%s: the response %d to %s differs from openapi.yaml: %v", file, status, sent, err)
 			}
 			checked++
 			if status < 300 {
@@ -137,14 +139,14 @@ func TestEveryAnswerIsAsDescribed(t *testing.T) {
 	for path, item := range doc.Paths.Map() {
 		for method, operation := range item.Operations() {
 			if !succeeded[path+operation.Summary] && path != "/openapi.yaml" {
-				t.Errorf("no golden file has a good answer to %s %s", method, path)
+				t.Errorf("no golden file has a successful response to %s %s", method, path)
 			}
 		}
 	}
 	if checked < 250 {
-		t.Errorf("%d answers were checked, want at least 250", checked)
+		t.Errorf("%d responses were checked, want at least 250", checked)
 	}
-	t.Logf("%d answers are as described", checked)
+	t.Logf("%d responses are as described", checked)
 }
 
 // TestReadsAreDescribedWithTheirFreshness finds reads of Prometheus' API that take a parameter which openapi.yaml lacks.

@@ -57,7 +57,7 @@ func TestOTLP(t *testing.T) {
 			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body, c.status, c.response)
 		}
 		if got := w.Header().Get("Content-Type"); c.contentType != "text/plain" && got != c.contentType {
-			t.Errorf("%.20q as %s is answered as %s", c.body, c.contentType, got)
+			t.Errorf("%.20q as %s gets a response of type %s", c.body, c.contentType, got)
 		}
 	}
 }

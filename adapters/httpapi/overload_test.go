@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-// TestOverloadNeverMakesAgentsDropSamples: after any status from 400 to 499 agents never send the samples again.
+// TestOverloadNeverMakesAgentsDropSamples checks that overload never yields a 4xx status, which agents do not retry.
 func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
@@ -23,7 +23,7 @@ func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 		}
 		for _, target := range []string{"/write", "/api/v2/write", "/api/v1/write", "/v1/metrics", "/api/v1/otlp/v1/metrics"} {
 			f("a slow upload", target, "{")
-			release := s.fillRoom(t, target)
+			release := s.exhaustBodyBudget(t, target)
 			f("no memory for bodies", target, "m a=1")
 			release()
 			for range RequestsInFlightMaxDefault {

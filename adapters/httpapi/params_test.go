@@ -10,20 +10,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestNowIsThatOfTheCluster asks with times before now through a node whose own clock shows something else.
-func TestNowIsThatOfTheCluster(t *testing.T) {
+// TestRelativeTimesUseClusterTime sends relative times to a node whose own clock differs from the cluster's.
+func TestRelativeTimesUseClusterTime(t *testing.T) {
 	rg := newRig(t, nil)
-	var asked []aggregate.TimeRange
+	var requested []aggregate.TimeRange
 	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-		asked = append(asked, req.Query.Range())
+		requested = append(requested, req.Query.Range())
 		return aggregate.Result{}, nil
 	})
 	f := func(query, from, to string) {
 		t.Helper()
-		asked = nil
+		requested = nil
 		rg.do(request("GET", "/aggregate?metric=cpu&"+query, ""))
-		if len(asked) != 1 || asked[0].From().String() != from || asked[0].To().String() != to {
-			t.Errorf("%s asks for %v, want %s to %s", query, asked, from, to)
+		if len(requested) != 1 || requested[0].From().String() != from || requested[0].To().String() != to {
+			t.Errorf("%s requests %v, want %s to %s", query, requested, from, to)
 		}
 	}
 	f("from=-1h&to=now", "2024-08-01T11:00:00Z", "2024-08-01T12:00:00Z")

@@ -14,16 +14,16 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// postmanFile is the collection for Postman, made from openapi.yaml.
+// postmanFile is the Postman collection that is generated from openapi.yaml.
 const postmanFile = "../../docs/raftmetrics.postman_collection.json"
 
-// These are the parts of Postman's collections, version 2.1, that ours needs.
+// These types are the subset of the Postman collection format 2.1 that is needed here.
 type (
 	postmanVariable struct {
 		Key         string `json:"key"`
 		Value       string `json:"value"`
 		Description string `json:"description,omitempty"`
-		Disabled    bool   `json:"disabled,omitempty"` // there to be switched on
+		Disabled    bool   `json:"disabled,omitempty"` // listed, but off by default
 	}
 	postmanURL struct {
 		Raw      string            `json:"raw"`
@@ -98,7 +98,7 @@ func TestPostmanCollection(t *testing.T) {
 	}
 }
 
-// postmanItems returns the requests with a tag. Reads that exist as GET and as POST are there once.
+// postmanItems returns the requests with the given tag. Reads that support both GET and POST are listed once.
 func postmanItems(t *testing.T, doc *openapi3.T, tag string) []postmanItem {
 	t.Helper()
 	var items []postmanItem
@@ -125,7 +125,7 @@ func postmanRequestOf(t *testing.T, method, path string, parameters openapi3.Par
 		Method: method, Header: []postmanVariable{}, Description: operation.Description,
 		URL: postmanURL{Protocol: "http", Host: []string{"{{host}}"}, Port: "{{port}}", Path: strings.Split(path[1:], "/")},
 	}
-	var query []string // what is switched on
+	var query []string // the enabled parameters
 	for _, p := range parameters {
 		v := postmanVariable{Key: p.Value.Name, Value: exampleText(p.Value.Example), Description: p.Value.Description}
 		v.Disabled = v.Value == ""
@@ -137,7 +137,7 @@ func postmanRequestOf(t *testing.T, method, path string, parameters openapi3.Par
 			request.URL.Variable = append(request.URL.Variable, v)
 		case p.Value.In == "header":
 			request.Header = append(request.Header, v)
-		case v.Key == "tags": // stands for any number of them
+		case v.Key == "tags": // a placeholder for any number of tags
 			request.URL.Query = append(request.URL.Query, postmanVariable{Key: "tag.host", Value: "web-1", Description: v.Description, Disabled: true})
 		default:
 			if !v.Disabled {
@@ -162,7 +162,8 @@ func postmanRequestOf(t *testing.T, method, path string, parameters openapi3.Par
 	return request
 }
 
-// exampleText writes an example as it is sent: text as it is, a list of one as that, objects as JSON.
+// exampleText formats an example as it is sent: a string verbatim, a one-element list as that element, and an object as
+// JSON.
 func exampleText(example any) string {
 	switch e := example.(type) {
 	case nil:

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-func TestPrettyAnswers(t *testing.T) {
+func TestPrettyResponses(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, `cpu{host="b"}`, received, 1), nil)
 	f := func(target, want string) {
@@ -53,12 +53,12 @@ func messageOf(t *testing.T, body []byte) string {
 	return response.Error.Message
 }
 
-// TestLongPrettyAnswers compares an answer that is sent in pieces with what encoding/json makes of the plain one.
-func TestLongPrettyAnswers(t *testing.T) {
+// TestLongPrettyResponses compares a streamed response with the plain one as indented by encoding/json.
+func TestLongPrettyResponses(t *testing.T) {
 	rg := newRig(t, nil)
 	var samples []metric.Sample
 	samples = append(samples, sparse(t, 1)...)
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(samples))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(samples))
 	const target = "/aggregate?metric=a&group_by=host&window=1m&fill=0&agg=avg,max"
 	var want bytes.Buffer
 	if err := json.Indent(&want, rg.do(request("GET", target, "")).Body.Bytes(), "", "  "); err != nil {

@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	// profileCPU is the profile of the processor's time. The others are as of now.
+	// profileCPU names the CPU profile, which is recorded over time. All other profiles are snapshots.
 	profileCPU            = "cpu"
 	profileSecondsDefault = 10
 	profileSecondsMax     = 30
 )
 
-var errProfileRunning = fault.New(fault.Conflict, "profile_running", "the node makes a CPU profile already; try again when that is done")
+var errProfileRunning = fault.New(fault.Conflict, "profile_running", "a CPU profile is already being recorded; try again when it is done")
 
-// getProfile sends a profile of the node's process in the format of pprof. The Go runtime makes one CPU profile at a time.
+// getProfile serves a pprof profile of the process. The Go runtime supports only one CPU profile at a time.
 func (s *Server) getProfile(x *response.Exchange, r *http.Request, vars map[string]string) error {
 	p, err := params.Parse(r, "seconds")
 	if err != nil {
 		return err
 	}
-	seconds, err := p.Whole("seconds", profileSecondsMax)
+	seconds, err := p.PositiveInt("seconds", profileSecondsMax)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (s *Server) getProfile(x *response.Exchange, r *http.Request, vars map[stri
 		}
 		err = found.WriteTo(&profile, 0)
 	} else if r.Method != http.MethodHead {
-		err = profileFor(r.Context(), &profile, time.Duration(cmp.Or(seconds, profileSecondsDefault))*time.Second)
+		err = recordCPUProfile(r.Context(), &profile, time.Duration(cmp.Or(seconds, profileSecondsDefault))*time.Second)
 	}
 	if err != nil {
 		return err
@@ -51,8 +51,8 @@ func (s *Server) getProfile(x *response.Exchange, r *http.Request, vars map[stri
 	return nil
 }
 
-// profileFor writes what the processor does until the time is over or ctx ends.
-func profileFor(ctx context.Context, to *bytes.Buffer, duration time.Duration) error {
+// recordCPUProfile records a CPU profile for the given duration, or until ctx is done.
+func recordCPUProfile(ctx context.Context, to *bytes.Buffer, duration time.Duration) error {
 	if err := pprof.StartCPUProfile(to); err != nil {
 		return errProfileRunning.WithCause(err)
 	}
@@ -67,7 +67,7 @@ func profileFor(ctx context.Context, to *bytes.Buffer, duration time.Duration) e
 	}
 }
 
-// profiles returns the names of all profiles, ascending.
+// profiles returns the sorted names of all profiles.
 func profiles() []string {
 	names := []string{profileCPU}
 	for _, p := range pprof.Profiles() {

@@ -17,7 +17,7 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%s: %d %.200q, want %d with %q", target, a.Code, a.Body, status, want)
 		}
 	}
-	const gzipped = "\x1f\x8b" // as every profile is
+	const gzipped = "\x1f\x8b" // all profiles are compressed
 	f("/debug/pprof/heap", http.StatusOK, gzipped)
 	f("/debug/pprof/disk", http.StatusNotFound, "allocs, block, cpu, goroutine, heap")
 	f("/debug/pprof/cpu?seconds=31", http.StatusBadRequest, "from 1 to 30")

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// nest returns a query with calls of f in each other, around cpu.
+// nest returns a query with nested calls of f around cpu.
 func nest(f string, times int) string {
 	query := "cpu"
 	for range times {
@@ -22,8 +22,8 @@ func nest(f string, times int) string {
 	return query
 }
 
-// TestQueriesReserveMemory sends queries for which the engine takes much memory whatever they read. It is theirs until the
-// answer is sent.
+// TestQueriesReserveMemory sends queries for which the engine needs much memory regardless of what they read. They hold
+// it until the response is sent.
 func TestQueriesReserveMemory(t *testing.T) {
 	const mega = 1 << 20
 	for _, c := range []struct {
@@ -50,18 +50,18 @@ func TestQueriesReserveMemory(t *testing.T) {
 				return response, func() {}, nil
 			})
 		w := rg.prom("query", url.Values{"query": {c.query}, "time": {"1700000020"}})
-		held, most := rg.memory.held, rg.memory.most
+		held, most := rg.memory.held, rg.memory.peak
 		if most < c.least || c.least == 0 && most > 64<<10 {
 			t.Errorf("%.60s reserved %d bytes, want at least %d, and little for a small query; %d %.200s", c.query, most, c.least, w.Code, w.Body)
 		}
 		if held != 0 {
-			t.Errorf("%.60s still holds %d bytes after the answer", c.query, held)
+			t.Errorf("%.60s still holds %d bytes after the response", c.query, held)
 		}
 	}
 }
 
-// TestCountedValuesReserveMemory asks for series of each value that a metric has, of which most have one point. The engine
-// makes room for all steps in each.
+// TestCountedValuesReserveMemory queries one series for each value of a metric. Most have a single point, but the
+// engine allocates all steps for each.
 func TestCountedValuesReserveMemory(t *testing.T) {
 	const steps = 1001
 	for query, values := range map[string]int64{`count_values("v",cpu)`: 3, `count_values("v",cpu*2)`: steps, `count_values("v",cpu)+count_values("v",-cpu)`: 2 * steps} {
@@ -75,14 +75,14 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 				return response, func() {}, nil
 			})
 		w := rg.prom("query_range", url.Values{"query": {query}, "start": {"1700000000"}, "end": {"1700001000"}, "step": {"1"}})
-		total := rg.memory.most
+		total := rg.memory.peak
 		if least := values * steps * 16; total < least && least > 64<<10 || total > 2*least+steps*16*64 {
 			t.Errorf("%s reserved %d bytes, want about %d; %d %.200s", query, total, least, w.Code, w.Body)
 		}
 	}
 }
 
-// TestCostlyPatternsAreRejected sends patterns that take gigabytes to compile, or minutes to compare.
+// TestCostlyPatternsAreRejected sends patterns that take gigabytes to compile or minutes to match.
 func TestCostlyPatternsAreRejected(t *testing.T) {
 	rg := newRig(t, nil)
 	repeated := "(?:" + strings.Repeat(".?", 400) + "){1000}"

@@ -153,33 +153,33 @@ func TestGoldenPrometheus(t *testing.T) {
 	golden(t, "prometheus.txt", tr.String())
 }
 
-// TestPrometheusListsFromStart has storage leave out series that ended 5 minutes before start, and metrics that a matcher
-// names without series.
+// TestPrometheusListsFromStart checks that storage is told to omit series that ended 5 minutes before start, and that
+// metrics which a matcher names are omitted if they have no series.
 func TestPrometheusListsFromStart(t *testing.T) {
 	rg := newRig(t, nil)
-	var asked []metric.Listing
+	var requested []metric.Listing
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
-			asked = append(asked, req.Listing)
+			requested = append(requested, req.Listing)
 			return inbound.Listed{}, nil
 		})
 	for _, target := range []string{"series?match[]=cpu", "labels?match[]={host=%22a%22}", "label/host/values?match[]=cpu", "label/__name__/values?match[]=cpu"} {
 		for start, want := range map[string]metric.Timestamp{"": 0, "&start=1700000000.5&end=1700000001": 1_699_999_700_500_000} {
-			asked = nil
+			requested = nil
 			w := rg.do(request("GET", "/api/v1/"+target+start, ""))
-			if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"data":[]`) || len(asked) == 0 {
-				t.Fatalf("%s%s: %d %s after %d listings", target, start, w.Code, w.Body, len(asked))
+			if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"data":[]`) || len(requested) == 0 {
+				t.Fatalf("%s%s: %d %s after %d listings", target, start, w.Code, w.Body, len(requested))
 			}
-			for _, l := range asked {
+			for _, l := range requested {
 				if l.Since() != want {
-					t.Errorf("%s%s asks for series since %d, want %d", target, start, l.Since(), want)
+					t.Errorf("%s%s requests series since %d, want %d", target, start, l.Since(), want)
 				}
 			}
 		}
 	}
 }
 
-// TestPrometheusCountsSamples has queries that the engine answers, and that nodes compute a part of.
+// TestPrometheusCountsSamples covers queries that the engine evaluates and queries that are partly pushed down.
 func TestPrometheusCountsSamples(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
@@ -211,7 +211,7 @@ func TestPrometheusCountsSamples(t *testing.T) {
 	}
 }
 
-// TestPrometheusBuildInfo must name no features: Grafana would take the node for Mimir.
+// TestPrometheusBuildInfo checks that no features are listed, or Grafana would mistake the node for Mimir.
 func TestPrometheusBuildInfo(t *testing.T) {
 	w := newRig(t, nil).do(request("GET", "/api/v1/status/buildinfo", ""))
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"version":"3.`) || strings.Contains(w.Body.String(), "features") {

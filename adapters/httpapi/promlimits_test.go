@@ -56,19 +56,20 @@ func TestFormsAreBounded(t *testing.T) {
 	}
 }
 
-// responseKeeper notes how much memory the query holds when the end of its answer is written.
-type responseKeeper struct {
+// memoryRecorder records how much memory the query holds when the end of its response is written.
+type memoryRecorder struct {
 	*httptest.ResponseRecorder
 	memory *queryMemory
 	held   int64
 }
 
-func (k *responseKeeper) Write(b []byte) (int, error) {
+func (k *memoryRecorder) Write(b []byte) (int, error) {
 	k.held = k.memory.held
 	return k.ResponseRecorder.Write(b)
 }
 
-// TestComputedSeriesTakeMemory: what a question computes counts like what it reads, until the answer is sent.
+// TestComputedSeriesTakeMemory checks that computed series count against the budget like those that are read, until the
+// response is sent.
 func TestComputedSeriesTakeMemory(t *testing.T) {
 	for query, points := range map[string]int64{
 		"query?query=cpu&time=1700000020":                                            1,
@@ -86,18 +87,18 @@ func TestComputedSeriesTakeMemory(t *testing.T) {
 				response[0] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3)}
 				return response, func() {}, nil
 			})
-		w := &responseKeeper{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
+		w := &memoryRecorder{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
 		rg.ServeHTTP(w, request("GET", "/api/v1/"+query, ""))
 		if w.Code != http.StatusOK || w.held < points*16 || rg.memory.held != 0 {
-			t.Errorf("%s: %d %s; %d bytes held while the answer is sent and %d afterwards, want %d points and nothing",
+			t.Errorf("%s: %d %s; %d bytes held while the response is sent and %d afterwards, want %d points and nothing",
 				query, w.Code, w.Body, w.held, rg.memory.held, points)
 		}
 	}
 }
 
-// TestListingsHaveTheNamesThatAreAskedFor: nodes leave out others, so that these don't take the place of those behind the first
-// metric.ListingMax.
-func TestListingsHaveTheNamesThatAreAskedFor(t *testing.T) {
+// TestListingsFilterNamesOnNodes checks that nodes omit unwanted names, which would otherwise displace matching names
+// beyond the first metric.ListingMax.
+func TestListingsFilterNamesOnNodes(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Times(2).DoAndReturn(func(_ context.Context, r inbound.ListRequest) (inbound.Listed, error) {
 		for name, want := range map[string]bool{"a": false, "zebra": true, "zoo": false} {
@@ -112,7 +113,8 @@ func TestListingsHaveTheNamesThatAreAskedFor(t *testing.T) {
 	}
 }
 
-// TestMetricsBeyondAListingAreNotMissed: a question about metrics by pattern must not leave out those that were not listed.
+// TestMetricsBeyondAListingAreNotMissed checks that a query which selects metrics by pattern does not silently omit
+// those beyond the listing limit.
 func TestMetricsBeyondAListingAreNotMissed(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{Items: []string{"a"}, Truncated: true}, nil)

@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// ruleBook is what the nodes know of rules.
-type ruleBook struct {
+// fakeRules returns fixed overviews of rules and targets.
+type fakeRules struct {
 	inbound.Rules // for files
 	inbound.RuleOverview
 
@@ -22,16 +22,16 @@ type ruleBook struct {
 }
 
 // Groups implements inbound.Rules.
-func (b *ruleBook) Groups(context.Context) (inbound.RuleOverview, error) { return b.RuleOverview, nil }
+func (b *fakeRules) Groups(context.Context) (inbound.RuleOverview, error) { return b.RuleOverview, nil }
 
 // Targets implements inbound.Targets.
-func (b *ruleBook) Targets(context.Context) (inbound.TargetOverview, error) { return b.targets, nil }
+func (b *fakeRules) Targets(context.Context) (inbound.TargetOverview, error) { return b.targets, nil }
 
 func statusOf(r rule.Rule, state rule.State, alerts ...rule.Alert) rule.Status {
 	return rule.Status{Rule: r, State: state, LastEvaluation: received.Time(), Took: 1500 * time.Microsecond, Alerts: alerts}
 }
 
-// TestGoldenRules has one group that is evaluated, one whose rule fails, and one whose node does not answer.
+// TestGoldenRules has one group that is evaluated, one whose rule fails, and one whose node is unreachable.
 func TestGoldenRules(t *testing.T) {
 	rg := newRig(t, nil)
 	var tr transcript
@@ -92,8 +92,8 @@ func TestGoldenRules(t *testing.T) {
 	golden(t, "rules.txt", tr.String())
 }
 
-// TestPagesOfRules reads groups one by one.
-func TestPagesOfRules(t *testing.T) {
+// TestRulesPagination reads the groups one by one.
+func TestRulesPagination(t *testing.T) {
 	rg := newRig(t, nil)
 	for i := range 5 {
 		rg.rules.Report.Groups = append(rg.rules.Report.Groups, rule.GroupStatus{

@@ -10,7 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestGoldenTSDB: values of labels are counted over all shards, and metrics with reserved names do not count.
+// TestGoldenTSDB checks that label values are counted across all shards and that metrics with reserved names are
+// excluded.
 func TestGoldenTSDB(t *testing.T) {
 	rg := newRig(t, nil)
 	truncated := false

@@ -15,10 +15,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 )
 
-// TestGoldenProtocols has the good answers to requests, or with answers, that are not text. "…" stands for what they hold.
+// TestGoldenProtocols covers the successful exchanges whose request or response is binary. "…" replaces the binary
+// content.
 func TestGoldenProtocols(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.stores()
+	rg.acceptWrites()
 	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, to io.Writer) error {
 		_, err := io.WriteString(to, "an archive")
 		return err

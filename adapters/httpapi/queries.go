@@ -15,10 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// totalsShown bounds the kinds of queries in the answer to GET /queries.
-const totalsShown = 20
+// queryTotalsMax bounds the per-query totals in the response to GET /queries.
+const queryTotalsMax = 20
 
-// These types are the answer to GET /queries. Clients depend on the JSON names.
+// These types are the response to GET /queries. Clients depend on the JSON names.
 type (
 	queryJSON struct {
 		ID          string    `json:"id"`
@@ -49,7 +49,8 @@ type (
 	}
 )
 
-// getQueries shows the running queries of the cluster and what the recent ones cost. Only administrators see what others ask.
+// getQueries serves the running queries of the cluster and the cost of recent ones. Only administrators see the queries
+// of other callers.
 func (s *Server) getQueries(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err
@@ -61,7 +62,7 @@ func (s *Server) getQueries(x *response.Exchange, r *http.Request, _ map[string]
 	return x.SendValue(r, http.StatusOK, queriesJSONOf(o))
 }
 
-// deleteQuery ends the queries of a request.
+// deleteQuery cancels the queries of a request.
 func (s *Server) deleteQuery(x *response.Exchange, r *http.Request, vars map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err
@@ -87,7 +88,7 @@ func queriesJSONOf(o inbound.QueryOverview) queriesJSON {
 		ended.SamplesRead = &q.SamplesRead
 		response.Slowest = append(response.Slowest, ended)
 	}
-	for _, t := range o.Totals[:min(len(o.Totals), totalsShown)] {
+	for _, t := range o.Totals[:min(len(o.Totals), queryTotalsMax)] {
 		response.MostTime = append(response.MostTime, queryTotalJSON{
 			Route: t.Route, Query: t.Text, Count: t.Count, Total: t.Took.Milliseconds(), Slowest: t.Slowest.Milliseconds(), SamplesRead: t.SamplesRead,
 			Caller: t.Caller,
@@ -103,55 +104,56 @@ func queryJSONOf(q running.Query) queryJSON {
 	}
 }
 
-// spanParams are the parameters that say about which time a query is.
+// spanParams are the parameters that select a query's time range.
 var spanParams = []string{"from", "to", "start", "end", "time"}
 
-// howParams are the parameters that say how a query is answered, not what it asks for.
-var howParams = []string{"level", "freshness", "timeout"}
+// optionParams are the parameters that control how a query is executed, as opposed to what it selects.
+var optionParams = []string{"level", "freshness", "timeout"}
 
-// askedBy describes a query whose parameters are valid, so none of them is a credential.
-func askedBy(x *response.Exchange, r *http.Request) running.Query {
+// describeQuery describes a query for tracking and logging. Its parameters must have been validated, so that none is a
+// credential.
+func describeQuery(x *response.Exchange, r *http.Request) running.Query {
 	q := running.Query{ID: x.ID, Route: x.Route, Caller: x.Caller.Name()}
 	raw := r.URL.RawQuery
-	if x.Dialect != nil && x.Dialect.Asked != nil {
-		raw = x.Dialect.Asked(r.Form)
+	if x.Dialect != nil && x.Dialect.QueryParams != nil {
+		raw = x.Dialect.QueryParams(r.Form)
 	}
 	if x.Statement != "" {
 		raw = "statement=" + url.QueryEscape(x.Statement[:min(len(x.Statement), running.TextBytesMax)])
 	}
 	q.Text, q.Span = splitQuery(raw)
 	if name, found := strings.CutPrefix(r.URL.EscapedPath(), "/metrics/"); found {
-		q.Text = joined("metric="+name, q.Text)
+		q.Text = joinParams("metric="+name, q.Text)
 	}
-	q.Text, q.Span = shortened(q.Text), shortened(q.Span)
+	q.Text, q.Span = truncate(q.Text), truncate(q.Span)
 	return q
 }
 
-// shortened returns at most running.TextBytesMax bytes of text, without keeping the rest in memory.
-func shortened(text string) string {
+// truncate returns at most running.TextBytesMax bytes of text, without retaining the rest in memory.
+func truncate(text string) string {
 	if len(text) <= running.TextBytesMax {
 		return text
 	}
 	return strings.Clone(text[:running.TextBytesMax])
 }
 
-// splitQuery returns spanParams of a query string as span, and the other ones that say what is asked for
-// as text.
+// splitQuery splits a query string into its spanParams and the parameters that describe the query. It drops
+// optionParams.
 func splitQuery(raw string) (text, span string) {
 	for pair := range strings.SplitSeq(raw, "&") {
 		name, _, _ := strings.Cut(pair, "=")
 		switch {
 		case slices.Contains(spanParams, name):
-			span = joined(span, pair)
-		case pair != "" && !slices.Contains(howParams, name):
-			text = joined(text, pair)
+			span = joinParams(span, pair)
+		case pair != "" && !slices.Contains(optionParams, name):
+			text = joinParams(text, pair)
 		}
 	}
 	return text, span
 }
 
-// joined appends parameters to others, unless those are too long to be shown already.
-func joined(params, more string) string {
+// joinParams appends more to params, unless params already exceeds the length that is shown.
+func joinParams(params, more string) string {
 	switch {
 	case more == "" || len(params) > running.TextBytesMax:
 		return params

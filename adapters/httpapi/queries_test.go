@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
-// watcher keeps the calls that it gets. A query with "end" in its id is ended at once.
+// watcher records its calls. A query with "end" in its id is canceled immediately.
 type watcher struct {
 	*inboundmock.MockRunning
 	mu   sync.Mutex

@@ -15,23 +15,23 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// headerLevel reports how fresh an answer is. It is sent in this spelling, not in Go's canonical one.
+// headerLevel reports the consistency level of a response. It is sent with this capitalization, not Go's canonical one.
 const headerLevel = "X-RaftMetrics-Level"
 
-// reading returns the context of a read, with the timeout that the parameters ask for, and sets headerLevel. The read
-// is watched until end is called with its error; end returns the error to answer with.
-func (s *Server) reading(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (_ context.Context, end func(error) error, err error) {
+// beginRead sets headerLevel and returns the context of a read, with the requested timeout. The read is tracked until
+// end is called with its error; end returns the error to respond with.
+func (s *Server) beginRead(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (_ context.Context, end func(error) error, err error) {
 	timeout, err := p.Timeout()
 	if err != nil {
 		return nil, nil, err
 	}
 	x.Header()[headerLevel] = []string{levelOf(need)}
-	x.Asked = askedBy(x, r)
-	ctx, done := s.ports.Running.Watch(r.Context(), admission.Shorter(timeout, s.config.QueryTimeout), x.Asked)
+	x.Query = describeQuery(x, r)
+	ctx, done := s.ports.Running.Watch(r.Context(), admission.Shorter(timeout, s.config.QueryTimeout), x.Query)
 	return ctx, func(err error) error { return done(x.SamplesRead, err) }, nil
 }
 
-// timedParams is Parse for requests with times.
+// timedParams is like params.Parse for requests with time parameters.
 func (s *Server) timedParams(r *http.Request, known ...string) (params.Params, error) {
 	p, err := params.Parse(r, known...)
 	p.Now = s.ports.Now()
@@ -49,7 +49,7 @@ func levelOf(need consistency.Requirement) string {
 	return need.Level().String() + "; freshness=" + need.FreshnessMax().String()
 }
 
-// getLatest answers with a metric's newest sample.
+// getLatest serves the latest sample of a metric.
 func (s *Server) getLatest(x *response.Exchange, r *http.Request, vars map[string]string) (err error) {
 	p, err := params.Parse(r, params.TagPrefix, "level", "freshness", "timeout")
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *Server) getLatest(x *response.Exchange, r *http.Request, vars map[strin
 	if err != nil {
 		return err
 	}
-	ctx, end, err := s.reading(x, r, p, req.Requirement)
+	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s *Server) getLatest(x *response.Exchange, r *http.Request, vars map[strin
 }
 
 func latestRequest(p params.Params, encodedName string) (req inbound.LatestRequest, err error) {
-	if req.Metric, err = nameInPath(encodedName); err != nil {
+	if req.Metric, err = pathMetric(encodedName); err != nil {
 		return req, err
 	}
 	if req.Matchers, err = p.Matchers(); err != nil {
@@ -89,7 +89,7 @@ var aggregateParams = []string{
 	"level", "freshness", "timeout",
 }
 
-// getAggregate answers values of aggregations over the samples of a metric, or of several, one by one.
+// getAggregate serves aggregations over the samples of one or more metrics, with a separate result for each metric.
 func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := s.timedParams(r, aggregateParams...)
 	if err != nil {
@@ -107,33 +107,33 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 	if approx != "" && approx != "0" && approx != "1" {
 		return fault.Field("approx", "is "+strconv.Quote(approx), "1 or 0; quantiles are exact with both")
 	}
-	ctx, end, err := s.reading(x, r, p, requests[0].Requirement)
+	ctx, end, err := s.beginRead(x, r, p, requests[0].Requirement)
 	if err != nil {
 		return err
 	}
 	defer func() { err = end(err) }()
-	responses, err := s.aggregateAll(ctx, requests)
+	results, err := s.aggregateAll(ctx, requests)
 	defer func() {
-		for i := range responses {
-			responses[i].Release()
+		for i := range results {
+			results[i].Release()
 		}
 	}()
-	for i := range responses {
-		x.SamplesRead += responses[i].SamplesRead
+	for i := range results {
+		x.SamplesRead += results[i].SamplesRead
 	}
 	if err != nil {
 		return err
 	}
-	return x.SendMade(ctx, r, textBytes(responses, len(requests[0].Aggregations)), func(t *response.Text) {
-		if len(responses) == 1 {
-			writeResponse(t, &responses[0], approx == "1")
+	return x.StreamJSON(ctx, r, estimateBytes(results, len(requests[0].Aggregations)), func(t *response.Encoder) {
+		if len(results) == 1 {
+			writeResult(t, &results[0], approx == "1")
 			return
 		}
-		writeResponses(t, responses, approx == "1")
+		writeResults(t, results, approx == "1")
 	})
 }
 
-// aggregateRequests reads one request for each of the metrics names. They differ only in the metric.
+// aggregateRequests builds one request for each metric in names. The requests differ only in the metric.
 func aggregateRequests(p params.Params, names []string) ([]inbound.AggregateRequest, error) {
 	if len(names) == 0 {
 		return nil, fault.Field("metric", "is missing", "the name of a metric")
@@ -142,7 +142,7 @@ func aggregateRequests(p params.Params, names []string) ([]inbound.AggregateRequ
 	var spec aggregate.QuerySpec
 	for i, name := range names {
 		var err error
-		if spec.Metric, err = params.MetricOf(name); err != nil {
+		if spec.Metric, err = params.ParseMetric(name); err != nil {
 			return nil, err
 		}
 		if i == 0 {
@@ -159,9 +159,9 @@ func aggregateRequests(p params.Params, names []string) ([]inbound.AggregateRequ
 	return requests, nil
 }
 
-// aggregateRequest reads the request about the metric in spec, and completes spec.
+// aggregateRequest builds the request for the metric in spec, and fills in the rest of spec.
 func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.AggregateRequest, err error) {
-	if err := readSpec(p, spec); err != nil {
+	if err := parseSpec(p, spec); err != nil {
 		return req, err
 	}
 	if req.Query, err = aggregate.NewQuery(*spec); err != nil {
@@ -181,17 +181,17 @@ func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.A
 			return req, err
 		}
 	}
-	if err := chooseGroups(p, &req); err != nil {
+	if err := parseGroupSelection(p, &req); err != nil {
 		return req, err
 	}
 	req.Requirement, err = p.Requirement()
 	return req, err
 }
 
-// chooseGroups reads which groups the answer has.
-func chooseGroups(p params.Params, req *inbound.AggregateRequest) (err error) {
+// parseGroupSelection parses the parameters that select the groups of the result.
+func parseGroupSelection(p params.Params, req *inbound.AggregateRequest) (err error) {
 	for _, name := range []string{"top", "bottom", "limit"} {
-		n, err := p.Whole(name, aggregate.GroupsMax)
+		n, err := p.PositiveInt(name, aggregate.GroupsMax)
 		switch {
 		case err != nil:
 			return err
@@ -214,8 +214,8 @@ func chooseGroups(p params.Params, req *inbound.AggregateRequest) (err error) {
 	return nil
 }
 
-// readSpec reads what all metrics of the request have in common.
-func readSpec(p params.Params, spec *aggregate.QuerySpec) (err error) {
+// parseSpec parses the parameters that apply to all metrics of the request.
+func parseSpec(p params.Params, spec *aggregate.QuerySpec) (err error) {
 	if spec.Matchers, err = p.Matchers(); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 // writeScratch holds the reusable memory of one write.
 type writeScratch struct {
 	decoder *samplejson.Decoder
-	text    bytes.Buffer
+	buf     bytes.Buffer
 }
 
 // postMetrics stores samples from JSON: one, an array, or one per line.
@@ -56,16 +56,16 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 
 func (s *Server) putScratch(scratch *writeScratch) {
 	scratch.decoder.Reset()
-	if scratch.text.Cap() > admission.BufferKeptBytesMax {
-		scratch.text = bytes.Buffer{}
+	if scratch.buf.Cap() > admission.PooledBufferBytesMax {
+		scratch.buf = bytes.Buffer{}
 	}
-	scratch.text.Reset()
+	scratch.buf.Reset()
 	s.writes.Put(scratch)
 }
 
 // readWrite reads and decodes a write's body. The observations are valid until scratch is reset.
 func (s *Server) readWrite(x *response.Exchange, r *http.Request, scratch *writeScratch) (req inbound.RecordRequest, many bool, err error) {
-	lines, err := admission.IsLines(r.Header)
+	lines, err := admission.IsNDJSON(r.Header)
 	if err != nil {
 		return req, false, err
 	}
@@ -94,11 +94,12 @@ func decodeBody(b *admission.Body, scratch *writeScratch, lines bool, length int
 		return observations, true, nil
 	}
 	if length > 0 {
-		// ReadFrom needs spare room to see the end without growing. Only bytes that arrive get more memory.
-		scratch.text.Grow(int(min(length, admission.RoomStepBytes)) + bytes.MinRead)
+		// ReadFrom needs spare capacity to detect EOF without growing. Memory beyond the first step is allocated only
+		// as bytes arrive.
+		scratch.buf.Grow(int(min(length, admission.ReserveStepBytes)) + bytes.MinRead)
 	}
-	if _, err := scratch.text.ReadFrom(b); err != nil {
+	if _, err := scratch.buf.ReadFrom(b); err != nil {
 		return nil, false, admission.ReadFault(err)
 	}
-	return scratch.decoder.Decode(scratch.text.Bytes())
+	return scratch.decoder.Decode(scratch.buf.Bytes())
 }

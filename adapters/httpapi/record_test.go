@@ -95,7 +95,7 @@ func TestBadIdempotencyKeysAreRejected(t *testing.T) {
 
 func TestLimitsOnBodies(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.stores()
+	rg.acceptWrites()
 	pad := func(n int) string { return oneSample + strings.Repeat(" ", n-len(oneSample)) }
 	f := func(why, body string, length int64, status int, headers ...string) {
 		t.Helper()
@@ -124,9 +124,9 @@ func TestLimitsOnBodies(t *testing.T) {
 	f("too many samples", "["+strings.Repeat(`{"metric_name":"a","value":1},`, metric.BatchSamplesMax)+`{"metric_name":"a","value":1}]`, -1, tooLarge)
 }
 
-func TestRoomForBodiesIsBoundedAndGivenBack(t *testing.T) {
+func TestBodyBudgetIsBoundedAndReleased(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.BodyBytesInFlightMax = admission.BodyBytesMax })
-	rg.stores()
+	rg.acceptWrites()
 	body := "[" + strings.Repeat(oneSample+",", 5000) + oneSample + "]"
 	compressed := zipped(t, body)
 	attempts := map[string]func() *http.Request{
@@ -138,14 +138,14 @@ func TestRoomForBodiesIsBoundedAndGivenBack(t *testing.T) {
 		"that breaks off": func() *http.Request { return brokenRequest(body) },
 	}
 	for why, attempt := range attempts {
-		release := rg.fillRoom(t, "before a body "+why)
+		release := rg.exhaustBodyBudget(t, "before a body "+why)
 		w := rg.do(attempt())
 		if w.Code != http.StatusTooManyRequests && why != "no gzip" {
-			t.Errorf("a body %s without room: %d %.100s, want 429", why, w.Code, w.Body)
+			t.Errorf("a body %s over the budget: %d %.100s, want 429", why, w.Code, w.Body)
 		}
 		release()
 		if w := rg.do(attempt()); w.Code == http.StatusTooManyRequests {
-			t.Errorf("a body %s with room: %d", why, w.Code)
+			t.Errorf("a body %s within the budget: %d", why, w.Code)
 		}
 	}
 }
@@ -215,10 +215,10 @@ func TestDeadlines(t *testing.T) {
 	f("GET", "/metrics/a?timeout=10s", "", 10*time.Second)
 }
 
-func TestObserverHearsOfRequestsAndSamples(t *testing.T) {
-	heard := &listener{}
+func TestObserverSeesRequestsAndSamples(t *testing.T) {
+	heard := &recordingObserver{}
 	rg := newRig(t, func(c *Config) { c.Observer = heard })
-	rg.stores()
+	rg.acceptWrites()
 	rg.do(request("POST", "/metrics", "["+oneSample+","+oneSample+"]"))
 	rg.do(request("BREW", "/no/where", ""))
 	rg.do(request("POST", "/write", oneLine))
@@ -228,19 +228,23 @@ func TestObserverHearsOfRequestsAndSamples(t *testing.T) {
 	}
 }
 
-// listener records the calls of an Observer.
-type listener struct{ strings.Builder }
+// recordingObserver records the calls of an Observer.
+type recordingObserver struct{ strings.Builder }
 
-func (l *listener) RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration) {
+func (l *recordingObserver) RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration) {
 	if duration < 0 {
 		l.WriteString("negative duration; ")
 	}
 	fmt.Fprintf(&l.Builder, "%s %s %d%s %d bytes; ", method, route, status, strings.TrimRight(" "+code, " "), bytesSent)
 }
 
-func (l *listener) SamplesRecorded(samples int) { fmt.Fprintf(&l.Builder, "recorded %d; ", samples) }
+func (l *recordingObserver) SamplesRecorded(samples int) {
+	fmt.Fprintf(&l.Builder, "recorded %d; ", samples)
+}
 
-func (l *listener) StringFieldsSkipped(fields int) { fmt.Fprintf(&l.Builder, "skipped %d; ", fields) }
+func (l *recordingObserver) StringFieldsSkipped(fields int) {
+	fmt.Fprintf(&l.Builder, "skipped %d; ", fields)
+}
 
 func FuzzQueryParameters(f *testing.F) {
 	for _, seed := range []string{
@@ -251,7 +255,7 @@ func FuzzQueryParameters(f *testing.F) {
 		f.Add(seed)
 	}
 	rg := newRig(f, nil)
-	rg.ports.Queries = aggregatorFunc{aggregate: answer(nil)} // a mock would call f inside the fuzz target
+	rg.ports.Queries = aggregatorFunc{aggregate: aggregateOver(nil)} // a mock would call f inside the fuzz target
 	f.Fuzz(func(t *testing.T, query string) {
 		r := request("GET", "/aggregate", "")
 		r.URL.RawQuery = query
@@ -311,7 +315,7 @@ func BenchmarkPostOneSample(b *testing.B) {
 	}
 }
 
-// recorderFunc makes a function a Recorder, which deletes nothing.
+// recorderFunc adapts a function to a Recorder that does not support deletes.
 type recorderFunc struct {
 	inbound.Recorder
 	record func(context.Context, inbound.RecordRequest) (inbound.RecordReply, error)
@@ -321,7 +325,7 @@ func (f recorderFunc) Record(ctx context.Context, req inbound.RecordRequest) (in
 	return f.record(ctx, req)
 }
 
-// aggregatorFunc makes a function Queries, which answer nothing else.
+// aggregatorFunc adapts a function to Queries that support only Aggregate.
 type aggregatorFunc struct {
 	inbound.Queries
 	aggregate func(context.Context, inbound.AggregateRequest) (aggregate.Result, error)
@@ -331,7 +335,7 @@ func (f aggregatorFunc) Aggregate(ctx context.Context, req inbound.AggregateRequ
 	return f.aggregate(ctx, req)
 }
 
-// BenchmarkPostBatch is a batch of 10,000 samples over a loopback connection, all that HTTP costs included.
+// BenchmarkPostBatch sends a batch of 10,000 samples over a loopback connection, including all HTTP overhead.
 func BenchmarkPostBatch(b *testing.B) {
 	const samples = 10_000
 	rg := newRig(b, nil)

@@ -54,7 +54,7 @@ func TestRemoteWrite(t *testing.T) {
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 			if !req.Replace || !req.Special || req.Rejections == nil || req.Idempotency != nil {
-				t.Errorf("the request is %+v, want one that replaces, with special values, and notes what it refuses", req)
+				t.Errorf("the request is %+v, want one that replaces, with special values, and records rejections", req)
 			}
 			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 || !metric.IsStale(req.Observations[1].At(0).Value()) {
 				t.Errorf("the first sample is %v", first)
@@ -66,14 +66,14 @@ func TestRemoteWrite(t *testing.T) {
 	}
 	one := &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{{MetricFamilyName: "up", Type: prompb.MetricMetadata_GAUGE}}}
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(reply)
-	for range 2 { // the second time it is known
+	for range 2 { // the second request hits the cache
 		if w := rg.remoteWrite(t, "application/x-protobuf", one); w.Code != http.StatusNoContent || strings.TrimSpace(written(w)) != "" {
 			t.Errorf("version 1: %d %s, written %s", w.Code, w.Body, written(w))
 		}
 	}
 }
 
-// TestRemoteWriteStoresTheRest: samples that can never be stored get 400, and the others are stored.
+// TestRemoteWriteStoresTheRest checks that samples which can never be stored cause a 400 while the others are stored.
 func TestRemoteWriteStoresTheRest(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
@@ -87,7 +87,7 @@ func TestRemoteWriteStoresTheRest(t *testing.T) {
 	}
 }
 
-// TestRemoteWriteIsRetried: whatever passes must not get a status after which Prometheus drops samples.
+// TestRemoteWriteIsRetried checks that no transient error gets a status that makes Prometheus drop samples.
 func TestRemoteWriteIsRetried(t *testing.T) {
 	for _, why := range []error{
 		fault.New(fault.Exhausted, "memtable_full", "full"), fault.New(fault.Unavailable, "no_leader", "none"), fault.New(fault.DiskFull, "disk_full", "full"),

@@ -18,7 +18,7 @@ import (
 // retentionBodyBytesMax bounds the body of a new retention policy. The largest valid policy fits.
 const retentionBodyBytesMax = 128 << 10
 
-// The retention policy, as clients see and send it.
+// The JSON form of the retention policy.
 type (
 	retentionJSON struct {
 		Default string              `json:"default"`
@@ -52,12 +52,12 @@ func (j retentionJSON) policy() (p metric.RetentionPolicy, err error) {
 	return p, p.Check("rules")
 }
 
-// getRetention shows the retention policy.
+// getRetention serves the retention policy.
 func (s *Server) getRetention(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Cluster.Retention, retentionJSONOf)
+	return serveAdmin(x, r, s.ports.Cluster.Retention, retentionJSONOf)
 }
 
-// putRetention replaces the retention policy and answers with the new one.
+// putRetention replaces the retention policy and responds with the new one.
 func (s *Server) putRetention(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	policy, err := s.readRetention(x, r)
 	if err != nil {
@@ -67,10 +67,10 @@ func (s *Server) putRetention(x *response.Exchange, r *http.Request, _ map[strin
 	set := func(ctx context.Context) (metric.RetentionPolicy, error) {
 		return policy, s.ports.Cluster.SetRetention(ctx, policy)
 	}
-	return showAdmin(x, r, set, retentionJSONOf)
+	return serveAdmin(x, r, set, retentionJSONOf)
 }
 
-// What is kept only because nobody has confirmed the clocks, as clients see it.
+// The JSON form of the retention backlog: the samples that are retained only because nobody has confirmed the clocks.
 type (
 	backlogJSON struct {
 		ClusterTime   string            `json:"cluster_time"`
@@ -111,28 +111,28 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 	return response
 }
 
-// getBacklog shows what postConfirm would delete.
+// getBacklog reports what postConfirm would delete.
 func (s *Server) getBacklog(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Cluster.Backlog, backlogJSONOf)
+	return serveAdmin(x, r, s.ports.Cluster.Backlog, backlogJSONOf)
 }
 
-// postPreview shows what a new policy would delete at once.
+// postPreview reports what a new policy would delete immediately.
 func (s *Server) postPreview(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	policy, err := s.readRetention(x, r)
 	if err != nil {
 		return err
 	}
-	return showAdmin(x, r, func(ctx context.Context) (inbound.RetentionBacklog, error) {
+	return serveAdmin(x, r, func(ctx context.Context) (inbound.RetentionBacklog, error) {
 		return s.ports.Cluster.Expiring(ctx, policy)
 	}, backlogJSONOf)
 }
 
-// postConfirm has samples deleted by the clocks, if these show the given time.
+// postConfirm confirms the clocks if they match the given time, which lets retention delete samples by them.
 func (s *Server) postConfirm(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	var j struct {
 		ClusterTime string `json:"cluster_time"`
 	}
-	if err := s.readWhole(x, r, &j, `cluster_time, as GET shows it; send {"cluster_time":"2026-01-02T03:04:05Z"}`); err != nil {
+	if err := s.readStrictJSON(x, r, &j, `cluster_time, as GET shows it; send {"cluster_time":"2026-01-02T03:04:05Z"}`); err != nil {
 		return err
 	}
 	at, err := metric.ParseTimestamp("cluster_time", j.ClusterTime)
@@ -140,7 +140,7 @@ func (s *Server) postConfirm(x *response.Exchange, r *http.Request, _ map[string
 		return err
 	}
 	x.Changes("cluster_time", at.String())
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -152,21 +152,22 @@ func (s *Server) postConfirm(x *response.Exchange, r *http.Request, _ map[string
 	return nil
 }
 
-// retentionExample ends the messages about a body that cannot be read.
+// retentionExample is appended to the error messages for an invalid body.
 const retentionExample = `{"default":"30d","rules":[{"metric":"debug_*","keep":"7d"}]}`
 
-// readRetention reads a whole policy. A missing or unknown member is an error, because a wrong policy deletes samples.
+// readRetention reads a complete policy. A missing or unknown field is an error, because a wrong policy deletes
+// samples.
 func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.RetentionPolicy, error) {
 	var j retentionJSON
-	if err := s.readWhole(x, r, &j, "default and, if wanted, rules, and nothing else; send "+retentionExample); err != nil {
+	if err := s.readStrictJSON(x, r, &j, "default and, if wanted, rules, and nothing else; send "+retentionExample); err != nil {
 		return metric.RetentionPolicy{}, err
 	}
 	return j.policy()
 }
 
-// readWhole reads a JSON object without unknown members into v. what describes it.
-func (s *Server) readWhole(x *response.Exchange, r *http.Request, v any, what string) error {
-	if lines, err := admission.IsLines(r.Header); err != nil || lines {
+// readStrictJSON decodes a JSON object into v and rejects unknown fields. what describes the object in error messages.
+func (s *Server) readStrictJSON(x *response.Exchange, r *http.Request, v any, what string) error {
+	if lines, err := admission.IsNDJSON(r.Header); err != nil || lines {
 		return fault.New(fault.Unsupported, "unsupported_media_type", "cannot read this Content-Type here; send application/json")
 	}
 	body, done := s.bodies.SmallBody(x, r, retentionBodyBytesMax)

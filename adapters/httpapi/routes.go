@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// routeNone is the route of requests that match none.
+// routeNone is the route label of requests that match no route.
 const routeNone = "none"
 
 // route builds the table of all routes.
@@ -44,7 +44,7 @@ func (s *Server) route() {
 		"/rules": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFiles))},
 		"/rules/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFile)).Put(access.Admin, s.needsPorts(s.putRuleFile)).
 			Delete(access.Admin, s.needsPorts(s.deleteRuleFile))},
-		"/rules/{name}/evaluate": {Methods: routes.Post(access.Admin, s.needsPorts(s.postRulePast))},
+		"/rules/{name}/evaluate": {Methods: routes.Post(access.Admin, s.needsPorts(s.postBackfill))},
 
 		"/dashboards": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboards))},
 		"/dashboards/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboard)).Put(access.Admin, s.needsPorts(s.putDashboard)).
@@ -71,8 +71,9 @@ func (s *Server) route() {
 	maps.Copy(s.routes, s.influx.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.prometheus.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.alertmanager.Routes(s.needsPorts))
-	// Encoded paths, not cleaned, let a name hold any character: a/b is a%2Fb, and ".." is a name too. The router tries one
-	// pattern after the other, so it has only those with variables; match finds the others.
+	// Paths are matched encoded and uncleaned, so that a name can contain any character: a/b is a%2Fb, and ".." is a
+	// valid name. The router tries its patterns one by one, so it gets only those with variables; match looks up the
+	// others.
 	s.router = mux.NewRouter().UseEncodedPath().SkipClean(true)
 	for _, pattern := range slices.Sorted(maps.Keys(s.routes)) {
 		if strings.Contains(pattern, "{") {
@@ -81,8 +82,8 @@ func (s *Server) route() {
 	}
 }
 
-// match finds the route of a request. Paths without variables are looked up: a variable's braces cannot stand in an encoded
-// path.
+// match finds the route of a request. Paths without variables are looked up in the table, which is safe because an
+// encoded path cannot contain the braces of a pattern.
 func (s *Server) match(r *http.Request) (pattern string, found routes.Route, vars map[string]string) {
 	path := r.URL.EscapedPath()
 	if found, exact := s.routes[path]; exact {
@@ -96,7 +97,7 @@ func (s *Server) match(r *http.Request) (pattern string, found routes.Route, var
 	return pattern, s.routes[pattern], m.Vars
 }
 
-// operationOf returns the one for method, or an error that lists the methods of the route.
+// operationOf returns the route's operation for method, or an error that lists the allowed methods.
 func operationOf(rt routes.Route, x *response.Exchange, method string) (routes.Operation, error) {
 	if rt.Methods == nil {
 		return routes.Operation{}, fault.New(fault.NotFound, "route_not_found",

@@ -14,7 +14,7 @@ import (
 // ruleFileBytesMax bounds the body of a rule file.
 const ruleFileBytesMax = 8 << 20
 
-// Rule files that are set over the API, as clients see them.
+// The JSON forms of the rule files that are managed through the API.
 type (
 	ruleFilesJSON struct {
 		Files []ruleFileJSON `json:"files"`
@@ -46,18 +46,18 @@ func ruleFilesJSONOf(files []inbound.RuleFile) ruleFilesJSON {
 	return j
 }
 
-// getRuleFiles lists the rule files that were set over the API.
+// getRuleFiles lists the rule files that are managed through the API.
 func (s *Server) getRuleFiles(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return showAdmin(x, r, s.ports.Rules.Files, ruleFilesJSONOf)
+	return serveAdmin(x, r, s.ports.Rules.Files, ruleFilesJSONOf)
 }
 
-// getRuleFile answers with a rule file as it was set.
+// getRuleFile serves a rule file exactly as it was uploaded.
 func (s *Server) getRuleFile(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name, err := nameIn(vars)
+	name, err := pathName(vars)
 	if err != nil {
 		return err
 	}
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Server) getRuleFile(x *response.Exchange, r *http.Request, vars map[str
 
 // putRuleFile sets a rule file.
 func (s *Server) putRuleFile(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name, err := nameIn(vars)
+	name, err := pathName(vars)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (s *Server) putRuleFile(x *response.Exchange, r *http.Request, vars map[str
 	} else if err != nil {
 		return admission.ReadFault(err)
 	}
-	ctx, cancel, err := admin(x, r)
+	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// oneFile keeps the newest rule file.
+// oneFile stores only the latest rule file.
 type oneFile struct {
 	inbound.Rules
 	file inbound.RuleFile

@@ -15,13 +15,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// headerNext has the cursor of the next page, if there is one. It is sent in this spelling. A page is in memory before its
-// first byte is sent, so a header works for every format.
+// headerNext holds the cursor of the next page, if any. It is sent with this capitalization. A page is in memory before
+// its first byte is sent, so a header works for every format.
 const headerNext = "X-RaftMetrics-Next"
 
-// pageRequest returns the request for a page, or nil if none is asked for. of is the request for all samples.
-func pageRequest(p params.Params, of inbound.SamplesRequest) (*inbound.PageRequest, error) {
-	limit, err := p.Whole("limit", inbound.PageSamplesMax)
+// pageRequest returns the request for one page, or nil if the client did not request pagination. all is the request for
+// all samples.
+func pageRequest(p params.Params, all inbound.SamplesRequest) (*inbound.PageRequest, error) {
+	limit, err := p.PositiveInt("limit", inbound.PageSamplesMax)
 	if err != nil {
 		return nil, err
 	}
@@ -30,24 +31,24 @@ func pageRequest(p params.Params, of inbound.SamplesRequest) (*inbound.PageReque
 	case limit == 0 && given:
 		return nil, fault.Field("cursor", "is given without limit", "also limit=, the samples of a page")
 	case limit == 0:
-		return nil, nil //nolint:nilnil // most requests ask for everything
+		return nil, nil //nolint:nilnil // most requests are not paginated
 	}
-	req := &inbound.PageRequest{Selector: of.Query.Selectors()[0], Limit: limit, Requirement: of.Requirement}
-	if cursor == "" { // so that a script can send what it has, also for the first page
+	req := &inbound.PageRequest{Selector: all.Query.Selectors()[0], Limit: limit, Requirement: all.Requirement}
+	if cursor == "" { // scripts may send an empty cursor for the first page
 		return req, nil
 	}
 	// The cursor replaces from, which may be relative to now.
 	from, to := metric.Timestamp(0), req.Selector.Range.To()
 	if from, req.Skip, err = parseCursor(cursor); err != nil || from > to {
-		return nil, fault.Field("cursor", "does not belong to this question", "what "+headerNext+" said in the answer with the page before")
+		return nil, fault.Field("cursor", "does not belong to this query", "the value of "+headerNext+" from the previous page")
 	}
 	req.Selector.Range, err = aggregate.NewTimeRange(&from, &to)
 	return req, err
 }
 
-// cursorOf returns the text for where the next page begins: a time in microseconds, and how many samples at that time earlier
-// pages have.
-func cursorOf(page *inbound.Page) string {
+// formatCursor encodes the start of the next page: a timestamp in microseconds, and the number of samples at that
+// timestamp that earlier pages returned.
+func formatCursor(page *inbound.Page) string {
 	return strconv.FormatInt(int64(page.Next), 10) + "_" + strconv.Itoa(page.Skip)
 }
 
@@ -63,17 +64,17 @@ func parseCursor(text string) (from metric.Timestamp, skip int, err error) {
 	return metric.Timestamp(micros), skip, err
 }
 
-// errManySamples is rawdata.ErrTooMany where there are pages.
+// errManySamples is rawdata.ErrTooMany with a hint to paginate.
 var errManySamples = fault.Newf(fault.Unprocessable, rawdata.ErrTooMany.Code(),
-	"there are more than %d samples; ask for them by page, with limit=1000000", rawdata.SamplesMax).WithDetail("limit", rawdata.SamplesMax)
+	"there are more than %d samples; paginate with limit=1000000", rawdata.SamplesMax).WithDetail("limit", rawdata.SamplesMax)
 
 // readSamples returns the samples of a page, or all if page is nil, and sets headerNext. The caller must call release.
 func (s *Server) readSamples(ctx context.Context, x *response.Exchange, all inbound.SamplesRequest, page *inbound.PageRequest) (found []rawdata.Series, release func(), err error) {
 	if page == nil {
-		response, release, err := s.ports.Queries.Samples(ctx, all)
+		result, release, err := s.ports.Queries.Samples(ctx, all)
 		switch {
 		case err == nil:
-			return response[0], release, nil
+			return result[0], release, nil
 		case fault.From(err).Code() == rawdata.ErrTooMany.Code():
 			return nil, nil, errManySamples.WithCause(err)
 		}
@@ -84,13 +85,13 @@ func (s *Server) readSamples(ctx context.Context, x *response.Exchange, all inbo
 		return nil, nil, err
 	}
 	if got.More {
-		x.Header()[headerNext] = []string{cursorOf(&got)}
+		x.Header()[headerNext] = []string{formatCursor(&got)}
 	}
 	return got.Series, release, nil
 }
 
-// columnsOf returns series without samples that have all tags of the selected series. With them, the tables of all pages
-// have the same columns.
+// columnsOf returns empty series that together have all tag keys of the selected series. Adding them to a page gives
+// the tables of all pages the same columns.
 func (s *Server) columnsOf(ctx context.Context, page *inbound.PageRequest) ([]rawdata.Series, error) {
 	of := page.Selector
 	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagKeys, Metric: of.Metric, Matchers: of.Matchers, Limit: statement.TagsMax})

@@ -21,8 +21,8 @@ const (
 	contentTypeCSV   = "text/csv; charset=utf-8"
 )
 
-// getSamples answers with the samples of a metric as they are stored, series by series: as lines that POST /metrics
-// takes, as CSV, or as Parquet. With a limit it answers with one page of them.
+// getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV or as
+// Parquet. With a limit it serves one page.
 func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := s.timedParams(r, "metric", "from", "to", "format", "limit", "cursor", params.TagPrefix, "level", "freshness", "timeout")
 	if err != nil {
@@ -40,7 +40,7 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 	if err != nil {
 		return err
 	}
-	ctx, end, err := s.reading(x, r, p, req.Requirement)
+	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
 	}
@@ -65,12 +65,12 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 		}
 		found = append(found, columns...)
 	}
-	return x.SendLong(ctx, r, contentType, response.ShortBytes, func(t *response.Text) {
+	return x.Stream(ctx, r, contentType, response.ShortBytes, func(t *response.Encoder) {
 		switch contentType {
 		case response.ContentTypeParquet:
-			t.Take(s.ports.Statements.WriteSamples(ctx, found, statement.Parquet, t))
+			t.Finish(s.ports.Statements.WriteSamples(ctx, found, statement.Parquet, t))
 		case contentTypeCSV:
-			writeTable(t, found)
+			writeCSV(t, found)
 		default:
 			writeLines(t, found)
 		}
@@ -83,11 +83,11 @@ func samplesRequest(p params.Params) (req inbound.SamplesRequest, err error) {
 	if !given {
 		return req, fault.Field("metric", "is missing", "the name of a metric")
 	}
-	if selector.Metric, err = params.MetricOf(name); err != nil {
+	if selector.Metric, err = params.ParseMetric(name); err != nil {
 		return req, err
 	}
 	spec := aggregate.QuerySpec{}
-	if err := readSpec(p, &spec); err != nil {
+	if err := parseSpec(p, &spec); err != nil {
 		return req, err
 	}
 	selector.Matchers, selector.Range = spec.Matchers, spec.Range
@@ -98,7 +98,7 @@ func samplesRequest(p params.Params) (req inbound.SamplesRequest, err error) {
 	return req, err
 }
 
-// sampleFormat returns the content type that the parameter format asks for, or else the header Accept.
+// sampleFormat returns the content type selected by the format parameter, or else by the Accept header.
 func sampleFormat(p params.Params, r *http.Request) (string, error) {
 	format, given := p.Get("format")
 	accepts := func(media string) bool { return !given && strings.Contains(r.Header.Get("Accept"), media) }
@@ -113,8 +113,8 @@ func sampleFormat(p params.Params, r *http.Request) (string, error) {
 	return "", fault.Field("format", "is unknown", "ndjson, csv or parquet")
 }
 
-// eachSample calls add for each sample whose value is finite, with the text before it ended by a line end.
-func eachSample(t *response.Text, found []rawdata.Series, add func(series metric.Series, at metric.Timestamp, value float64)) {
+// eachSample calls add for each sample with a finite value, after terminating any preceding line.
+func eachSample(t *response.Encoder, found []rawdata.Series, add func(series metric.Series, at metric.Timestamp, value float64)) {
 	for i := range found {
 		for c := range found[i].Columns {
 			column := &found[i].Columns[c]
@@ -122,10 +122,10 @@ func eachSample(t *response.Text, found []rawdata.Series, add func(series metric
 				if !metric.IsFinite(value) {
 					continue
 				}
-				if t.Begun() {
-					t.Text = append(t.Text, '\n')
+				if t.HasData() {
+					t.Buf = append(t.Buf, '\n')
 				}
-				if add(found[i].Series, metric.Timestamp(column.At(k)), value); !t.GoOn() {
+				if add(found[i].Series, metric.Timestamp(column.At(k)), value); !t.FlushIfFull() {
 					return
 				}
 			}
@@ -133,36 +133,36 @@ func eachSample(t *response.Text, found []rawdata.Series, add func(series metric
 	}
 }
 
-// writeLines appends a JSON object a line.
-func writeLines(t *response.Text, found []rawdata.Series) {
+// writeLines appends one JSON object per line.
+func writeLines(t *response.Encoder, found []rawdata.Series) {
 	eachSample(t, found, func(series metric.Series, at metric.Timestamp, value float64) {
 		sample, err := metric.NewSample(series, at, value)
 		if err != nil {
 			t.Err = errNotFinite.WithCause(err)
 			return
 		}
-		t.Text = appendSample(t.Text, sample)
+		t.Buf = appendSample(t.Buf, sample)
 	})
 }
 
-// writeTable appends CSV (RFC 4180) with a column for each tag key that a series has.
-func writeTable(t *response.Text, found []rawdata.Series) {
+// writeCSV appends CSV (RFC 4180) with a column for each tag key of the series.
+func writeCSV(t *response.Encoder, found []rawdata.Series) {
 	keys, err := statement.TagColumns(found)
 	if err != nil {
 		t.Err = err
 		return
 	}
-	t.Text = append(t.Text, "timestamp,value"...)
+	t.Buf = append(t.Buf, "timestamp,value"...)
 	for _, key := range keys {
-		t.Text = appendCSV(append(t.Text, ','), key)
+		t.Buf = appendCSV(append(t.Buf, ','), key)
 	}
 	eachSample(t, found, func(series metric.Series, at metric.Timestamp, value float64) {
-		t.Text, _ = at.AppendText(t.Text) // never fails
-		t.Text = response.AppendNumber(append(t.Text, ','), value)
+		t.Buf, _ = at.AppendText(t.Buf) // never fails
+		t.Buf = response.AppendNumber(append(t.Buf, ','), value)
 		tags := series.Tags()
 		for _, key := range keys {
 			value, _ := tags.Get(key)
-			t.Text = appendCSV(append(t.Text, ','), value)
+			t.Buf = appendCSV(append(t.Buf, ','), value)
 		}
 	})
 }

@@ -99,7 +99,7 @@ func TestGoldenSamplePages(t *testing.T) {
 	golden(t, "samplepages.txt", tr.String())
 }
 
-// TestManySamples sends more than fits one piece, and reads it again.
+// TestManySamples exports more samples than fit in one piece and parses them again.
 func TestManySamples(t *testing.T) {
 	rg := newRig(t, nil)
 	values := make([]float64, 20_000)

@@ -25,8 +25,8 @@ func scoped(t *testing.T) func(*Config) {
 	}
 }
 
-// TestEveryRouteHasItsScope sends each method of each route with each kind of token to a node that has not started: who
-// may not ask learns that first.
+// TestEveryRouteHasItsScope sends each method of each route with each kind of token to a node that has not started. The
+// scope must be checked first.
 func TestEveryRouteHasItsScope(t *testing.T) {
 	rg := newRig(t, scoped(t))
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
@@ -50,7 +50,7 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 					allowed = allowed || s.String() == scope.String()
 				}
 				says := `"scope":"` + scope.String() + `"`
-				if strings.HasPrefix(pattern, "/api/v2/silence") { // errors of Alertmanager are texts
+				if strings.HasPrefix(pattern, "/api/v2/silence") { // Alertmanager errors are plain strings
 					says = "with the scope " + scope.String()
 				}
 				if rejected := w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), says); rejected == allowed {
@@ -64,10 +64,10 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// TestInfluxTokensHaveScopes authenticates in all the ways of Influx clients.
+// TestInfluxTokensHaveScopes uses every authentication scheme of Influx clients.
 func TestInfluxTokensHaveScopes(t *testing.T) {
 	rg := newRig(t, scoped(t))
-	rg.stores()
+	rg.acceptWrites()
 	f := func(target string, want int, headers ...string) {
 		t.Helper()
 		r := request("POST", target, "m a=1", headers...)
@@ -96,7 +96,7 @@ func basic(password string) string {
 	return r.Header.Get("Authorization")
 }
 
-// TestAudit reads who changed what, also with LOG_LEVEL=error.
+// TestAudit checks that the log shows who changed what, even with LOG_LEVEL=error.
 func TestAudit(t *testing.T) {
 	rg := newRig(t, func(c *Config) {
 		scoped(t)(c)
@@ -126,22 +126,22 @@ func TestAudit(t *testing.T) {
 	before := rg.log.String()
 	rg.do(request("DELETE", "/metrics/payroll", "", "Authorization", "Bearer writer-token"))
 	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"writer"`) || !strings.Contains(line, `"name":"payroll","code":"missing_scope"`) {
-		t.Errorf("a refused deletion logged %s", line)
+		t.Errorf("a rejected deletion logged %s", line)
 	}
 	if lines := strings.Count(before, "\n"); lines != 4 {
 		t.Errorf("%d lines, want one for each change:\n%s", lines, before)
 	}
 
-	for range 2 * strangersLinesMax { // neither strangers nor another caller hide what a caller tries
+	for range 2 * sampledLinesMax { // no other client can hide a caller's attempts
 		rg.do(request("DELETE", "/metrics/noise", "", "Authorization", "Bearer nobody"))
 		rg.do(request("DELETE", "/metrics/noise", "", "Authorization", "Bearer writer-token"))
 	}
 	before = rg.log.String()
 	rg.do(request("DELETE", "/metrics/payroll", "", "Authorization", "Bearer reader-token"))
 	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"reader"`) || !strings.Contains(line, `"name":"payroll"`) {
-		t.Errorf("after much noise a refused deletion logged %q", line)
+		t.Errorf("after much noise a rejected deletion logged %q", line)
 	}
-	if lines := strings.Count(before, "\n"); lines > 5+2*strangersLinesMax {
+	if lines := strings.Count(before, "\n"); lines > 5+2*sampledLinesMax {
 		t.Errorf("%d lines: callers can fill the log", lines)
 	}
 }

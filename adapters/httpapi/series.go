@@ -12,7 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// listings maps the list parameter of GET /series, which also names the member of the answer, to what it lists.
+// listings maps the list parameter of GET /series to the kind of listing. The parameter also names the field of the
+// response.
 var listings = map[string]metric.ListingKind{
 	"series":     metric.ListSeries,
 	"metrics":    metric.ListMetrics,
@@ -37,7 +38,7 @@ func (s *Server) getSeries(x *response.Exchange, r *http.Request, _ map[string]s
 	if req.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}
-	ctx, end, err := s.reading(x, r, p, req.Requirement)
+	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func (s *Server) getSeries(x *response.Exchange, r *http.Request, _ map[string]s
 	if err != nil {
 		return err
 	}
-	return x.SendMade(ctx, r, response.ShortBytes, func(t *response.Text) { writeListed(t, list, listed) })
+	return x.StreamJSON(ctx, r, response.ShortBytes, func(t *response.Encoder) { writeListed(t, list, listed) })
 }
 
 func listing(p params.Params, list string) (metric.Listing, error) {
@@ -61,48 +62,48 @@ func listing(p params.Params, list string) (metric.Listing, error) {
 	}
 	var err error
 	if text, given := p.Get("metric"); given {
-		if spec.Metric, err = params.MetricOf(text); err != nil {
+		if spec.Metric, err = params.ParseMetric(text); err != nil {
 			return metric.Listing{}, err
 		}
 	}
 	if spec.Matchers, err = p.Matchers(); err != nil {
 		return metric.Listing{}, err
 	}
-	if spec.Limit, err = p.Whole("limit", metric.ListingMax); err != nil {
+	if spec.Limit, err = p.PositiveInt("limit", metric.ListingMax); err != nil {
 		return metric.Listing{}, err
 	}
 	return metric.NewListing(spec)
 }
 
 // writeListed appends {"<list>":[…],"truncated":…}, series as objects, everything else as strings.
-func writeListed(t *response.Text, list string, listed inbound.Listed) {
-	t.Text = append(append(append(t.Text, `{"`...), list...), `":[`...)
+func writeListed(t *response.Encoder, list string, listed inbound.Listed) {
+	t.Buf = append(append(append(t.Buf, `{"`...), list...), `":[`...)
 	for i, item := range listed.Items {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
 		if listings[list] == metric.ListSeries {
 			writeSeries(t, item)
 		} else {
-			t.Text = response.AppendText(t.Text, item)
+			t.Buf = response.AppendText(t.Buf, item)
 		}
-		if !t.GoOn() {
+		if !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, `],"truncated":`...)
-	t.Text = append(strconv.AppendBool(t.Text, listed.Truncated), '}')
+	t.Buf = append(t.Buf, `],"truncated":`...)
+	t.Buf = append(strconv.AppendBool(t.Buf, listed.Truncated), '}')
 }
 
-func writeSeries(t *response.Text, key string) {
+func writeSeries(t *response.Encoder, key string) {
 	series, err := metric.ParseSeriesKey(key)
 	if err != nil {
 		t.Err = fmt.Errorf("list series: %w", fault.Wrap(err, fault.Internal, "internal", "a listed series has no canonical key"))
 		return
 	}
-	t.Text = append(t.Text, `{"metric_name":`...)
-	t.Text = response.AppendText(t.Text, series.Name().String())
-	t.Text = append(t.Text, `,"tags":`...)
-	t.Text = appendTags(t.Text, series.Tags().All())
-	t.Text = append(t.Text, '}')
+	t.Buf = append(t.Buf, `{"metric_name":`...)
+	t.Buf = response.AppendText(t.Buf, series.Name().String())
+	t.Buf = append(t.Buf, `,"tags":`...)
+	t.Buf = appendTags(t.Buf, series.Tags().All())
+	t.Buf = append(t.Buf, '}')
 }

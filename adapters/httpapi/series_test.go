@@ -53,7 +53,7 @@ func TestGoldenSeries(t *testing.T) {
 	golden(t, "series.txt", tr.String())
 }
 
-func TestSeriesAreAskedForAsTheClientSays(t *testing.T) {
+func TestSeriesParametersReachThePort(t *testing.T) {
 	rg := newRig(t, nil)
 	cpu, err := metric.New("cpu")
 	if err != nil {
@@ -65,7 +65,7 @@ func TestSeriesAreAskedForAsTheClientSays(t *testing.T) {
 			func(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 				l := req.Listing
 				if l.Kind() != kind || l.Metric() != name || l.Key() != key || l.Limit() != limit || req.Requirement.Level() != level {
-					t.Errorf("%s: asked for %+v", target, req)
+					t.Errorf("%s: the request is %+v", target, req)
 				}
 				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > QueryTimeoutDefault {
 					t.Errorf("%s: no deadline", target)
@@ -120,7 +120,7 @@ func TestDeleteNamesMetricAndRange(t *testing.T) {
 		}
 		rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 			if req.Metric.String() != name || req.Range != want {
-				t.Errorf("%s: asked for %+v, want %s in %v", target, req, name, want)
+				t.Errorf("%s: the request is %+v, want %s in %v", target, req, name, want)
 			}
 			if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > admission.RecordTimeoutMax {
 				t.Errorf("%s: no deadline", target)

@@ -11,19 +11,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// rankingDefault is how many items a ranking has when nothing is said.
+// rankingDefault is the default number of items in a ranking.
 const rankingDefault = 20
 
-// rankings are what GET /series/top ranks, by the value of the parameter by.
+// rankings maps the by parameter of GET /series/top to what is ranked.
 var rankings = map[string]struct {
 	kind              metric.ListingKind
-	list, name, count string // members of the answer
+	list, name, count string // field names in the response
 }{
 	"metric": {metric.RankMetrics, "metrics", "metric_name", "series"},
 	"tag":    {metric.RankTags, "tags", "tag", "values_per_shard"},
 }
 
-// getSeriesTop answers which metrics have most series, or which tags have most values.
+// getSeriesTop serves the metrics with the most series, or the tags with the most values.
 func (s *Server) getSeriesTop(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := params.Parse(r, "by", "limit", "level", "freshness", "timeout")
 	if err != nil {
@@ -37,7 +37,7 @@ func (s *Server) getSeriesTop(x *response.Exchange, r *http.Request, _ map[strin
 	if !known {
 		return fault.Field("by", "is "+strconv.Quote(by), "metric or tag")
 	}
-	limit, err := p.Whole("limit", metric.RankedMax)
+	limit, err := p.PositiveInt("limit", metric.RankedMax)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (s *Server) getSeriesTop(x *response.Exchange, r *http.Request, _ map[strin
 	if err != nil {
 		return err
 	}
-	ctx, end, err := s.reading(x, r, p, requirement)
+	ctx, end, err := s.beginRead(x, r, p, requirement)
 	if err != nil {
 		return err
 	}

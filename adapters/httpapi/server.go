@@ -1,19 +1,20 @@
-// Package httpapi is the client API: it turns HTTP requests into calls of the inbound ports, and results into answers.
+// Package httpapi is the client API: it turns HTTP requests into calls of the inbound ports, and results into
+// responses.
 //
-// The main type is Server. New returns one that answers /health, SetPorts connects the use cases, and Serve runs it until
-// its context ends. A request goes through these files, in reading order:
+// The main type is Server. New returns one that serves /health, SetPorts connects the use cases, and Serve runs it
+// until its context is done. A request passes through these files, in reading order:
 //
-//	routes.go               the table of all routes, each with the scope that it needs
-//	handle.go, auth.go      ServeHTTP: route, token, limits, then the endpoint, and at last the access log
-//	record.go, query.go     the most important endpoints: write samples, ask for aggregates
-//	encode.go               what they answer
+//	routes.go               the table of all routes, each with its required scope
+//	handle.go, auth.go      ServeHTTP: route, token, limits, endpoint, access log
+//	record.go, query.go     the main endpoints: writes and aggregate queries
+//	encode.go               the encoding of their responses
 //
-// To add an endpoint, add a line to routes.go, write its function next to similar ones, and describe it in openapi.yaml and
-// docs/api.md. Then add requests to the golden tests; `go test -rewrite` writes their answers into testdata.
+// To add an endpoint, add a line to routes.go, write its function next to similar ones, and describe it in openapi.yaml
+// and docs/api.md. Then add requests to the golden tests; `go test -rewrite` writes their responses to testdata.
 //
-// Sub-packages bound what clients use of the node and read their bodies (admission), read parameters (params), write answers and
-// errors (response), serve the clients of other products (prometheus, influx), decode the formats of samples (samplejson,
-// lineprotocol, remotewrite, otlp), evaluate PromQL (promql) and serve the pages (console). DESIGN.md explains the reasons.
+// Subpackages authenticate clients (access), limit their resources and read request bodies (admission), parse
+// parameters (params), write responses and errors (response), serve the clients of other products (prometheus, influx,
+// alertmanager) and hold the web console (console). DESIGN.md explains the design.
 package httpapi
 
 import (
@@ -44,7 +45,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Server answers the client API. It is an http.Handler; Serve runs it on a listener.
+// Server serves the client API. It is an http.Handler; Serve runs it on a listener.
 type Server struct {
 	config   Config
 	ports    Ports       // set once, before started
@@ -67,16 +68,16 @@ type Server struct {
 	slowAfter atomic.Int64 // nanoseconds; see SetSlowAfter
 
 	crossOrigin  http.CrossOriginProtection
-	strangersLog zerolog.Logger // sampled, because clients without a token decide how much is logged
+	anonymousLog zerolog.Logger // sampled, so that unauthenticated clients cannot flood the log
 	rejections   rejectionLogs
 }
 
 var _ http.Handler = (*Server)(nil)
 
-// New checks config and returns a server that is not yet serving. Until SetPorts it answers requests
-// that need the use cases with 503 "starting".
+// New validates config and returns a server that is not yet serving. Until SetPorts is called, requests that need the
+// use cases get 503 "starting".
 func New(config Config) (*Server, error) {
-	if err := config.fill(); err != nil {
+	if err := config.validate(); err != nil {
 		return nil, err
 	}
 	cache, err := seriescache.New(seriescache.ForAllSeries())
@@ -92,7 +93,7 @@ func New(config Config) (*Server, error) {
 		return nil, err
 	}
 	s.SetSlowAfter(config.SlowAfter)
-	s.strangersLog, s.rejections.logger = sampled(config.Logger), config.Logger
+	s.anonymousLog, s.rejections.logger = sampled(config.Logger), config.Logger
 	observer := config.Observer
 	s.influx, err = influx.New(influx.Config{Bodies: s.bodies, Recorded: observer.SamplesRecorded, Skipped: observer.StringFieldsSkipped})
 	if err != nil {
@@ -112,13 +113,13 @@ func New(config Config) (*Server, error) {
 
 // SetPorts connects the use cases, all of which are required. Call it once; the server may be serving already.
 func (s *Server) SetPorts(ports Ports) error {
-	if !ports.complete() {
+	if !ports.isComplete() {
 		return errors.New("http api: a port is missing")
 	}
 	s.ports = ports
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
-		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, Reading: s.reading,
+		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, BeginRead: s.beginRead,
 	})
 	s.alertmanager.Notifications, s.alertmanager.Now = ports.Notifications, ports.Now
 	s.started.Store(true)
@@ -130,7 +131,7 @@ func (s *Server) SetSlowAfter(d time.Duration) { s.slowAfter.Store(int64(d)) }
 
 var errStarting = fault.New(fault.Unavailable, "starting", "the node is starting; /health says what it waits for")
 
-// needsPorts returns an endpoint that answers as e does once the ports are set, and errStarting before.
+// needsPorts wraps e so that it returns errStarting until the ports are set.
 func (s *Server) needsPorts(e routes.Endpoint) routes.Endpoint {
 	return func(x *response.Exchange, r *http.Request, vars map[string]string) error {
 		if !s.started.Load() {
@@ -140,9 +141,9 @@ func (s *Server) needsPorts(e routes.Endpoint) routes.Endpoint {
 	}
 }
 
-// Serve answers requests on listener, which it closes, until ctx ends. Then /readyz answers 503. New connections are
-// accepted for another Config.DrainWait, and requests in flight have Config.ShutdownTimeout to finish. If some are cut
-// off, Serve returns an error. It returns after its last goroutine. Call it once.
+// Serve serves requests on listener until ctx is done, and closes the listener. During shutdown /readyz returns 503,
+// new connections are accepted for another Config.DrainWait, and requests in flight have Config.ShutdownTimeout to
+// finish. Serve returns an error if it has to abort any. It returns after its last goroutine has exited. Call it once.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	requests, cancelRequests := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancelRequests(errServerClosed)
@@ -182,7 +183,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 
 var errServerClosed = fault.New(fault.Unavailable, "stopping", "the server is stopping; try another node")
 
-// drain keeps serving for a while, so that load balancers can notice that the server is not ready any more.
+// drain keeps serving for Config.DrainWait, so that load balancers can detect that the server is no longer ready.
 func (s *Server) drain(served chan error) {
 	if s.config.DrainWait == 0 {
 		return
@@ -196,7 +197,7 @@ func (s *Server) drain(served chan error) {
 	}
 }
 
-// shutdown waits for the requests in flight, but not longer than its limit, and cuts off the rest.
+// shutdown waits up to Config.ShutdownTimeout for the requests in flight and aborts the rest.
 func (s *Server) shutdown(ctx context.Context, server *http.Server, cancelRequests context.CancelCauseFunc) error {
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.ShutdownTimeout)
 	defer cancel()

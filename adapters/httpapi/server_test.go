@@ -21,10 +21,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// pipeListener connects clients by net.Pipe, so that time in these tests is fake and nothing really waits.
+// pipeListener connects clients through net.Pipe, so that these tests can use fake time.
 type pipeListener struct {
 	conns  chan net.Conn
-	errs   chan error // that Accept returns
+	errs   chan error // returned by Accept
 	closed chan struct{}
 	once   sync.Once
 }
@@ -64,7 +64,7 @@ func (l *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) 
 	}
 }
 
-// served is a server that runs in a bubble of fake time.
+// served is a server that runs under synctest.
 type served struct {
 	*rig
 	listener *pipeListener
@@ -89,13 +89,13 @@ func serve(t *testing.T, change func(*Config), test func(*testing.T, *served)) {
 		test(t, s)
 		transport.CloseIdleConnections()
 		stop()
-		for range s.result { // until Serve has returned; what it returned is for the test to judge
+		for range s.result { // wait for Serve; the test checks its result
 		}
 		synctest.Wait()
 	})
 }
 
-// do returns the answer's status and text, or 0 and what went wrong.
+// do returns the status and body of the response, or 0 and the error message.
 func (s *served) do(t *testing.T, method, path, body string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, "http://node"+path, strings.NewReader(body))
@@ -152,7 +152,7 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 		f("half a header", "GET /health HTTP/1.1\r\nHost:", readHeaderTimeout, "")
 		f("half a body", "POST /metrics HTTP/1.1\r\n"+auth+"Content-Length: 50\r\nConnection: close\r\n\r\n{", admission.ReadTimeoutMax, `408 Request Timeout`)
 		f("half a chunk", "POST /metrics HTTP/1.1\r\n"+auth+"Transfer-Encoding: chunked\r\nConnection: close\r\n\r\n5\r\n{", admission.ReadTimeoutMax, `"code":"request_timeout"`)
-		f("nothing more to ask", "GET /health HTTP/1.1\r\n"+auth+"\r\n", idleTimeout, "200 OK")
+		f("no further request", "GET /health HTTP/1.1\r\n"+auth+"\r\n", idleTimeout, "200 OK")
 	})
 }
 
@@ -164,7 +164,7 @@ func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
 		defer closeNow(t, conn)
 		<-time.After(QueryTimeoutDefault + writeMargin + time.Second)
 		if got, err := io.ReadAll(conn); err != nil || len(got) > 0 {
-			t.Errorf("read %q, %v; want nothing: the answer was abandoned", got, err)
+			t.Errorf("read %q, %v; want nothing: the response was abandoned", got, err)
 		}
 	})
 }
@@ -223,7 +223,7 @@ func TestLongHeadersAreRejected(t *testing.T) {
 		}
 		defer closeNow(t, conn)
 		go func() {
-			// The server may answer before it has read everything; then the rest fails to go out.
+			// The server may respond before it has read everything, in which case this write fails.
 			_, _ = io.WriteString(conn, "GET /health HTTP/1.1\r\nX: "+strings.Repeat("x", HeaderBytesMax+slack)+"\r\n\r\n")
 		}()
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -237,7 +237,7 @@ func TestLongHeadersAreRejected(t *testing.T) {
 	})
 }
 
-func TestStopFinishesWhatIsInFlight(t *testing.T) {
+func TestStopFinishesRequestsInFlight(t *testing.T) {
 	const drainWait = 3 * time.Second
 	serve(t, func(c *Config) { c.DrainWait = drainWait }, func(t *testing.T, s *served) {
 		t.Helper()
@@ -252,10 +252,10 @@ func TestStopFinishesWhatIsInFlight(t *testing.T) {
 				}
 				return reply(ctx, req)
 			})
-		answered := make(chan int, 1)
+		responded := make(chan int, 1)
 		go func() {
 			status, _ := s.do(t, "POST", "/metrics", oneSample)
-			answered <- status
+			responded <- status
 		}()
 		<-entered
 		if status, _ := s.do(t, "GET", "/readyz", ""); status != http.StatusOK {
@@ -277,7 +277,7 @@ func TestStopFinishesWhatIsInFlight(t *testing.T) {
 			t.Errorf("the listener was closed after %s, want %s", took, drainWait)
 		}
 		close(release)
-		if status := <-answered; status != http.StatusCreated {
+		if status := <-responded; status != http.StatusCreated {
 			t.Errorf("the request in flight got %d", status)
 		}
 		if err := <-s.result; err != nil {
@@ -286,7 +286,7 @@ func TestStopFinishesWhatIsInFlight(t *testing.T) {
 	})
 }
 
-// TestStopClosesUnusedConnections: a client keeps a connection in reserve on which it has never asked anything.
+// TestStopClosesUnusedConnections has a client keep a spare connection on which it never sent a request.
 func TestStopClosesUnusedConnections(t *testing.T) {
 	serve(t, func(c *Config) { c.DrainWait = time.Second }, func(t *testing.T, s *served) {
 		t.Helper()
@@ -310,7 +310,7 @@ func TestStopClosesUnusedConnections(t *testing.T) {
 	})
 }
 
-func TestStopCutsOffWhatDoesNotFinish(t *testing.T) {
+func TestStopAbortsSlowRequests(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		entered := make(chan struct{})
@@ -336,7 +336,7 @@ func TestStopCutsOffWhatDoesNotFinish(t *testing.T) {
 	})
 }
 
-func TestStopDoesNotWaitForeverForADefect(t *testing.T) {
+func TestStopDoesNotWaitForStuckHandler(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		entered, release := make(chan struct{}), make(chan struct{})

@@ -14,13 +14,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// postSQL answers with the result of a SELECT statement, in which every metric is a table. The body is the statement.
+// postSQL runs the SELECT statement in the body, in which every metric is a table, and serves its result.
 func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := params.Parse(r, "format", "level", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
-	form, err := resultFormOf(p, r)
+	form, err := resultFormatOf(p, r)
 	if err != nil {
 		return err
 	}
@@ -32,14 +32,14 @@ func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]str
 		return err
 	}
 	x.Statement = req.Statement.Text()
-	ctx, end, err := s.reading(x, r, p, req.Requirement)
+	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
 	}
 	defer func() { err = end(err) }()
-	return x.SendLong(ctx, r, form.contentType, response.ShortBytes, func(t *response.Text) {
+	return x.Stream(ctx, r, form.contentType, response.ShortBytes, func(t *response.Encoder) {
 		x.SamplesRead, err = s.ports.Statements.RunStatement(ctx, req, t)
-		t.Take(err)
+		t.Finish(err)
 	})
 }
 
@@ -65,8 +65,8 @@ func (s *Server) readStatement(x *response.Exchange, r *http.Request, format sta
 	return statement.New(string(text), format)
 }
 
-// resultForm is a form that results can have.
-type resultForm struct {
+// resultFormat is an output format of SQL results.
+type resultFormat struct {
 	name, media, contentType string
 	format                   statement.Format
 }
@@ -75,24 +75,25 @@ const (
 	contentTypeArrow = "application/vnd.apache.arrow.stream"
 )
 
-var resultForms = []resultForm{
+var resultFormats = []resultFormat{
 	{"json", response.ContentTypeJSON, response.ContentTypeJSON, statement.JSON},
 	{"csv", "text/csv", contentTypeCSV, statement.CSV},
 	{"parquet", response.ContentTypeParquet, response.ContentTypeParquet, statement.Parquet},
 	{"arrow", contentTypeArrow, contentTypeArrow, statement.Arrow},
 }
 
-// resultFormOf returns the form that the parameter format asks for, or else the header Accept, or else JSON.
-func resultFormOf(p params.Params, r *http.Request) (resultForm, error) {
+// resultFormatOf returns the format selected by the format parameter, or else by the Accept header. The default is
+// JSON.
+func resultFormatOf(p params.Params, r *http.Request) (resultFormat, error) {
 	name, given := p.Get("format")
 	accepted := r.Header.Get("Accept")
-	for _, f := range resultForms {
+	for _, f := range resultFormats {
 		if f.name == name || !given && strings.Contains(accepted, f.media) {
 			return f, nil
 		}
 	}
 	if given {
-		return resultForm{}, fault.Field("format", "is unknown", "json, csv, parquet or arrow")
+		return resultFormat{}, fault.Field("format", "is unknown", "json, csv, parquet or arrow")
 	}
-	return resultForms[0], nil
+	return resultFormats[0], nil
 }

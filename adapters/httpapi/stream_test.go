@@ -23,7 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// manyFunctions are as many as a question may have.
+// manyFunctions returns the maximum number of aggregations of a query.
 func manyFunctions() string {
 	names := []string{"avg", "min", "max", "sum", "count", "first", "last", "stddev", "rate", "increase", "delta"}
 	for i := len(names); i < aggregate.AggregationsMax; i++ {
@@ -32,7 +32,7 @@ func manyFunctions() string {
 	return strings.Join(names, ",")
 }
 
-// sparse returns two samples for each of so many hosts, 10,000 minutes apart.
+// sparse returns two samples for each host, 10,000 minutes apart.
 func sparse(tb testing.TB, hosts int) (samples []metric.Sample) {
 	tb.Helper()
 	for i := range hosts {
@@ -42,11 +42,11 @@ func sparse(tb testing.TB, hosts int) (samples []metric.Sample) {
 	return samples
 }
 
-// TestAnswersTakeNoMemoryForTheirText makes an answer of over 40 MB out of 24 samples.
-func TestAnswersTakeNoMemoryForTheirText(t *testing.T) {
+// TestResponsesAreStreamed produces a response of over 40 MB from 24 samples.
+func TestResponsesAreStreamed(t *testing.T) {
 	const hosts, allocatedMax = 12, 4 << 20
 	rg := newRig(t, nil)
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, hosts)))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(sparse(t, hosts)))
 	w := &countingWriter{header: http.Header{}}
 	r := request("GET", "/aggregate?metric=a&group_by=host&window=1m&fill=0&agg="+manyFunctions(), "")
 	var before, after runtime.MemStats
@@ -54,14 +54,14 @@ func TestAnswersTakeNoMemoryForTheirText(t *testing.T) {
 	rg.ServeHTTP(w, r)
 	runtime.ReadMemStats(&after)
 	if w.sent < 40<<20 || w.status != http.StatusOK {
-		t.Fatalf("status %d, %d bytes; want an answer of over 40 MiB", w.status, w.sent)
+		t.Fatalf("status %d, %d bytes; want a response of over 40 MiB", w.status, w.sent)
 	}
 	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > allocatedMax {
-		t.Errorf("an answer of %d bytes allocated %d, want at most %d", w.sent, allocated, allocatedMax)
+		t.Errorf("a response of %d bytes allocated %d, want at most %d", w.sent, allocated, allocatedMax)
 	}
 }
 
-// countingWriter is a response that nobody keeps.
+// countingWriter is a ResponseWriter that discards the body.
 type countingWriter struct {
 	header http.Header
 	status int
@@ -77,23 +77,24 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestLargeAnswersOfSeveralMetrics: only memory bounds how many values all metrics have together.
-func TestLargeAnswersOfSeveralMetrics(t *testing.T) {
+// TestLargeResponsesOfSeveralMetrics checks that only memory bounds the total number of values across metrics.
+func TestLargeResponsesOfSeveralMetrics(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(answer(sparse(t, 6)))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(sparse(t, 6)))
 	w := rg.do(request("HEAD", "/aggregate?metric=a&metric=a&metric=a&group_by=host&window=1m&fill=null&agg="+manyFunctions(), ""))
 	if w.Code != http.StatusOK {
 		t.Errorf("3 metrics of 1,920,000 values: %d %s", w.Code, w.Body)
 	}
 }
 
-// TestEveryAnswerIsJSON asks anything about any values: what JSON cannot hold must be an error.
-func TestEveryAnswerIsJSON(t *testing.T) {
+// TestEveryResponseIsJSON runs random queries over random values. A value that JSON cannot represent must cause an
+// error.
+func TestEveryResponseIsJSON(t *testing.T) {
 	rg := newRig(t, nil)
 	var samples []metric.Sample
 	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-			return answer(samples)(ctx, req)
+			return aggregateOver(samples)(ctx, req)
 		})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{
 		0, math.Copysign(0, -1), 1, math.MaxFloat64, -math.MaxFloat64, math.MaxFloat64 / 2, math.SmallestNonzeroFloat64, 1e-310,
@@ -106,7 +107,7 @@ func TestEveryAnswerIsJSON(t *testing.T) {
 		}
 	}
 	samples = []metric.Sample{sample(t, "a", received, 0), sample(t, "a", received+1, 1.7e308)}
-	check(t, "metric=a&agg=rate&window=100ms") // more than a float64 holds, which random samples seldom give
+	check(t, "metric=a&agg=rate&window=100ms") // overflows float64, which random samples rarely do
 	functions := strings.Split(manyFunctions(), ",")
 	rapid.Check(t, func(r *rapid.T) {
 		samples = nil
@@ -124,9 +125,9 @@ func TestEveryAnswerIsJSON(t *testing.T) {
 	})
 }
 
-func TestNumbersThatAreNoneAreRejected(t *testing.T) {
+func TestNonFiniteNumbersAreRejected(t *testing.T) {
 	for _, v := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
-		text := response.Text{}
+		text := response.Encoder{}
 		writeValues(&text, []aggregate.Value{{Aggregation: aggregate.Avg, Number: v}})
 		if !errors.Is(text.Err, errNotFinite) {
 			t.Errorf("%v: %v, want %v", v, text.Err, errNotFinite)
@@ -134,8 +135,9 @@ func TestNumbersThatAreNoneAreRejected(t *testing.T) {
 	}
 }
 
-// TestHalfAnAnswerIsNoAnswer has an answer fail after it began: the client must not take it for complete.
-func TestHalfAnAnswerIsNoAnswer(t *testing.T) {
+// TestTruncatedResponseIsDetectable fails a response after it has started. The client must not mistake it for a
+// complete one.
+func TestTruncatedResponseIsDetectable(t *testing.T) {
 	rg := newRig(t, nil)
 	listed := inbound.Listed{Items: make([]string, 10_000)}
 	for i := range listed.Items {
@@ -155,15 +157,15 @@ func TestHalfAnAnswerIsNoAnswer(t *testing.T) {
 		return io.ReadAll(resp.Body)
 	}
 	if text, err := get(); err != nil || !validJSON(text) || bytes.Count(text, []byte("cpu")) != len(listed.Items) {
-		t.Errorf("a long answer: %d bytes, %v", len(text), err)
+		t.Errorf("a long response: %d bytes, %v", len(text), err)
 	}
 	listed.Items[len(listed.Items)-1] = "cpu{"
 	if text, err := get(); err == nil {
-		t.Errorf("an answer that failed ended like a good one, after %d bytes", len(text))
+		t.Errorf("a response that failed ended like a good one, after %d bytes", len(text))
 	}
 }
 
-// doneObserver hears how long requests took.
+// doneObserver records request latencies.
 type doneObserver struct {
 	noObserver
 	took chan time.Duration
@@ -173,7 +175,7 @@ func (o doneObserver) RequestDone(_, _ string, _ int, _ string, _ int64, took ti
 	o.took <- took
 }
 
-func TestAnswersThatNobodyReadsEndAtTheDeadline(t *testing.T) {
+func TestUnreadResponsesEndAtDeadline(t *testing.T) {
 	var done doneObserver
 	observe := func(c *Config) {
 		done.took = make(chan time.Duration, 1)
@@ -181,7 +183,7 @@ func TestAnswersThatNobodyReadsEndAtTheDeadline(t *testing.T) {
 	}
 	serve(t, observe, func(t *testing.T, s *served) {
 		t.Helper()
-		s.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(answer(sparse(t, 1)))
+		s.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(aggregateOver(sparse(t, 1)))
 		conn := s.raw(t, "GET /aggregate?metric=a&window=1m&fill=0&timeout=2s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\n\r\n")
 		defer closeNow(t, conn)
 		if took := <-done.took; took != 2*time.Second {

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// getConsole sends a file of the web console. It needs no token: the page asks for one when it calls the API.
+// getConsole serves a file of the web console. It needs no token: the page prompts for one when it calls the API.
 func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[string]string) error {
 	name := vars["file"]
 	if name == "" {
@@ -22,7 +22,7 @@ func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[stri
 	h := x.Header()
 	h.Set("Content-Security-Policy", console.ContentSecurityPolicy)
 	h.Set("ETag", file.ETag)
-	h.Set("Cache-Control", "no-cache") // it may be kept, and must be asked for
+	h.Set("Cache-Control", "no-cache") // may be cached, but must be revalidated
 	if r.Header.Get("If-None-Match") == file.ETag {
 		x.WriteHeader(http.StatusNotModified)
 		return nil
@@ -31,7 +31,8 @@ func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[stri
 	return nil
 }
 
-// getGraph leads links to Prometheus' page of an expression, which notifications have, to the same in the console.
+// getGraph redirects links to Prometheus' graph page, which notifications contain, to the same expression in the
+// console.
 func (s *Server) getGraph(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	query := url.Values{"mode": {"promql"}, "promql": {r.URL.Query().Get("g0.expr")}}
 	x.Header().Set("Location", "ui/#/explore?"+query.Encode()) // relative, for proxies that add a path
@@ -39,7 +40,7 @@ func (s *Server) getGraph(x *response.Exchange, r *http.Request, _ map[string]st
 	return nil
 }
 
-// getHome leads browsers to the console.
+// getHome redirects browsers to the console.
 func (s *Server) getHome(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	http.Redirect(x, r, "/ui/", http.StatusFound)
 	return nil

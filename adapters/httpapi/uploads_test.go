@@ -13,21 +13,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 )
 
-// fillRoom takes all the room for bodies, which must be free, until release is called.
-func (rg *rig) fillRoom(tb testing.TB, when string) (release func()) {
+// exhaustBodyBudget reserves the whole memory budget for bodies, which must be free, until release is called.
+func (rg *rig) exhaustBodyBudget(tb testing.TB, when string) (release func()) {
 	tb.Helper()
 	s, free := rg.bodies.Admit(rg.config.BodyBytesInFlightMax, nil)
 	if free {
 		_, free = s.Reach(rg.config.BodyBytesInFlightMax)
 	}
 	if !free {
-		tb.Fatalf("%s: the room for bodies was not given back", when)
+		tb.Fatalf("%s: the body budget was not released", when)
 	}
 	s.End()
 	return s.Close
 }
 
-// upload announces a body of so many bytes and sends text.
+// upload announces a body of the given length and sends text.
 func (s *served) upload(t *testing.T, announced int, text string) net.Conn {
 	t.Helper()
 	return s.uploadTo(t, "POST /metrics", announced, text)
@@ -39,10 +39,10 @@ func (s *served) uploadTo(t *testing.T, target string, announced int, text strin
 		target, token, announced, text))
 }
 
-func TestSilentUploadsTakeNoRoom(t *testing.T) {
+func TestIdleUploadsReserveNoMemory(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
-		s.stores()
+		s.acceptWrites()
 		for range 2 * BodyBytesInFlightMaxDefault / admission.BodyBytesMax {
 			defer closeNow(t, s.upload(t, admission.BodyBytesMax, "["))
 		}
@@ -53,11 +53,11 @@ func TestSilentUploadsTakeNoRoom(t *testing.T) {
 	})
 }
 
-func TestStalledUploadsMakeRoom(t *testing.T) {
-	const bodyBytes = 4 * admission.RoomStepBytes
+func TestStalledUploadsAreEvictedForMemory(t *testing.T) {
+	const bodyBytes = 4 * admission.ReserveStepBytes
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
-		s.stores()
+		s.acceptWrites()
 		s.bodies = admission.NewBodies(2 * bodyBytes)
 		long := strings.Repeat(" ", bodyBytes-1)
 		first := s.upload(t, bodyBytes, long)
@@ -67,26 +67,26 @@ func TestStalledUploadsMakeRoom(t *testing.T) {
 		defer closeNow(t, second)
 		synctest.Wait()
 		if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusTooManyRequests {
-			t.Errorf("a write without room: %d %s, want 429", status, text)
+			t.Errorf("a write over the budget: %d %s, want 429", status, text)
 		}
 		<-time.After(admission.StalledAfter - time.Second)
 		if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusCreated {
 			t.Errorf("a write next to an upload that has stalled: %d %s", status, text)
 		}
-		if status, text := ask(t, first, ""); status != http.StatusTooManyRequests {
+		if status, text := roundTrip(t, first, ""); status != http.StatusTooManyRequests {
 			t.Errorf("the stalled upload: %d %s, want 429", status, text)
 		}
-		if status, text := ask(t, second, oneSample[:1]); status != http.StatusBadRequest { // as long as announced, and no JSON
+		if status, text := roundTrip(t, second, oneSample[:1]); status != http.StatusBadRequest { // has the announced length, but is not JSON
 			t.Errorf("the upload that went on: %d %s, want 400", status, text)
 		}
 	})
 }
 
-func TestStalledUploadsMakeRoomForRequests(t *testing.T) {
+func TestStalledUploadsAreEvictedForRequests(t *testing.T) {
 	targets := []string{"POST /metrics", "POST /write", "POST /query", "POST /api/v1/query", "POST /api/v1/series", "POST /cluster/nodes", "PUT /cluster/retention"}
 	serve(t, func(c *Config) { c.RequestsInFlightMax = len(targets) }, func(t *testing.T, s *served) {
 		t.Helper()
-		s.stores()
+		s.acceptWrites()
 		for _, target := range targets {
 			defer closeNow(t, s.uploadTo(t, target, 100, "["))
 		}
@@ -95,7 +95,7 @@ func TestStalledUploadsMakeRoomForRequests(t *testing.T) {
 			t.Errorf("a request too many: %d %s, want 429", status, text)
 		}
 		<-time.After(admission.StalledAfter)
-		for range targets { // each needs another to have been cut off
+		for range targets { // each must evict a stalled upload
 			s.requests.Enter(-1)
 			if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusCreated {
 				t.Errorf("a request next to uploads that have stalled: %d %s", status, text)
@@ -104,13 +104,13 @@ func TestStalledUploadsMakeRoomForRequests(t *testing.T) {
 	})
 }
 
-// TestUploadsTogetherNeverWaitForEachOther: more uploads than there is room for end all the same, and those
-// that fit are stored.
-func TestUploadsTogetherNeverWaitForEachOther(t *testing.T) {
-	const uploads, fit, bodyBytes = 6, 2, 16 * admission.RoomStepBytes
+// TestConcurrentUploadsDoNotDeadlock checks that uploads which together exceed the budget all finish, and that those
+// which fit are stored.
+func TestConcurrentUploadsDoNotDeadlock(t *testing.T) {
+	const uploads, fit, bodyBytes = 6, 2, 16 * admission.ReserveStepBytes
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
-		s.stores()
+		s.acceptWrites()
 		s.bodies = admission.NewBodies(fit * bodyBytes)
 		body := oneSample + strings.Repeat(" ", bodyBytes-len(oneSample))
 		statuses := make(chan int, uploads)
@@ -119,7 +119,7 @@ func TestUploadsTogetherNeverWaitForEachOther(t *testing.T) {
 				conn := s.upload(t, bodyBytes, "")
 				defer closeNow(t, conn)
 				go func() { _, _ = io.WriteString(conn, body) }() // the server may stop reading
-				status, _ := ask(t, conn, "")
+				status, _ := roundTrip(t, conn, "")
 				statuses <- status
 			}()
 		}
@@ -128,11 +128,11 @@ func TestUploadsTogetherNeverWaitForEachOther(t *testing.T) {
 			count[<-statuses]++
 		}
 		if count[http.StatusCreated] < fit || count[http.StatusCreated]+count[http.StatusTooManyRequests] != uploads {
-			t.Errorf("answers by status: %v, want at least %d stored and 429 for the others", count, fit)
+			t.Errorf("responses by status: %v, want at least %d stored and 429 for the others", count, fit)
 		}
 		synctest.Wait()
 		if all, free := s.bodies.Admit(fit*bodyBytes, nil); !free {
-			t.Error("not all of the room is free afterwards")
+			t.Error("not all of the budget is free afterwards")
 		} else {
 			all.Close()
 		}

@@ -5,17 +5,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// windowHeads writes the start and end of each window of an answer. Formatting them takes longer than formatting most
-// values, and groups mostly have the same windows. So each window is formatted once and then copied.
+// windowHeads encodes the start and end of each window of a result. They take longer to format than most values, and
+// groups usually have the same windows, so each window is formatted once and then copied.
 type windowHeads struct {
-	width metric.Timestamp
-	slots []windowHead // at the window's number modulo len(slots)
-	next  int          // the slot after the last used one, which is mostly the next one needed
-	last  *windowHead  // of the window before, or nil
-	lone  windowHead   // used if there are no slots
+	width  metric.Timestamp
+	slots  []windowHead // indexed by window number modulo len(slots)
+	next   int          // the slot after the last used one, usually needed next
+	last   *windowHead  // the previous window, or nil
+	single windowHead   // used if there are no slots
 }
 
-// headBytes is the length of a window's head with microseconds. A longer one is not remembered.
+// headBytes is the length of a window head with microseconds. Longer heads are not cached.
 const headBytes = len(`{"start":"2006-01-02T15:04:05.000000Z","end":"2006-01-02T15:04:05.000000Z"`)
 
 // windowHead is the formatted start and end of a window. The end starts at endFrom.
@@ -25,8 +25,8 @@ type windowHead struct {
 	text          [headBytes]byte
 }
 
-// headsOf returns the windowHeads of a. It remembers as many windows as the longest group has, so that groups with the
-// same windows evict none.
+// headsOf returns the windowHeads for a. It caches as many windows as the longest group has, so that groups with the
+// same windows cause no evictions.
 func headsOf(a *aggregate.Result) *windowHeads {
 	h := &windowHeads{width: metric.Timestamp(a.Query.Window().Width())}
 	if a.CellCount > a.WindowsMost && h.width > 0 {
@@ -62,11 +62,11 @@ func (h *windowHeads) append(b []byte, start, end metric.Timestamp) []byte {
 	return b
 }
 
-// slot returns where the head of the window that starts at start is remembered.
+// slot returns the cache slot of the window that begins at start.
 func (h *windowHeads) slot(start metric.Timestamp) *windowHead {
 	n := len(h.slots)
 	if n == 0 {
-		return &h.lone
+		return &h.single
 	}
 	at := h.next
 	if s := &h.slots[at]; s.size == 0 || s.start != start {

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestWindowsAsIfEachWereFormatted checks heads that are copied against heads that are not, where groups have
-// other windows than those before them, or windows push each other out.
-func TestWindowsAsIfEachWereFormatted(t *testing.T) {
+// TestCachedWindowHeads compares cached heads with freshly formatted ones, when groups have different windows and when
+// windows evict each other.
+func TestCachedWindowHeads(t *testing.T) {
 	q := byHostAndHour(t)
 	width := metric.Timestamp(q.Window().Width())
 	rapid.Check(t, func(r *rapid.T) {
@@ -36,8 +36,8 @@ func TestWindowsAsIfEachWereFormatted(t *testing.T) {
 	})
 }
 
-// TestTextAsIfByteByByte checks text that is appended in pieces.
-func TestTextAsIfByteByByte(t *testing.T) {
+// TestAppendTextMatchesReference compares strings that are appended in runs with a bytewise encoding.
+func TestAppendTextMatchesReference(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
 		if got := string(response.AppendText(nil, text)); got != want {

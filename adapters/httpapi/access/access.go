@@ -1,4 +1,4 @@
-// Package access knows the tokens of clients, and what each token allows.
+// Package access authenticates client tokens and defines what each token allows.
 package access
 
 import (
@@ -21,59 +21,61 @@ type Scope uint8
 const (
 	Anyone Scope = iota
 	Known
-	Read  // asks for samples, series and the state of the cluster
+	Read  // reads samples, series and the cluster state
 	Write // stores samples
-	Admin // everything, also to delete, and to change the cluster
-	// ReadAll is Read for what concerns all series, so that no pattern can divide it.
+	Admin // everything, including deletes and cluster changes
+	// ReadAll is Read for requests that concern all series and so cannot be restricted by a pattern.
 	ReadAll
 )
 
 var scopeNames = [...]string{Anyone: "", Known: "any", Read: "read", Write: "write", Admin: "admin", ReadAll: "read"}
 
-// String returns the scope as it is written in a file of tokens.
+// String returns the scope as it is written in a token file.
 func (s Scope) String() string { return scopeNames[s] }
 
-// DevelopmentToken is the token of nodes without another one. It is documented, so it protects nothing.
+// DevelopmentToken is the token of nodes that have none configured. It is documented, so it protects nothing.
 const DevelopmentToken = "local-dev-token-123" //nolint:gosec // not a secret: the README names it
 
-// developmentTokens are DevelopmentToken and the one that the first release documented. Who has one may use the other.
+// developmentTokens are DevelopmentToken and the token that the first release documented. They are interchangeable.
 var developmentTokens = []string{DevelopmentToken, "raftmetrics-dev-token"}
 
-// IsPublic reports whether anybody may know the token, because it is documented.
+// IsPublic reports whether the token is documented and therefore not secret.
 func IsPublic(token string) bool { return slices.Contains(developmentTokens, token) }
 
-// Caller is who sent a request, by its token. The zero Caller has none.
+// Caller is the sender of a request, identified by its token. The zero Caller has no token.
 type Caller struct {
 	name   string
 	scopes [Admin + 1]bool
 	public bool
 
 	permission  inbound.Permission // without Admit
-	until       time.Time          // zero: the token does not end
-	requestsMax int64              // at once; 0: any number
-	samplesMax  int64              // a second; 0: any number
-	usage       *usage             // of a token with limits
-	line        int                // in the file
+	until       time.Time          // zero: never expires
+	requestsMax int64              // concurrent; 0: unlimited
+	samplesMax  int64              // per second; 0: unlimited
+	usage       *usage             // set if the token has limits
+	line        int                // in the token file
 }
 
 // Name returns the name of the token, for logs.
 func (c Caller) Name() string { return c.name }
 
-// Public reports whether the caller has a token that anybody may know.
-func (c Caller) Public() bool { return c.public }
+// IsPublic reports whether the caller uses a documented token.
+func (c Caller) IsPublic() bool { return c.public }
 
 // May reports whether the caller may send requests of this scope.
 func (c Caller) May(s Scope) bool {
 	if s == ReadAll {
-		return c.May(Read) && c.IsWhole()
+		return c.May(Read) && c.IsUnrestricted()
 	}
 	return s <= Known || c.scopes[s] || c.scopes[Admin]
 }
 
-// IsWhole reports whether the caller's scopes are for all series.
-func (c Caller) IsWhole() bool { return c.permission.Reads.IsAll() && c.permission.Writes.IsAll() }
+// IsUnrestricted reports whether the caller's scopes cover all series.
+func (c Caller) IsUnrestricted() bool {
+	return c.permission.Reads.IsAll() && c.permission.Writes.IsAll()
+}
 
-// part returns the series that a scope is for.
+// part returns the series that a scope covers.
 func (c Caller) part(s Scope) metric.Part {
 	switch s {
 	case Read:
@@ -85,21 +87,22 @@ func (c Caller) part(s Scope) metric.Part {
 	}
 }
 
-// Permission returns what the use cases must know of the caller during one request, false if nothing limits it there. Once
-// samples of the request were admitted, its others are, too: a client whose request ends in the middle sends all of it again.
+// Permission returns the restrictions that the use cases must enforce during one request; limited is false if there are
+// none. Once some samples of a request are admitted, the rest are too, because a client whose request fails halfway
+// resends all of it.
 func (c Caller) Permission() (p inbound.Permission, limited bool) {
 	if p = c.permission; c.samplesMax > 0 {
-		begun := false // changed with the usage's lock
+		begun := false // guarded by the usage's lock
 		p.Admit = func(samples int) error { return c.admit(samples, &begun) }
 	}
 	p.NoClusterState = c.May(Write) && !c.May(Admin)
-	return p, c.samplesMax > 0 || !c.IsWhole() || p.NoClusterState
+	return p, c.samplesMax > 0 || !c.IsUnrestricted() || p.NoClusterState
 }
 
-// endedAt reports whether the token has ended.
-func (c Caller) endedAt(now time.Time) bool { return !c.until.IsZero() && now.After(c.until) }
+// isExpired reports whether the token has expired at now.
+func (c Caller) isExpired(now time.Time) bool { return !c.until.IsZero() && now.After(c.until) }
 
-// Scopes lists what the caller's token allows, as a file of tokens does.
+// Scopes lists the caller's scopes in the format of a token file.
 func (c Caller) Scopes() string {
 	var names []string
 	for s, has := range c.scopes {
@@ -110,8 +113,8 @@ func (c Caller) Scopes() string {
 	return strings.Join(names, ",")
 }
 
-// Need returns nil if the caller may send requests of scope s, and otherwise the error to answer with.
-func (c Caller) Need(s Scope) error {
+// Require returns nil if the caller may send requests of scope s, and otherwise the error to respond with.
+func (c Caller) Require(s Scope) error {
 	if c.May(s) {
 		return nil
 	}
@@ -126,11 +129,11 @@ func (c Caller) Need(s Scope) error {
 // digest is the SHA-256 of a token.
 type digest [sha256.Size]byte
 
-// callers finds callers by the digest of their token. What a lookup's duration reveals of a digest is of no use: nobody
-// can choose the digest of a token.
+// callers maps token digests to callers. The timing of a lookup can only leak information about a digest, which is
+// useless because an attacker cannot choose the digest of a token.
 type callers map[digest]Caller
 
-// Tokens are all valid tokens. It is safe for concurrent use.
+// Tokens is the set of valid tokens. It is safe for concurrent use.
 type Tokens struct {
 	mu struct {
 		sync.RWMutex
@@ -146,7 +149,7 @@ func NewTokens() *Tokens {
 	return t
 }
 
-// AddAdmin adds a token that allows everything and that Replace keeps. With a development token it adds both.
+// AddAdmin adds a token that allows everything and that Replace keeps. Adding either development token adds both.
 func (t *Tokens) AddAdmin(name, token string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,7 +162,7 @@ func (t *Tokens) AddAdmin(name, token string) {
 	}
 }
 
-// ReplaceAdmin puts a token in the place of all that AddAdmin added.
+// ReplaceAdmin replaces all tokens added by AddAdmin with the given one.
 func (t *Tokens) ReplaceAdmin(name, token string) {
 	next := NewTokens()
 	next.AddAdmin(name, token)
@@ -168,8 +171,8 @@ func (t *Tokens) ReplaceAdmin(name, token string) {
 	t.mu.fixed = next.mu.fixed
 }
 
-// Replace replaces the tokens of the file by those in text, which is the file's content. If text is wrong, it changes
-// nothing and returns an error of kind Invalid that names the line.
+// Replace replaces the tokens from the token file with those in text, the file's new content. If text is invalid, it
+// changes nothing and returns an Invalid error that names the line.
 func (t *Tokens) Replace(text []byte) error {
 	list, err := parse(text)
 	if err != nil {
@@ -190,8 +193,8 @@ func (t *Tokens) Replace(text []byte) error {
 	return nil
 }
 
-// Find returns the caller who has this token, false if it is not valid. Of a token that has ended it returns both. Of a token
-// that AddAdmin added and the file lists, too, the former counts.
+// Find returns the caller that owns token, and whether the token is valid. For an expired token it returns the caller
+// and false. A token added by AddAdmin takes precedence over the same token in the file.
 func (t *Tokens) Find(token string, now func() time.Time) (Caller, bool) {
 	d := digest(sha256.Sum256([]byte(token)))
 	t.mu.RLock()
@@ -200,25 +203,25 @@ func (t *Tokens) Find(token string, now func() time.Time) (Caller, bool) {
 		return c, true
 	}
 	c, ok := t.mu.listed[d]
-	return c, ok && (c.until.IsZero() || !c.endedAt(now()))
+	return c, ok && (c.until.IsZero() || !c.isExpired(now()))
 }
 
-// Ending is a token that ends, by its line in the file.
-type Ending struct {
+// Expiry is the expiry time of a token, which is identified by its line in the file.
+type Expiry struct {
 	Line int
 	At   time.Time
 }
 
-// Endings returns the tokens that end before a time or have ended, those first that end first.
-func (t *Tokens) Endings(before time.Time) (list []Ending) {
+// Expiries returns the tokens that expire before the given time, including expired ones, earliest first.
+func (t *Tokens) Endings(before time.Time) (list []Expiry) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, c := range t.mu.listed {
-		if c.endedAt(before) {
-			list = append(list, Ending{Line: c.line, At: c.until})
+		if c.isExpired(before) {
+			list = append(list, Expiry{Line: c.line, At: c.until})
 		}
 	}
-	slices.SortFunc(list, func(a, b Ending) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Line, b.Line)) })
+	slices.SortFunc(list, func(a, b Expiry) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Line, b.Line)) })
 	return list
 }
 

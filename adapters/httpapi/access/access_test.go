@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const file = `# who asks what
+const file = `# who may do what
 grafana   read        a-token-of-grafana
 
 telegraf  write       a-token-of-telegraf
@@ -47,7 +47,7 @@ func TestScopes(t *testing.T) {
 		}
 		for _, s := range []Scope{Read, Write, Admin} {
 			allowed := strings.Contains(strings.Join(names(want.may), ","), s.String())
-			if err := c.Need(s); (err == nil) != allowed || err != nil && (fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), "scope "+s.String())) {
+			if err := c.Require(s); (err == nil) != allowed || err != nil && (fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), "scope "+s.String())) {
 				t.Errorf("%s needs %s: %v, want allowed=%v", c.Name(), s, err, allowed)
 			}
 		}
@@ -74,7 +74,7 @@ func TestReplace(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"a read":                                       "line 1 has 2 words",
-		"a read secret-token more":                     "line 1 has a word behind the token",
+		"a read secret-token more":                     "line 1 has a word after the token",
 		"\n\na all secret-token":                       "line 3 has an unknown scope",
 		"a read, secret-token":                         "line 1 has an unknown scope",
 		"a read s3cret":                                "8 to 4096",
@@ -103,7 +103,7 @@ func TestReplace(t *testing.T) {
 	}
 }
 
-func TestClearToken(t *testing.T) {
+func TestPlaintextToken(t *testing.T) {
 	f := func(before, scope, want string) {
 		t.Helper()
 		if got := ClearToken([]byte(before+file+sum("x")), scope); got != want {

@@ -18,17 +18,17 @@ import (
 )
 
 const (
-	// TokenBytesMin is the length of the shortest token.
+	// TokenBytesMin is the minimum length of a token.
 	TokenBytesMin = 8
-	// TokenBytesMax is the length of the longest token.
+	// TokenBytesMax is the maximum length of a token.
 	TokenBytesMax = 4096
 
 	nameBytesMax = 64
-	// hashed starts a token that is listed by its digest.
-	hashed = "sha256:"
+	// digestPrefix marks a token that is listed by its digest.
+	digestPrefix = "sha256:"
 )
 
-// lineFormat and limitFormat complete "expected …" in the errors of lines.
+// lineFormat and limitFormat follow "expected" in parse errors.
 const (
 	lineFormat  = `name scope[,scope] token, with the scopes read, write and admin; read and write may have a pattern, such as read{team="a"}`
 	limitFormat = "until=2027-01-31, requests-at-once=20 or samples-per-second=10000, each once"
@@ -44,7 +44,7 @@ func IsToken(text string) bool {
 	return len(text) >= TokenBytesMin && len(text) <= TokenBytesMax
 }
 
-// parse reads the lines of a file of tokens. Errors name the line and never show a token.
+// parse parses a token file. Errors name the line and never contain a token.
 func parse(text []byte) (callers, error) {
 	list, inside := callers{}, callers{}
 	err := eachLine(text, func(c Caller, token string, d digest) error {
@@ -66,8 +66,8 @@ func parse(text []byte) (callers, error) {
 	return list, err
 }
 
-// withoutQuotes returns what is between the quotes of a token, or nothing. Who writes a token in quotes mostly means the text
-// inside, but the quotes have always counted, so both are accepted.
+// withoutQuotes returns the content of a quoted token, or "" if it is not quoted. Users who quote a token usually mean
+// the content, but the quotes have always been part of the token, so both forms are accepted.
 func withoutQuotes(token string) string {
 	if n := len(token); n > 1 && token[0] == token[n-1] && (token[0] == '"' || token[0] == '\'') {
 		return token[1 : n-1]
@@ -96,7 +96,7 @@ func eachLine(text []byte, use func(c Caller, token string, d digest) error) err
 	return nil
 }
 
-// parseLine reads a line: name, scopes, token, and what limits it.
+// parseLine parses one line: name, scopes, token and limits.
 func parseLine(line string) (c Caller, token string, d digest, err error) {
 	end := wordEnd(line, false)
 	name, rest := line[:end], strings.TrimSpace(line[end:])
@@ -111,16 +111,16 @@ func parseLine(line string) (c Caller, token string, d digest, err error) {
 	if c.name = name; len(c.name) > nameBytesMax {
 		return c, "", d, fmt.Errorf("has a name of %d bytes; expected at most %d", len(c.name), nameBytesMax)
 	}
-	if err := allow(&c, scopes); err != nil {
+	if err := parseScopes(&c, scopes); err != nil {
 		return c, "", d, err
 	}
-	if err := limit(&c, words[1:]); err != nil {
+	if err := parseLimits(&c, words[1:]); err != nil {
 		return c, "", d, err
 	}
-	if hexadecimal, ok := strings.CutPrefix(words[0], hashed); ok {
+	if hexadecimal, ok := strings.CutPrefix(words[0], digestPrefix); ok {
 		sum, err := hex.DecodeString(hexadecimal)
 		if err != nil || len(sum) != len(d) {
-			return c, "", d, fmt.Errorf("has a wrong digest; expected %s and 64 hexadecimal digits", hashed)
+			return c, "", d, fmt.Errorf("has a wrong digest; expected %s and 64 hexadecimal digits", digestPrefix)
 		}
 		return c, "", digest(sum), nil
 	}
@@ -134,8 +134,8 @@ func parseLine(line string) (c Caller, token string, d digest, err error) {
 // wordEnd returns where the first word of text ends. A word with patterns may have spaces between its braces.
 func wordEnd(text string, patterns bool) int { return endOf(text, patterns, unicode.IsSpace) }
 
-// endOf returns the place of the first character that ends text, or its length. If patterns is set, those between braces do
-// not count.
+// endOf returns the index of the first rune for which ends is true, or len(text). If patterns is set, runes between
+// braces are skipped.
 func endOf(text string, patterns bool, ends func(rune) bool) int {
 	braces, quote, escaped := false, rune(0), false
 	for i, c := range text {
@@ -159,8 +159,8 @@ func endOf(text string, patterns bool, ends func(rune) bool) int {
 	return len(text)
 }
 
-// allow reads scopes such as read,write{team="a"}. A pattern is for all scopes before it that have none.
-func allow(c *Caller, text string) error {
+// parseScopes parses scopes such as read,write{team="a"}. A pattern applies to all preceding scopes that have none.
+func parseScopes(c *Caller, text string) error {
 	var open []Scope // waiting for a pattern
 	for more := true; more; {
 		end := endOf(text, true, func(c rune) bool { return c == ',' })
@@ -196,14 +196,14 @@ func allow(c *Caller, text string) error {
 		}
 		open = nil
 	}
-	if c.scopes[Admin] && !c.IsWhole() {
+	if c.scopes[Admin] && !c.IsUnrestricted() {
 		return errors.New("has a pattern and admin, which allows everything; expected one of the two")
 	}
 	return nil
 }
 
-// limit reads the words behind the token.
-func limit(c *Caller, words []string) error {
+// parseLimits parses the words after the token.
+func parseLimits(c *Caller, words []string) error {
 	for _, word := range words {
 		name, value, _ := strings.Cut(word, "=")
 		number, err := strconv.ParseInt(value, 10, 32)
@@ -217,14 +217,14 @@ func limit(c *Caller, words []string) error {
 			c.requestsMax = number
 		case name == "samples-per-second" && counts && c.samplesMax == 0:
 			c.samplesMax = number
-		default: // the word may be a token
-			return errors.New("has a word behind the token that is unknown or has a wrong value; expected " + limitFormat)
+		default: // do not quote the word: it may be a token
+			return errors.New("has a word after the token that is unknown or has an invalid value; expected " + limitFormat)
 		}
 	}
 	return nil
 }
 
-// parseUntil reads when a token ends: with the last moment of a day, unless a time of day is given.
+// parseUntil parses the expiry of a token. A date without a time means the end of that day.
 func parseUntil(text string) (time.Time, error) {
 	now := time.Now()
 	at, err := aggregate.ParseMoment("until", text, now, true)
@@ -237,15 +237,16 @@ func parseUntil(text string) (time.Time, error) {
 	return at.Time(), nil
 }
 
-// ClearToken returns the token of a file that is written in clear, allows a scope, and otherwise least; "" if there is none.
+// PlaintextToken returns the least privileged plaintext token in a token file that allows scope, or "" if there is
+// none.
 func ClearToken(text []byte, scope string) (found string) {
 	s, least := Scope(slices.Index(scopeNames[:], scope)), 0
 	if s <= Known || s > Admin {
 		return ""
 	}
 	now := time.Now()
-	_ = eachLine(text, func(c Caller, token string, _ digest) error { // a wrong line ends the search
-		if allowed := c.weight(); token != "" && c.May(s) && c.IsWhole() && !c.endedAt(now) && (found == "" || allowed < least) {
+	_ = eachLine(text, func(c Caller, token string, _ digest) error { // an invalid line ends the search
+		if allowed := c.weight(); token != "" && c.May(s) && c.IsUnrestricted() && !c.isExpired(now) && (found == "" || allowed < least) {
 			found, least = token, allowed
 		}
 		return nil
@@ -253,7 +254,7 @@ func ClearToken(text []byte, scope string) (found string) {
 	return found
 }
 
-// weight compares callers by how much they may do.
+// weight ranks callers by privilege.
 func (c Caller) weight() (sum int) {
 	for s, has := range c.scopes {
 		if has {

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestPatterns reads which series the scopes of a line are for.
+// TestPatterns checks which series the scopes of a line cover.
 func TestPatterns(t *testing.T) {
 	series := func(key string) metric.Series {
 		s, err := metric.ParseSeriesKey(key)
@@ -38,7 +38,7 @@ func TestPatterns(t *testing.T) {
 			}
 		}
 		if whole := readsTheirs && (writesTheirs || !c.May(Write)); c.May(ReadAll) != (whole && c.May(Read)) {
-			t.Errorf("%s: may ask about all series: %v", scopes, c.May(ReadAll))
+			t.Errorf("%s: may read all series: %v", scopes, c.May(ReadAll))
 		}
 	}
 	f(`read`, true, true, false, false)
@@ -49,7 +49,7 @@ func TestPatterns(t *testing.T) {
 	f(`read{team!="b"},write{__name__="cpu"}`, true, false, false, true)
 }
 
-func TestWrongLines(t *testing.T) {
+func TestInvalidLines(t *testing.T) {
 	for line, want := range map[string]string{
 		`a read{team="a" secret-token`:                              "a pattern without its end",
 		`a read{team=a} secret-token`:                               "wrong pattern",
@@ -62,7 +62,7 @@ func TestWrongLines(t *testing.T) {
 		`a read secret-token until=-1d`:                             "depends on when the file is read",
 		`a read secret-token requests-at-once=0`:                    "expected until=2027-01-31, requests-at-once=20",
 		`a read secret-token requests-at-once=1 requests-at-once=2`: "each once",
-		`a read until=2027-01-31 secret-token`:                      "a word behind the token",
+		`a read until=2027-01-31 secret-token`:                      "a word after the token",
 	} {
 		err := NewTokens().Replace([]byte(line))
 		if fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), "line 1 ") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
@@ -71,8 +71,8 @@ func TestWrongLines(t *testing.T) {
 	}
 }
 
-// TestTokensEnd looks before and after the end of the last day, in UTC.
-func TestTokensEnd(t *testing.T) {
+// TestTokensExpire checks just before and after the end of the last day, in UTC.
+func TestTokensExpire(t *testing.T) {
 	tokens := NewTokens()
 	if err := tokens.Replace([]byte("# comment\na read first-token until=2027-01-31\nb read second-token until=2027-01-31T12:00Z\nc read third-token")); err != nil {
 		t.Fatal(err)
@@ -99,8 +99,8 @@ func TestTokensEnd(t *testing.T) {
 	}
 }
 
-// TestLimitsOfATokenStayWhenTheFileChanges uses a token up, and waits.
-func TestLimitsOfATokenStayWhenTheFileChanges(t *testing.T) {
+// TestTokenLimitsSurviveReload exhausts a token's quota and waits for it to refill.
+func TestTokenLimitsSurviveReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tokens := NewTokens()
 		find := func(text string) Caller {
@@ -139,7 +139,7 @@ func TestLimitsOfATokenStayWhenTheFileChanges(t *testing.T) {
 				t.Errorf("%d samples: %v, wait %v, want %v", samples, err, wait, want)
 			}
 		}
-		store(500, 0) // more than in a second: the next ones wait for as long
+		store(500, 0) // exceeds one second's quota: later writes wait accordingly
 		store(1, 4*time.Second)
 		time.Sleep(3 * time.Second)
 		store(1, time.Second)

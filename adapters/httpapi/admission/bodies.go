@@ -8,103 +8,105 @@ import (
 )
 
 const (
-	// RoomStepBytes is the step in which a body reserves memory.
-	RoomStepBytes = 64 << 10
-	// StalledAfter is how long a body may take for one step, or for its last bytes, before others may cut it off.
+	// ReserveStepBytes is the increment in which a body reserves memory.
+	ReserveStepBytes = 64 << 10
+	// StalledAfter is how long a body may take for one step, or for its last bytes, before it can be evicted.
 	StalledAfter = 2 * time.Second
 )
 
-// Bodies is the memory that the bodies of all writes share while they are read. A body reserves memory as it arrives.
-// It never waits for memory, so no two bodies can wait for each other: if there is none, stalled bodies are cut off, and
-// if that is not enough, the body that needs more is refused.
+// Bodies is the memory budget shared by all request bodies that are being read. A body reserves memory as it arrives
+// and never waits for it, so bodies cannot deadlock. If the budget is exhausted, stalled bodies are evicted, and if
+// that is not enough, the body that needs more is rejected.
 type Bodies struct {
 	mu struct {
 		sync.Mutex
 		free     int64
-		arriving map[*Share]struct{}
+		arriving map[*Reservation]struct{}
 	}
 }
 
-// NewBodies returns room for size bytes.
+// NewBodies returns a budget of size bytes.
 func NewBodies(size int64) *Bodies {
-	room := &Bodies{}
-	room.mu.free, room.mu.arriving = size, map[*Share]struct{}{}
-	return room
+	budget := &Bodies{}
+	budget.mu.free, budget.mu.arriving = size, map[*Reservation]struct{}{}
+	return budget
 }
 
-// Share is the memory that one body has reserved. The lock of the room guards its fields.
-type Share struct {
-	room  *Bodies
-	cut   func() // ends a running read; called with the lock held, and not after close
-	held  int64
-	since time.Time // of the last step
-	lost  bool
+// Reservation is the memory that one body has reserved. The lock of the budget guards its fields.
+type Reservation struct {
+	budget   *Bodies
+	abort    func() // interrupts a read; called with the lock held, never after Close
+	held     int64
+	since    time.Time // time of the last step
+	released bool
 }
 
-// Admit returns an empty share for a body of length bytes, or -1 for an unknown length. It returns false if there is not
-// enough memory for it now. The caller must close the share.
-func (room *Bodies) Admit(length int64, cut func()) (*Share, bool) {
-	s := &Share{room: room, cut: cut, since: time.Now()}
-	room.mu.Lock()
-	defer room.mu.Unlock()
-	if !room.makeFree(length) {
+// Admit returns an empty reservation for a body of length bytes, where -1 means unknown. It returns false if the budget
+// cannot cover the body now. The caller must close the reservation.
+func (budget *Bodies) Admit(length int64, abort func()) (*Reservation, bool) {
+	s := &Reservation{budget: budget, abort: abort, since: time.Now()}
+	budget.mu.Lock()
+	defer budget.mu.Unlock()
+	if !budget.makeFree(length) {
 		return nil, false
 	}
-	room.mu.arriving[s] = struct{}{}
+	budget.mu.arriving[s] = struct{}{}
 	return s, true
 }
 
-// Reach reserves memory for size bytes in total, rounded up to a step, and returns the rounded size. If there is not
-// enough, it returns false and releases the share at once, so that one refusal helps the others.
-func (s *Share) Reach(size int64) (int64, bool) {
-	s.room.mu.Lock()
-	defer s.room.mu.Unlock()
-	more := (size - s.held + RoomStepBytes - 1) / RoomStepBytes * RoomStepBytes
+// Reach grows the reservation to size bytes, rounded up to a step, and returns the rounded size. If the budget is
+// insufficient, it returns false and releases the reservation immediately, so that one rejection lets other bodies
+// proceed.
+func (s *Reservation) Reach(size int64) (int64, bool) {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	more := (size - s.held + ReserveStepBytes - 1) / ReserveStepBytes * ReserveStepBytes
 	s.since = time.Now()
-	if s.lost || !s.room.makeFree(more) {
-		s.lose()
+	if s.released || !s.budget.makeFree(more) {
+		s.release()
 		return 0, false
 	}
-	s.room.mu.free -= more
+	s.budget.mu.free -= more
 	s.held += more
 	return s.held, true
 }
 
-// End marks the body as complete, so that it cannot stall. It returns false if the share was lost before.
-func (s *Share) End() bool {
-	s.room.mu.Lock()
-	defer s.room.mu.Unlock()
-	delete(s.room.mu.arriving, s)
-	return !s.lost
+// End marks the body as complete, so that it no longer counts as stalled. It returns false if the reservation was
+// already released.
+func (s *Reservation) End() bool {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	delete(s.budget.mu.arriving, s)
+	return !s.released
 }
 
-// Close releases the share's memory.
-func (s *Share) Close() {
-	s.room.mu.Lock()
-	defer s.room.mu.Unlock()
-	s.lose()
+// Close releases the reserved memory.
+func (s *Reservation) Close() {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	s.release()
 }
 
-// CutStalled cuts off the body that has stalled longest, and reports whether there was one.
-func (room *Bodies) CutStalled() bool {
-	room.mu.Lock()
-	defer room.mu.Unlock()
-	stalled := room.stalled()
+// EvictStalled evicts the body that has been stalled longest, and reports whether there was one.
+func (budget *Bodies) EvictStalled() bool {
+	budget.mu.Lock()
+	defer budget.mu.Unlock()
+	stalled := budget.stalled()
 	if len(stalled) == 0 {
 		return false
 	}
-	stalled[0].cutOff()
+	stalled[0].evict()
 	return true
 }
 
-// makeFree cuts off stalled bodies until size bytes are free. If that is not possible, it cuts off none and returns
-// false. The caller holds the lock.
-func (room *Bodies) makeFree(size int64) bool {
-	if room.mu.free >= size {
+// makeFree evicts stalled bodies until size bytes are free. If that is not possible, it evicts none and returns false.
+// The caller holds the lock.
+func (budget *Bodies) makeFree(size int64) bool {
+	if budget.mu.free >= size {
 		return true
 	}
-	stalled := room.stalled()
-	possible := room.mu.free
+	stalled := budget.stalled()
+	possible := budget.mu.free
 	for _, s := range stalled {
 		possible += s.held
 	}
@@ -112,34 +114,34 @@ func (room *Bodies) makeFree(size int64) bool {
 		return false
 	}
 	for _, s := range stalled {
-		if room.mu.free >= size {
+		if budget.mu.free >= size {
 			break
 		}
-		s.cutOff()
+		s.evict()
 	}
 	return true
 }
 
 // stalled returns the stalled bodies, the longest stalled first. The caller holds the lock.
-func (room *Bodies) stalled() (stalled []*Share) {
-	for s := range room.mu.arriving {
+func (budget *Bodies) stalled() (stalled []*Reservation) {
+	for s := range budget.mu.arriving {
 		if time.Since(s.since) >= StalledAfter {
 			stalled = append(stalled, s)
 		}
 	}
-	slices.SortFunc(stalled, func(a, b *Share) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held)) })
+	slices.SortFunc(stalled, func(a, b *Reservation) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held)) })
 	return stalled
 }
 
-// cutOff releases the share's memory for others. Its reader wakes up at once and drops the body.
-func (s *Share) cutOff() {
-	s.lose()
-	s.cut()
+// evict releases the reservation for other bodies. Its reader wakes up immediately and drops the body.
+func (s *Reservation) evict() {
+	s.release()
+	s.abort()
 }
 
-// lose empties the share for good. The caller holds the lock.
-func (s *Share) lose() {
-	delete(s.room.mu.arriving, s)
-	s.room.mu.free += s.held
-	s.held, s.lost = 0, true
+// release frees the reservation permanently. The caller holds the lock.
+func (s *Reservation) release() {
+	delete(s.budget.mu.arriving, s)
+	s.budget.mu.free += s.held
+	s.held, s.released = 0, true
 }

@@ -20,22 +20,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// HeaderIdempotencyKey names a write, so that it counts once however often it is sent.
+// HeaderIdempotencyKey identifies a write, so that it is applied once however often it is sent.
 const HeaderIdempotencyKey = "Idempotency-Key"
 
 // Limits of bodies.
 const (
-	// BodyBytesMax bounds a request's body, as sent and again after decompression, except for AgentBodyBytesMax.
+	// BodyBytesMax bounds a request body both before and after decompression, unless AgentBodyBytesMax applies.
 	BodyBytesMax = 16 << 20
-	// AgentBodyBytesMax is BodyBytesMax for clients of Prometheus and OpenTelemetry: they drop what gets 413, and cannot
-	// send it in parts.
+	// AgentBodyBytesMax replaces BodyBytesMax for Prometheus and OpenTelemetry clients, which drop a request that gets
+	// 413 and cannot split it.
 	AgentBodyBytesMax = 64 << 20
 	// ReadTimeoutMax is how long a request may take to arrive.
 	ReadTimeoutMax = 30 * time.Second
 )
 
-// BufferKeptBytesMax bounds the buffer of a write that is kept for the next one.
-const BufferKeptBytesMax = 4 << 20
+// PooledBufferBytesMax bounds the size of a write buffer that is kept for reuse.
+const PooledBufferBytesMax = 4 << 20
 
 // ErrBodyTooLarge is returned for a body of more than BodyBytesMax, and ErrAgentBodyTooLarge for one of more than
 // AgentBodyBytesMax.
@@ -44,14 +44,14 @@ var (
 	ErrAgentBodyTooLarge = tooLarge(AgentBodyBytesMax)
 )
 
-func tooLarge(most int64) *fault.Error {
-	return fault.Newf(fault.TooLarge, "body_too_large", "the body exceeds %d bytes, as sent or decompressed; send it in parts", most).
-		WithDetail("limit", most)
+func tooLarge(limit int64) *fault.Error {
+	return fault.Newf(fault.TooLarge, "body_too_large", "the body exceeds %d bytes, as sent or decompressed; send it in parts", limit).
+		WithDetail("limit", limit)
 }
 
-// bodyBytesMax returns how many bytes the body of a write may have, and the error of a longer one.
-func bodyBytesMax(d *response.Dialect) (most int64, over error) {
-	if d != nil && d.LongBodies {
+// bodyBytesMax returns the size limit of a write's body, and the error for exceeding it.
+func bodyBytesMax(d *response.Dialect) (limit int64, errTooLarge error) {
+	if d != nil && d.LargeBodies {
 		return AgentBodyBytesMax, ErrAgentBodyTooLarge
 	}
 	return BodyBytesMax, ErrBodyTooLarge
@@ -62,9 +62,9 @@ var ErrReadTimeout = fault.Newf(fault.Invalid, response.CodeRequestTimeout, "the
 
 var decompressors sync.Pool // of *gzip.Reader
 
-// IsLines reports whether Content-Type says that the body is NDJSON. Otherwise it is JSON, also without a
-// Content-Type or with the one that curl -d sends.
-func IsLines(h http.Header) (bool, error) {
+// IsNDJSON reports whether Content-Type declares NDJSON. Otherwise the body is JSON, which includes a missing
+// Content-Type and the one that curl -d sends.
+func IsNDJSON(h http.Header) (bool, error) {
 	given := h.Get("Content-Type")
 	if given == "" {
 		return false, nil
@@ -117,31 +117,31 @@ func Idempotency(x *response.Exchange, h http.Header) (*inbound.Idempotency, err
 
 // Body reads a request's body. It decompresses it and enforces the limits.
 type Body struct {
-	io.Reader               // decompressed, with limits
-	Share      *Share       // the memory that the body uses
-	hash       hash.Hash    // of content type and body as sent; nil without an idempotency key
-	compressed *gzip.Reader // nil when the body was sent plain
+	io.Reader                // decompressed, with limits
+	Reservation *Reservation // the memory that the body uses
+	hash        hash.Hash    // of content type and raw body; nil without an idempotency key
+	compressed  *gzip.Reader // nil for an uncompressed body
 }
 
-// OpenBody starts reading r's body. If hashed, the digest starts with meaning, which holds the parameters that change
-// how the body is read. The caller must close the result.
-func (room *Bodies) OpenBody(x *response.Exchange, r *http.Request, hashed bool, meaning string) (*Body, error) {
+// OpenBody starts reading r's body. If hashed is set, the digest starts with hashPrefix, which holds the parameters
+// that affect how the body is parsed. The caller must close the result.
+func (budget *Bodies) OpenBody(x *response.Exchange, r *http.Request, hashed bool, hashPrefix string) (*Body, error) {
 	compressed, err := IsGzip(r.Header)
 	if err != nil {
 		return nil, err
 	}
-	b, plain, err := room.openSent(x, r)
+	b, plain, err := budget.openRaw(x, r)
 	if err != nil {
 		return nil, err
 	}
 	if hashed {
 		b.hash = sha256.New()
-		// A header cannot contain the separator, so different requests hash different texts.
-		io.WriteString(b.hash, meaning+r.Header.Get("Content-Type")+"\x00") //nolint:errcheck // a hash takes everything
+		// A header cannot contain the separator, so different requests hash different input.
+		io.WriteString(b.hash, hashPrefix+r.Header.Get("Content-Type")+"\x00") //nolint:errcheck // a hash takes everything
 		b.Reader = io.TeeReader(b.Reader, b.hash)
 	}
 	if !compressed {
-		plain.share = b.Share
+		plain.reservation = b.Reservation
 		return b, nil
 	}
 	if err := b.decompress(bodyBytesMax(x.Dialect)); err != nil {
@@ -151,45 +151,44 @@ func (room *Bodies) OpenBody(x *response.Exchange, r *http.Request, hashed bool,
 	return b, nil
 }
 
-// OpenSent starts reading r's body as it is sent, for callers that decompress it. They must close the result.
-func (room *Bodies) OpenSent(x *response.Exchange, r *http.Request) (*Body, error) {
-	b, plain, err := room.openSent(x, r)
+// OpenRaw starts reading r's body without decompressing it. The caller must close the result.
+func (budget *Bodies) OpenRaw(x *response.Exchange, r *http.Request) (*Body, error) {
+	b, plain, err := budget.openRaw(x, r)
 	if err != nil {
 		return nil, err
 	}
-	plain.share = b.Share
+	plain.reservation = b.Reservation
 	return b, nil
 }
 
-// openSent starts reading r's body as it is sent. What plain reads counts against the memory for bodies once its share is
-// set. The caller must close b.
-func (room *Bodies) openSent(x *response.Exchange, r *http.Request) (b *Body, plain *limitedReader, err error) {
-	most, over := bodyBytesMax(x.Dialect)
-	if r.ContentLength > most {
-		return nil, nil, over
+// openRaw starts reading r's body without decompressing it. Bytes read from plain count against the budget once its
+// reservation is set. The caller must close b.
+func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, plain *limitedReader, err error) {
+	limit, errTooLarge := bodyBytesMax(x.Dialect)
+	if r.ContentLength > limit {
+		return nil, nil, errTooLarge
 	}
-	// This check comes before a client that waits for 100 Continue sends the body.
-	share, free := room.Admit(r.ContentLength, x.CutRead)
+	// Check before reading, so that a client that waits for 100 Continue does not send the body.
+	reservation, free := budget.Admit(r.ContentLength, x.AbortRead)
 	if !free {
 		return nil, nil, ErrTooManyBytes
 	}
 	x.Upload.Reader = r.Body
-	plain = &limitedReader{r: &x.Upload, left: most, over: over}
-	return &Body{Share: share, Reader: plain}, plain, nil
+	plain = &limitedReader{r: &x.Upload, left: limit, errTooLarge: errTooLarge}
+	return &Body{Reservation: reservation, Reader: plain}, plain, nil
 }
 
-// SmallBody returns r's body, which may have up to bytesMax bytes. Only what exceeds RoomStepBytes counts against the
-// memory for bodies, but any body can be cut off when it stalls. The caller must call done.
-func (room *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
-	share, _ := room.Admit(0, x.CutRead)
+// SmallBody returns r's body, limited to bytesMax bytes. Only bytes beyond ReserveStepBytes count against the budget,
+// but any body can be evicted when it stalls. The caller must call done.
+func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
+	reservation, _ := budget.Admit(0, x.AbortRead)
 	x.Upload.Reader = r.Body
-	return &limitedReader{r: &x.Upload, left: bytesMax, over: ErrBodyTooLarge, share: share, room: min(bytesMax, RoomStepBytes)}, share.Close
+	return &limitedReader{r: &x.Upload, left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation, reserved: min(bytesMax, ReserveStepBytes)}, reservation.Close
 }
 
-// ReadForm reads the parameters in the query string, and in a form that is the body, of at most bytesMax bytes. They are
-// in r.Form then.
-func (room *Bodies) ReadForm(x *response.Exchange, r *http.Request, bytesMax int64) error {
-	body, done := room.SmallBody(x, r, bytesMax)
+// ReadForm parses the query string, and a form body of at most bytesMax bytes, into r.Form.
+func (budget *Bodies) ReadForm(x *response.Exchange, r *http.Request, bytesMax int64) error {
+	body, done := budget.SmallBody(x, r, bytesMax)
 	defer done()
 	r.Body = io.NopCloser(body)
 	err := r.ParseForm()
@@ -206,14 +205,14 @@ func (room *Bodies) ReadForm(x *response.Exchange, r *http.Request, bytesMax int
 	return fault.Wrap(err, fault.Invalid, "invalid_form", "the parameters are malformed; send them as application/x-www-form-urlencoded")
 }
 
-// decompress adds a decompressor to the body, which returns over after most bytes.
-func (b *Body) decompress(most int64, over error) (err error) {
+// decompress wraps the body in a decompressor that returns errTooLarge after limit bytes.
+func (b *Body) decompress(limit int64, errTooLarge error) (err error) {
 	if z, ok := decompressors.Get().(*gzip.Reader); ok {
 		b.compressed, err = z, z.Reset(b.Reader)
 	} else if b.compressed, err = gzip.NewReader(b.Reader); err != nil {
 		b.compressed = nil
 	}
-	b.Reader = &limitedReader{r: b.compressed, left: most, over: over, share: b.Share}
+	b.Reader = &limitedReader{r: b.compressed, left: limit, errTooLarge: errTooLarge, reservation: b.Reservation}
 	return err
 }
 
@@ -223,9 +222,9 @@ func (b *Body) Digest() (digest [sha256.Size]byte) {
 	return digest
 }
 
-// Close gives back the memory.
+// Close releases the body's memory.
 func (b *Body) Close() {
-	b.Share.Close()
+	b.Reservation.Close()
 	if b.compressed != nil {
 		decompressors.Put(b.compressed)
 	}
@@ -251,19 +250,19 @@ func isFlateError(err error) bool {
 	return errors.As(err, &corrupt) || errors.As(err, &internal)
 }
 
-// limitedReader returns over after more than left bytes, or an error or when the memory for bodies is in use.
+// limitedReader returns errTooLarge after more than left bytes, and ErrTooManyBytes if the budget is exhausted.
 type limitedReader struct {
-	r     io.Reader
-	left  int64
-	over  error
-	read  int64
-	share *Share // nil: the bytes read use no memory for bodies
-	room  int64  // bytes that share has reserved
+	r           io.Reader
+	left        int64
+	errTooLarge error
+	read        int64
+	reservation *Reservation // nil if the bytes read do not count against the budget
+	reserved    int64        // bytes covered by the reservation
 }
 
 func (l *limitedReader) Read(b []byte) (int, error) {
 	if l.left < 0 {
-		return 0, l.over
+		return 0, l.errTooLarge
 	}
 	if int64(len(b)) > l.left+1 {
 		b = b[:l.left+1]
@@ -272,19 +271,19 @@ func (l *limitedReader) Read(b []byte) (int, error) {
 	l.left -= int64(n)
 	l.read += int64(n)
 	if l.left < 0 {
-		return n - 1, l.over
+		return n - 1, l.errTooLarge
 	}
-	if l.share == nil {
+	if l.reservation == nil {
 		return n, err
 	}
-	if l.read > l.room {
-		reached, free := l.share.Reach(l.read)
+	if l.read > l.reserved {
+		reached, free := l.reservation.Reach(l.read)
 		if !free {
 			return n, ErrTooManyBytes
 		}
-		l.room = reached
+		l.reserved = reached
 	}
-	if err != nil && !l.share.End() {
+	if err != nil && !l.reservation.End() {
 		return n, ErrTooManyBytes
 	}
 	return n, err

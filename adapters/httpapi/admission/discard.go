@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// discardBytesMax bounds the bytes discarded of one body. ReadTimeoutMax bounds the time.
+	// discardBytesMax bounds the bytes discarded from one body. ReadTimeoutMax bounds the time.
 	discardBytesMax = 256 << 20
 	// DiscardsMax bounds the bodies that are discarded at the same time.
 	DiscardsMax = 64
 )
 
-// Discards reads and drops bodies that were refused before they had arrived. Many clients read the answer only after
-// they have sent everything. Closing the connection earlier would reset it, and the answer would be lost.
+// Discards drains the bodies of requests that were rejected before they had fully arrived. Many clients read the
+// response only after sending everything. Closing the connection earlier would reset it and lose the response.
 type Discards struct {
 	mu struct {
 		sync.Mutex
@@ -26,13 +26,13 @@ type Discards struct {
 	}
 }
 
-// Run discards the rest of body if x was refused early. If too many are running, it ends the oldest.
+// Run discards the rest of body if x was rejected early. If too many discards are running, it aborts the oldest.
 func (d *Discards) Run(x *response.Exchange, body io.Reader) {
-	if !x.Early || http.NewResponseController(x).Flush() != nil || !d.enter(x) {
+	if !x.RejectedEarly || http.NewResponseController(x).Flush() != nil || !d.enter(x) {
 		return
 	}
 	defer d.leave(x)
-	_, _ = io.CopyN(io.Discard, body, discardBytesMax) // whatever ends it, the answer is out
+	_, _ = io.CopyN(io.Discard, body, discardBytesMax) // errors do not matter: the response is sent
 }
 
 func (d *Discards) enter(x *response.Exchange) bool {
@@ -42,7 +42,7 @@ func (d *Discards) enter(x *response.Exchange) bool {
 		return false
 	}
 	if len(d.mu.running) == DiscardsMax {
-		d.mu.running[0].CutRead()
+		d.mu.running[0].AbortRead()
 		d.mu.running = slices.Delete(d.mu.running, 0, 1)
 	}
 	d.mu.running = append(d.mu.running, x)
@@ -63,6 +63,6 @@ func (d *Discards) Stop() {
 	defer d.mu.Unlock()
 	d.mu.stopped = true
 	for _, x := range d.mu.running {
-		x.CutRead()
+		x.AbortRead()
 	}
 }

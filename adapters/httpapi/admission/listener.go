@@ -14,18 +14,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
 )
 
-// UnusedAge is when a stopping server closes a connection on which no request has arrived. A request may still arrive on
-// a younger one, and net/http waits 5 s for it.
+// UnusedAge is the age at which a stopping server closes a connection that has carried no request. A request may still
+// arrive on a younger one, and net/http waits 5 s for it.
 const UnusedAge = 500 * time.Millisecond
 
-// Listener bounds the open connections of clients. It accepts every connection, because only the request shows
-// whether it is a link between nodes, which does not count. If there are too many, it closes the one that was idle
-// longest.
+// Listener bounds the open client connections. It accepts every connection, because only the request shows whether it
+// is a link between nodes, which is exempt. At the limit it evicts the connection that has been idle longest.
 type Listener struct {
 	net.Listener
 	connectionsMax int
 	began          time.Time
-	serving        atomic.Int64 // connections with a request being answered
+	serving        atomic.Int64 // connections with a request in flight
 	mu             struct {
 		sync.Mutex
 		open map[*limitedConn]struct{}
@@ -43,33 +42,33 @@ func LimitConnections(listener net.Listener, connectionsMax int) *Listener {
 func (l *Listener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
-		if slices.ContainsFunc(passingErrors, func(e error) bool { return errors.Is(err, e) }) {
-			err = passingError{err}
+		if slices.ContainsFunc(transientErrors, func(e error) bool { return errors.Is(err, e) }) {
+			err = transientError{err}
 		}
 		return nil, err
 	}
 	c := &limitedConn{Conn: conn, listener: l}
 	c.idleSince.Store(l.now())
 	if idlest := l.add(c); idlest != nil {
-		idlest.drop() // its client opens another one for its next request
+		idlest.drop() // the client reconnects for its next request
 	}
 	return c, nil
 }
 
-// passingErrors are those that accept(2) returns for a moment without memory and for a single connection that failed. The
-// server would end for them.
-var passingErrors = append([]error{
+// transientErrors are the errors that accept(2) returns during a brief memory shortage or for a single failed
+// connection. net/http would treat them as fatal.
+var transientErrors = append([]error{
 	syscall.ENOMEM, syscall.ENOBUFS, syscall.EPERM, syscall.EPROTO, syscall.ENOPROTOOPT, syscall.EOPNOTSUPP,
 	syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EHOSTUNREACH,
 }, platformAcceptErrors...)
 
-// passingError makes net/http wait a moment, and accept again.
-type passingError struct{ error }
+// transientError makes net/http back off and accept again.
+type transientError struct{ error }
 
-func (passingError) Timeout() bool   { return false }
-func (passingError) Temporary() bool { return true }
+func (transientError) Timeout() bool   { return false }
+func (transientError) Temporary() bool { return true }
 
-// add counts c. It returns the connection to close for it, or nil if there is room or none is idle.
+// add registers c. It returns the connection to evict, or nil if the limit is not reached or none is idle.
 func (l *Listener) add(c *limitedConn) (idlest *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +92,8 @@ func (l *Listener) remove(c *limitedConn) {
 
 func (l *Listener) now() int64 { return int64(time.Since(l.began)) }
 
-// ConnState is the server's ConnState. Links stay open for days and have their own limits.
+// ConnState is the hook for http.Server.ConnState. It stops counting hijacked connections, because links stay open for
+// days and have their own limits.
 func (l *Listener) ConnState(conn net.Conn, state http.ConnState) {
 	c, ok := conn.(*limitedConn)
 	if !ok {
@@ -108,7 +108,8 @@ func (l *Listener) ConnState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// CloseUnused closes connections on which no request has arrived for UnusedAge. Clients keep some in reserve.
+// CloseUnused closes connections that are at least UnusedAge old and have carried no request. Clients keep such spare
+// connections.
 func (l *Listener) CloseUnused() {
 	var unused []*limitedConn
 	l.mu.Lock()
@@ -123,14 +124,14 @@ func (l *Listener) CloseUnused() {
 	}
 }
 
-// servingNow is the idleSince of a connection whose request is being answered. It is later than any time.
+// servingNow is the idleSince of a connection with a request in flight. It is later than any real time.
 const servingNow = 1<<63 - 1
 
 // limitedConn is a connection that counts until it is closed or becomes a link.
 type limitedConn struct {
 	net.Conn
 	listener  *Listener
-	idleSince atomic.Int64 // by the listener's now
+	idleSince atomic.Int64 // on the clock of Listener.now
 	used      atomic.Bool  // a request has arrived
 }
 
@@ -140,21 +141,22 @@ func (c *limitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// drop closes the connection at once. Close may wait for a client that does not read, to end TLS in order.
+// drop closes the connection immediately. Close, in contrast, shuts down TLS gracefully and may block on a client that
+// does not read.
 func (c *limitedConn) drop() {
 	c.listener.remove(c)
 	raw := c.Conn
 	if encrypted, ok := raw.(*https.Conn); ok {
 		raw = encrypted.NetConn()
 	}
-	_ = raw.Close() // the server notices
+	_ = raw.Close() // the server sees the closed connection
 }
 
 // NetConn returns the underlying connection, for callers that set socket options.
 func (c *limitedConn) NetConn() net.Conn { return c.Conn }
 
-// PlainRejected reports whether the request of ctx came unencrypted to a server that has a certificate.
-func PlainRejected(ctx context.Context) bool {
+// IsPlaintextRejected reports whether the request of ctx arrived unencrypted at a server that has a certificate.
+func IsPlaintextRejected(ctx context.Context) bool {
 	c, limited := ctx.Value(connKey{}).(*limitedConn)
 	if !limited {
 		return false
@@ -165,14 +167,14 @@ func PlainRejected(ctx context.Context) bool {
 
 type connKey struct{}
 
-// ConnContext is the server's ConnContext. It lets ServeOn find the connection of a request.
+// ConnContext is the hook for http.Server.ConnContext. It lets MarkServing find the connection of a request.
 func ConnContext(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, conn)
 }
 
-// ServeOn marks the connection of a client's request as serving until done is called, so that it is not closed for others. It returns false when too many
-// connections are serving.
-func ServeOn(ctx context.Context) (done func(), ok bool) {
+// MarkServing marks the connection of a client's request as serving until done is called, which protects it from
+// eviction. It returns false if too many connections are serving.
+func MarkServing(ctx context.Context) (done func(), ok bool) {
 	c, limited := ctx.Value(connKey{}).(*limitedConn)
 	if !limited {
 		return func() {}, true

@@ -1,5 +1,5 @@
-// Package admission bounds what clients use of a node before an endpoint runs: connections, requests in flight, the memory for
-// bodies, and the time in which these arrive. It reads bodies, and discards those that were refused.
+// Package admission limits the resources that clients use before an endpoint runs: connections, requests in flight, and
+// the memory and time for reading bodies. It also reads bodies and discards those of rejected requests.
 package admission
 
 import (
@@ -16,10 +16,10 @@ var (
 	ErrTooManyRequests = fault.New(fault.Exhausted, "too_many_requests",
 		"too many requests in flight; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
 	ErrTooManyBytes = fault.New(fault.Exhausted, "too_many_bytes",
-		"the memory for request bodies is in use; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
+		"the memory budget for request bodies is exhausted; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
 )
 
-// InFlight counts requests being answered.
+// InFlight counts the requests in flight.
 type InFlight struct {
 	mu struct {
 		sync.Mutex
@@ -28,7 +28,7 @@ type InFlight struct {
 	}
 }
 
-// Enter counts one more request, unless countMax are in flight already. A negative countMax is no limit.
+// Enter counts a request, unless countMax are already in flight. A negative countMax disables the limit.
 func (f *InFlight) Enter(countMax int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -39,7 +39,7 @@ func (f *InFlight) Enter(countMax int) bool {
 	return true
 }
 
-// Leave counts one request less.
+// Leave ends a request that Enter counted.
 func (f *InFlight) Leave() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

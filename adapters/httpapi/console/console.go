@@ -1,5 +1,5 @@
-// Package console holds the web console: static files that ask the node's own API from the browser. There is no build
-// step and no other host: static/app.js is where reading begins, each page has a file of its own name.
+// Package console holds the web console: static files that call the node's own API from the browser. There is no build
+// step and no dependency on another host. The entry point is static/app.js, and each page has a file named after it.
 package console
 
 import (
@@ -15,12 +15,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
-// ContentSecurityPolicy lets the console load and ask nothing but the node that served it.
+// ContentSecurityPolicy restricts the console to the node that served it.
 const ContentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// contentTypes are those of the console's files. The table of package mime would depend on the machine, and load all of
-// its types.
+// contentTypes maps the console's file extensions to content types. Package mime would depend on the machine and load
+// all of its types.
 var contentTypes = map[string]string{
 	".css":  "text/css; charset=utf-8",
 	".html": "text/html; charset=utf-8",

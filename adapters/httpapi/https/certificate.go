@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Certificate is what the server shows to clients, and what it expects of them. It can be replaced while connections
-// use it: they keep the former one. It is safe for concurrent use.
+// Certificate holds the server's certificate and its requirements for client certificates. It can be replaced at any
+// time; established connections keep the previous one. It is safe for concurrent use.
 type Certificate struct {
 	current atomic.Pointer[tls.Config]
 }
@@ -21,11 +21,11 @@ type Certificate struct {
 // Files are the contents of PEM files.
 type Files struct {
 	Certificate, Key []byte
-	// ClientCA has the authorities that sign the certificates of clients. If it is nil, clients need none.
+	// ClientCA holds the CAs that sign client certificates. If it is nil, clients need no certificate.
 	ClientCA []byte
 }
 
-// Replace uses other files. If they are wrong, it changes nothing and returns an error of kind Invalid.
+// Replace switches to new files. If they are invalid, it changes nothing and returns an Invalid error.
 func (c *Certificate) Replace(f Files) error {
 	pair, err := tls.X509KeyPair(f.Certificate, f.Key)
 	if err != nil {
@@ -39,7 +39,7 @@ func (c *Certificate) Replace(f Files) error {
 	if f.ClientCA != nil {
 		config.ClientCAs = x509.NewCertPool()
 		if !config.ClientCAs.AppendCertsFromPEM(f.ClientCA) {
-			return fault.New(fault.Invalid, "invalid_certificate", "the file of authorities has no certificate")
+			return fault.New(fault.Invalid, "invalid_certificate", "the CA file has no certificate")
 		}
 		config.ClientAuth = tls.RequireAnyClientCert
 		config.VerifyConnection = func(s tls.ConnectionState) error { return verify(s, pair.Leaf, config.ClientCAs) }
@@ -51,11 +51,11 @@ func (c *Certificate) Replace(f Files) error {
 // Expiry returns when the certificate expires.
 func (c *Certificate) Expiry() time.Time { return c.current.Load().Certificates[0].Leaf.NotAfter }
 
-// verify accepts clients whose certificate an authority has signed, and those that show the server's own: only who can
-// read its key can do that.
+// verify accepts a client certificate that is signed by one of the CAs. It also accepts the server's own certificate,
+// which only a client with access to the server's key can present.
 func verify(s tls.ConnectionState, own *x509.Certificate, authorities *x509.CertPool) error {
 	if len(s.PeerCertificates) == 0 {
-		return errors.New("the client shows no certificate")
+		return errors.New("the client presented no certificate")
 	}
 	leaf, intermediates := s.PeerCertificates[0], x509.NewCertPool()
 	if leaf.Equal(own) {
@@ -73,8 +73,8 @@ func verify(s tls.ConnectionState, own *x509.Certificate, authorities *x509.Cert
 	return nil
 }
 
-// Loopback returns the configuration of a client for the server on its own machine that has these files. The client
-// does not check the server's certificate, because that names other addresses and nobody stands in between.
+// Loopback returns a client configuration for the local server that uses these files. The client does not verify the
+// server's certificate, because it names other addresses and a loopback connection cannot be intercepted.
 func Loopback(f Files) (*tls.Config, error) {
 	pair, err := tls.X509KeyPair(f.Certificate, f.Key)
 	if err != nil {

@@ -27,7 +27,7 @@ func files(server, clientCA *certs.Pair) Files {
 	return f
 }
 
-// echo serves connections that get back their first five bytes, and reports failed handshakes.
+// echo starts a server that echoes the first five bytes of each connection, and reports failed handshakes.
 func echo(t *testing.T, c *Certificate) (address string, failed chan struct{}) {
 	t.Helper()
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")

@@ -36,14 +36,14 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return &Conn{Conn: conn, listener: l}, nil
 }
 
-// Conn is a connection of which the first Read finds out whether it is encrypted. Nothing may be written before.
+// Conn is a connection whose first Read detects whether it uses TLS. Nothing may be written before that.
 type Conn struct {
 	net.Conn
 	listener *Listener
 	first    sync.Once
-	err      error // of detect
+	err      error // returned by detect
 	begin    [1]byte
-	plain    *resumed                 // nil for encrypted connections
+	plain    *prefixedConn            // nil for encrypted connections
 	secured  atomic.Pointer[tls.Conn] // nil for plain connections
 }
 
@@ -81,12 +81,12 @@ func (c *Conn) Close() error {
 // NetConn returns the underlying connection, for callers that set socket options.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
-// detect reads the first byte, and runs the handshake if it is one of TLS. The read deadline of the connection applies.
+// detect reads the first byte and runs the handshake if it starts a TLS record. The connection's read deadline applies.
 func (c *Conn) detect() {
 	if _, c.err = io.ReadFull(c.Conn, c.begin[:]); c.err != nil {
 		return
 	}
-	stream := &resumed{Conn: c.Conn, begin: c.begin[:]}
+	stream := &prefixedConn{Conn: c.Conn, begin: c.begin[:]}
 	if c.begin[0] != recordHandshake {
 		c.plain = stream
 		return
@@ -102,14 +102,14 @@ func (c *Conn) detect() {
 	}
 }
 
-// resumed returns the bytes that were read already before those of the connection.
-type resumed struct {
+// prefixedConn replays the bytes that were already read before it reads from the connection.
+type prefixedConn struct {
 	net.Conn
 	begin []byte
 }
 
 // Read implements net.Conn.
-func (r *resumed) Read(p []byte) (int, error) {
+func (r *prefixedConn) Read(p []byte) (int, error) {
 	if len(r.begin) > 0 && len(p) > 0 {
 		n := copy(p, r.begin)
 		r.begin = r.begin[n:]

@@ -1,4 +1,5 @@
-// Package influx serves clients of InfluxDB, 1.x and 2.x: they write line protocol, and look for a server and a database before.
+// Package influx serves InfluxDB 1.x and 2.x clients, which probe for a server and a database and then write line
+// protocol.
 package influx
 
 import (
@@ -16,7 +17,8 @@ import (
 // Config configures an API. All fields are required.
 type Config struct {
 	Bodies *admission.Bodies
-	// Recorded is notified of the samples that a write has stored, and Skipped of the string fields that it left out.
+	// Recorded is called with the number of samples that a write stored, and Skipped with the number of string fields
+	// that it skipped.
 	Recorded func(samples int)
 	Skipped  func(fields int)
 }
@@ -27,7 +29,7 @@ type Ports struct {
 	Now      func() time.Time
 }
 
-// API answers the requests of InfluxDB's clients.
+// API serves the requests of InfluxDB clients.
 type API struct {
 	config   Config
 	ports    Ports     // set once, before an endpoint that needs them runs
@@ -48,7 +50,7 @@ func New(config Config) (*API, error) {
 // SetPorts connects the use cases.
 func (a *API) SetPorts(ports Ports) { a.ports = ports }
 
-// Routes returns the table of routes. ready makes an endpoint wait for the ports.
+// Routes returns the route table. ready wraps endpoints that need the ports.
 func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 	return routes.Table{
 		"/write":        {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: dialect1},

@@ -11,21 +11,21 @@ import (
 )
 
 const (
-	// version is how clients learn which protocols the server supports; some refuse a server without one.
+	// version tells clients which protocols the server supports. Some reject a server without a version.
 	version = "1.8.0-raftmetrics"
 	// QueryBytesMax bounds a query sent as a form.
 	QueryBytesMax = 64 << 10
 )
 
-// ping answers the request with which Influx clients look for a server. It reveals no more than /livez.
+// ping serves the request with which Influx clients probe for a server. It reveals no more than /livez.
 func (a *API) ping(x *response.Exchange, _ *http.Request, _ map[string]string) error {
 	x.Header().Set("X-Influxdb-Version", version)
 	x.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// query answers what clients ask before they write. There are no databases: any name is taken, and creating one does
-// nothing.
+// query serves the statements that clients send before they write. There are no databases: any name is accepted, and
+// creating one is a no-op.
 func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if err := a.config.Bodies.ReadForm(x, r, QueryBytesMax); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) 
 		return fault.New(fault.Invalid, "unsupported_statement", "InfluxQL is not supported, except SHOW DATABASES and CREATE DATABASE, "+
 			"for there is one database, which takes any name; read with GET /aggregate and GET /metrics/{name}")
 	}
-	if err := x.Caller.Need(access.Write); err != nil {
+	if err := x.Caller.Require(access.Write); err != nil {
 		return err
 	}
 	x.SendJSON(r, http.StatusOK, []byte(result))

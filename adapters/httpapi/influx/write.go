@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// HeaderSkipped reports the string fields that a write skipped. It is sent in this spelling, not in Go's canonical one.
+	// HeaderSkipped reports the string fields that a write skipped. It is sent with this capitalization, not Go's
+	// canonical one.
 	HeaderSkipped = "X-RaftMetrics-Skipped"
 	// skippedBytesMax bounds that header's value.
 	skippedBytesMax = 512
@@ -64,13 +65,13 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	if err != nil && !errors.Is(err, lineprotocol.ErrBadLines) {
 		return err
 	}
-	together := whole(req)
-	if err != nil && (together || options.RejectStrings) {
+	atomic := mustBeAtomic(req)
+	if err != nil && (atomic || options.RejectStrings) {
 		bad := fault.From(err)
 		return bad.Restated(bad.Kind(), bad.Message()+"; nothing was stored")
 	}
 	var rejections inbound.Rejections
-	if !together {
+	if !atomic {
 		req.Rejections = &rejections
 	}
 	stored := 0
@@ -86,7 +87,7 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	if skipped.Fields > 0 {
 		a.config.Skipped(skipped.Fields)
-		x.Header()[HeaderSkipped] = []string{skippedText(skipped)}
+		x.Header()[HeaderSkipped] = []string{formatSkipped(skipped)}
 	}
 	if err == nil {
 		err = rejections.First
@@ -98,14 +99,14 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	return nil
 }
 
-// whole reports whether a write must be stored as a whole or not at all: without a time, a sample that is sent again counts
-// twice, and a key stands for all of a write.
-func whole(req inbound.RecordRequest) bool {
+// mustBeAtomic reports whether a write must be stored completely or not at all. A sample without a timestamp would be
+// duplicated by a retry, and an idempotency key covers the whole write.
+func mustBeAtomic(req inbound.RecordRequest) bool {
 	return req.Idempotency != nil || slices.ContainsFunc(req.Observations, func(o metric.Observation) bool { return !o.Timed() })
 }
 
-// partialWrite returns the error of a write with lines or samples that can never be stored, in InfluxDB's words: its clients then
-// drop these. If nothing is stored, the status is that of the first refusal.
+// partialWrite returns the error for a write with lines or samples that can never be stored. It uses InfluxDB's
+// wording, which makes clients drop them. If nothing was stored, the status is that of the first rejection.
 func partialWrite(first *fault.Error, dropped, stored int) error {
 	kind := fault.Invalid
 	if stored == 0 {
@@ -131,16 +132,16 @@ func lineOptions(p params.Params) (options lineprotocol.Options, err error) {
 	return options, nil
 }
 
-// readLines reads and decodes a write's body. The observations are valid until decoder is reset; they are also there when the
-// error is lineprotocol.ErrBadLines.
+// readLines reads and decodes a write's body. The observations are valid until decoder is reset. They are also returned
+// with lineprotocol.ErrBadLines.
 func (a *API) readLines(x *response.Exchange, r *http.Request, decoder *lineprotocol.Decoder, options lineprotocol.Options) (
 	req inbound.RecordRequest, skipped lineprotocol.Skipped, err error,
 ) {
 	if req.Idempotency, err = admission.Idempotency(x, r.Header); err != nil {
 		return req, skipped, err
 	}
-	meaning := "line protocol\x00" + options.Precision.String() + "\x00" + strconv.FormatBool(options.RejectStrings) + "\x00"
-	b, err := a.config.Bodies.OpenBody(x, r, req.Idempotency != nil, meaning)
+	hashPrefix := "line protocol\x00" + options.Precision.String() + "\x00" + strconv.FormatBool(options.RejectStrings) + "\x00"
+	b, err := a.config.Bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
 	if err != nil {
 		return req, skipped, err
 	}
@@ -161,9 +162,9 @@ func (a *API) readLines(x *response.Exchange, r *http.Request, decoder *lineprot
 	return req, skipped, bad
 }
 
-// skippedText returns the number of string fields and the first of their metrics, escaped as in URLs so that any name
-// fits a header.
-func skippedText(skipped lineprotocol.Skipped) string {
+// formatSkipped returns the number of string fields and the first of their metric names, URL-escaped so that any name
+// is valid in a header.
+func formatSkipped(skipped lineprotocol.Skipped) string {
 	var b strings.Builder
 	b.WriteString(strconv.Itoa(skipped.Fields))
 	for i, name := range skipped.Names {
@@ -190,17 +191,17 @@ var codes = map[int]string{
 	http.StatusServiceUnavailable:    "unavailable",
 }
 
-// statusOf returns the status of an answer that reports e to clients of InfluxDB. Telegraf drops the samples after any
-// status from 400 to 499, so overload gets none of these.
+// statusOf returns the HTTP status that reports e to InfluxDB clients. Telegraf drops samples after any 4xx status, so
+// overload never gets one.
 func statusOf(e *fault.Error) int {
-	if response.Overloaded(e) {
+	if response.IsOverload(e) {
 		return http.StatusServiceUnavailable
 	}
 	return response.StatusOf(e)
 }
 
-// appendFault appends an error that Influx clients understand: 2.x reads code and message, 1.x reads error. The
-// code of this API is reason, and its details are further members.
+// appendFault appends an error that Influx clients understand: 2.x reads code and message, 1.x reads error. The native
+// error code is in reason, and the details are further fields.
 func appendFault(b []byte, e *fault.Error, message string) []byte {
 	code, known := codes[statusOf(e)]
 	if !known {

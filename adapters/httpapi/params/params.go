@@ -1,4 +1,4 @@
-// Package params reads the parameters of requests.
+// Package params parses request parameters.
 package params
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 )
 
-// TagPrefix starts the parameters that select series by a tag's values. An endpoint that knows it also knows notPrefix
+// TagPrefix starts the parameters that select series by tag values. An endpoint that accepts it also accepts notPrefix
 // and matchPrefix.
 const (
 	TagPrefix   = "tag."
@@ -31,10 +31,10 @@ const Repeatable = "*"
 // Params are a request's query parameters. All are known, and only repeatable ones occur more than once. There are few,
 // so a linear search is faster than a map.
 type Params struct {
-	Now   time.Time      // for times before now
-	Zone  aggregate.Zone // of times without an offset, and of windows
+	Now   time.Time      // the reference for relative times
+	Zone  aggregate.Zone // for windows and for times without an offset
 	given []param
-	tags  []metric.Matcher // of tag.<key> and the like
+	tags  []metric.Matcher // from tag.<key> and similar parameters
 }
 
 type param struct{ name, value string }
@@ -59,8 +59,8 @@ func (p Params) All(name string) (values []string) {
 	return values
 }
 
-// OfForm returns the parameters of a form, without those that have no value: Grafana sends some.
-func OfForm(form url.Values) (p Params) {
+// FromForm returns the parameters of a form. It omits empty values, which Grafana sends.
+func FromForm(form url.Values) (p Params) {
 	for name, values := range form {
 		for _, value := range values {
 			if value != "" {
@@ -150,7 +150,7 @@ func parseParam(pair string) (p param, err error) {
 var errQueryString = fault.New(fault.Invalid, "invalid_query_string",
 	"the query string is malformed; expected name=value joined by &, with other characters as %XX")
 
-// matcherOf returns how a parameter selects by a tag, and the tag's key. For other parameters it returns 0.
+// matcherOf returns the operator and tag key of a tag parameter. For other parameters op is 0.
 func matcherOf(name string) (op metric.MatcherOp, key string) {
 	if key, is := strings.CutPrefix(name, TagPrefix); is {
 		return metric.MatchAnyOf, key
@@ -188,8 +188,8 @@ func unknownParams(unknown, known []string) error {
 		strings.Join(unknown, ", "), expected).WithDetail("parameters", unknown)
 }
 
-// MetricOf returns the metric that a parameter metric names.
-func MetricOf(text string) (metric.Metric, error) {
+// ParseMetric parses the value of a metric parameter.
+func ParseMetric(text string) (metric.Metric, error) {
 	name, err := metric.New(text)
 	if err != nil {
 		return name, fault.Field("metric", "is not a valid name of a metric",
@@ -198,10 +198,10 @@ func MetricOf(text string) (metric.Metric, error) {
 	return name, nil
 }
 
-// Matchers returns the selection by the tag parameters.
+// Matchers returns the matchers given by the tag parameters.
 func (p Params) Matchers() (metric.Matchers, error) { return metric.NewSelection(p.tags) }
 
-// Requirement returns how fresh the answer must be. A freshness implies level none.
+// Requirement returns the requested consistency. A freshness implies level none.
 func (p Params) Requirement() (consistency.Requirement, error) {
 	level, leveled := p.Get("level")
 	freshness, bounded := p.Get("freshness")
@@ -230,7 +230,7 @@ func (p Params) Timeout() (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		d, err = p.Span("timeout")
+		d, err = p.Duration("timeout")
 	}
 	if err != nil || d <= 0 {
 		return 0, fault.Field("timeout", "is "+strconv.Quote(text), "a duration above zero such as 500ms or 2s")
@@ -238,8 +238,9 @@ func (p Params) Timeout() (time.Duration, error) {
 	return d, nil
 }
 
-// Span returns the duration in parameter name: seconds, or text such as 5m. It is 0 if the parameter is missing.
-func (p Params) Span(name string) (time.Duration, error) {
+// Duration returns the duration in parameter name, given in seconds or as a string such as 5m. It is 0 if the parameter
+// is missing.
+func (p Params) Duration(name string) (time.Duration, error) {
 	text, given := p.Get(name)
 	if !given {
 		return 0, nil
@@ -260,7 +261,7 @@ func (p Params) timestamp(name string) (*metric.Timestamp, error) {
 	if !given {
 		return nil, nil //nolint:nilnil // a range may be open
 	}
-	// A + that the client did not escape arrives as a space. It is that of an offset if a time of day stands before it.
+	// An unescaped + arrives as a space. If a time of day precedes it, it is the sign of a UTC offset.
 	if i := strings.LastIndexByte(text, ' '); i > 0 && i+1 < len(text) && text[i+1]-'0' <= 9 && strings.ContainsAny(text[:i], ":T") {
 		text = text[:i] + "+" + text[i+1:]
 	}
@@ -284,15 +285,15 @@ func (p Params) TimeRange() (aggregate.TimeRange, error) {
 	return aggregate.NewTimeRange(from, to)
 }
 
-// Whole returns the whole number from 1 to most in parameter name, or 0 without the parameter.
-func (p Params) Whole(name string, most int) (int, error) {
+// PositiveInt returns the integer from 1 to limit in parameter name, or 0 if the parameter is missing.
+func (p Params) PositiveInt(name string, limit int) (int, error) {
 	text, given := p.Get(name)
 	if !given {
 		return 0, nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 || n > most {
-		return 0, fault.Field(name, "is "+strconv.Quote(text), "a whole number from 1 to "+strconv.Itoa(most))
+	if err != nil || n < 1 || n > limit {
+		return 0, fault.Field(name, "is "+strconv.Quote(text), "a whole number from 1 to "+strconv.Itoa(limit))
 	}
 	return n, nil
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// zones has the zones that were asked for, by name. There are some 600 names, and path.Clean leaves no other spellings of them.
+// zones caches time zones by name. It is bounded because there are about 600 names and only their path.Clean form is
+// accepted.
 var zones sync.Map
 
 // Zone returns the time zone of a name such as Europe/Rome; field names it in the error.
@@ -20,7 +21,7 @@ func Zone(field, name string) (aggregate.Zone, error) {
 		return known.(aggregate.Zone), nil //nolint:forcetypeassert,errcheck // nothing else is stored
 	}
 	location, err := time.LoadLocation(name)
-	if err != nil || name != path.Clean(name) || name == "Local" { // the machine's own zone would make answers depend on the node
+	if err != nil || name != path.Clean(name) || name == "Local" { // the local zone would make results depend on the node
 		return aggregate.Zone{}, fault.Field(field, "is "+strconv.Quote(name), "a time zone by its name, such as Europe/Rome, America/New_York or UTC")
 	}
 	zone := aggregate.NewZone(location)

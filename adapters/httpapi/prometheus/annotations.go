@@ -16,43 +16,43 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// annotations answers with exemplars or metadata: those that ask returns, as write writes them.
+// annotations serves exemplars or metadata: it gets them from fetch and encodes them with write.
 func (a *API) annotations(x *response.Exchange, r *http.Request, p params.Params,
-	ask func(context.Context, consistency.Requirement) (*promql.Annotations, error), write func(*response.Text, []rawdata.Series),
+	fetch func(context.Context, consistency.Requirement) (*promql.Annotations, error), write func(*response.Encoder, []rawdata.Series),
 ) (err error) {
 	need, err := p.Requirement()
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.Reading(x, r, p, need)
+	ctx, end, err := a.ports.BeginRead(x, r, p, need)
 	if err != nil {
 		return err
 	}
 	defer func() { err = end(err) }()
-	found, err := ask(ctx, need)
+	found, err := fetch(ctx, need)
 	if err != nil {
 		return err
 	}
 	defer found.Close()
 	x.SamplesRead = int64(rawdata.Result{found.Series}.Len())
-	return x.SendMade(ctx, r, response.ShortBytes, func(t *response.Text) {
-		t.Text = append(t.Text, success...)
+	return x.StreamJSON(ctx, r, response.ShortBytes, func(t *response.Encoder) {
+		t.Buf = append(t.Buf, success...)
 		write(t, found.Series)
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 	})
 }
 
-// exemplars answers with the exemplars of the series that a query selects.
+// exemplars serves the exemplars of the series that a query selects.
 func (a *API) exemplars(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
 	}
-	from, err := bound(p, "start", metric.TimestampMin.Time())
+	from, err := parseBound(p, "start", metric.TimestampMin.Time())
 	if err != nil {
 		return err
 	}
-	to, err := bound(p, "end", metric.TimestampMax.Time())
+	to, err := parseBound(p, "end", metric.TimestampMax.Time())
 	if err != nil {
 		return err
 	}
@@ -62,32 +62,32 @@ func (a *API) exemplars(x *response.Exchange, r *http.Request, _ map[string]stri
 	}, writeExemplars)
 }
 
-func writeExemplars(t *response.Text, found []rawdata.Series) {
-	t.Text = append(t.Text, '[')
+func writeExemplars(t *response.Encoder, found []rawdata.Series) {
+	t.Buf = append(t.Buf, '[')
 	for i, series := range found {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = append(t.Text, `{"seriesLabels":{`...)
-		t.Text = appendAnnotated(t.Text, series.Series)
-		t.Text = append(t.Text, `},"exemplars":[`...)
+		t.Buf = append(t.Buf, `{"seriesLabels":{`...)
+		t.Buf = appendAnnotated(t.Buf, series.Series)
+		t.Buf = append(t.Buf, `},"exemplars":[`...)
 		some := false
 		payload.EachExemplar(series, func(e *prompb.Exemplar) bool {
 			if some {
-				t.Text = append(t.Text, ',')
+				t.Buf = append(t.Buf, ',')
 			}
 			some = true
-			t.Text = appendExemplar(t.Text, e)
-			return t.GoOn()
+			t.Buf = appendExemplar(t.Buf, e)
+			return t.FlushIfFull()
 		})
-		if t.Text = append(t.Text, "]}"...); !t.GoOn() {
+		if t.Buf = append(t.Buf, "]}"...); !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
-// appendAnnotated appends the labels of the series that another one has exemplars of.
+// appendAnnotated appends the labels of the series that an exemplar series belongs to.
 func appendAnnotated(b []byte, series metric.Series) []byte {
 	of, _ := series.Tags().Get(payload.MetricTag)
 	b = response.AppendText(append(b, `"__name__":`...), of)
@@ -111,25 +111,25 @@ func appendExemplar(b []byte, e *prompb.Exemplar) []byte {
 	return append(appendTime(append(b, `","timestamp":`...), e.Timestamp), '}')
 }
 
-// metadata answers with the type, help and unit of metrics, or of one.
+// metadata serves the type, help and unit of all metrics, or of one.
 func (a *API) metadata(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
 	}
-	limit, err := most(p, "limit")
+	limit, err := parseLimit(p, "limit")
 	if err != nil {
 		return err
 	}
 	name, _ := p.Get("metric")
 	return a.annotations(x, r, p, func(ctx context.Context, need consistency.Requirement) (*promql.Annotations, error) {
 		return a.promql.Metadata(ctx, name, a.ports.Now(), need)
-	}, func(t *response.Text, found []rawdata.Series) { writeMetadata(t, found, limit) })
+	}, func(t *response.Encoder, found []rawdata.Series) { writeMetadata(t, found, limit) })
 }
 
-// writeMetadata appends the metadata of at most limit metrics if that is not 0.
-func writeMetadata(t *response.Text, found []rawdata.Series, limit int) {
-	t.Text = append(t.Text, '{')
+// writeMetadata appends the metadata of at most limit metrics, or of all if limit is 0.
+func writeMetadata(t *response.Encoder, found []rawdata.Series, limit int) {
+	t.Buf = append(t.Buf, '{')
 	count := 0
 	for _, series := range found {
 		about, ok := payload.MetadataOf(series)
@@ -140,15 +140,15 @@ func writeMetadata(t *response.Text, found []rawdata.Series, limit int) {
 			break
 		}
 		if count > 1 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
 		name, _ := series.Series.Tags().Get(payload.MetricTag)
-		t.Text = append(response.AppendText(t.Text, name), `:[{"type":`...)
-		t.Text = append(response.AppendText(t.Text, strings.ToLower(about.Type.String())), `,"help":`...)
-		t.Text = append(response.AppendText(t.Text, about.Help), `,"unit":`...)
-		if t.Text = append(response.AppendText(t.Text, about.Unit), "}]"...); !t.GoOn() {
+		t.Buf = append(response.AppendText(t.Buf, name), `:[{"type":`...)
+		t.Buf = append(response.AppendText(t.Buf, strings.ToLower(about.Type.String())), `,"help":`...)
+		t.Buf = append(response.AppendText(t.Buf, about.Help), `,"unit":`...)
+		if t.Buf = append(response.AppendText(t.Buf, about.Unit), "}]"...); !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, '}')
+	t.Buf = append(t.Buf, '}')
 }

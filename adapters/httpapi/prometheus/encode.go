@@ -17,36 +17,36 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// success begins every answer of Prometheus' API that is no error.
+// success starts every successful response of the Prometheus API.
 const success = `{"status":"success","data":`
 
-// truncated is the warning of an answer that leaves something out, as clients know it.
+// truncated is Prometheus' warning for a response that exceeds its limit.
 const truncated = "results truncated due to limit"
 
-// listing is a listing on its way to the answer.
+// listing holds the request and result of a listing.
 type listing struct {
 	ctx    context.Context //nolint:containedctx // lives for one request
 	names  promql.Names
 	listed inbound.Listed
 }
 
-// writeTexts appends a list of texts.
-func writeTexts(t *response.Text, items []string) {
-	t.Text = append(t.Text, '[')
+// writeStrings appends a JSON array of strings.
+func writeStrings(t *response.Encoder, items []string) {
+	t.Buf = append(t.Buf, '[')
 	for i, item := range items {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		if t.Text = response.AppendText(t.Text, item); !t.GoOn() {
+		if t.Buf = response.AppendText(t.Buf, item); !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
 // writeLabelSets appends a list of label sets. keys are canonical series keys.
-func writeLabelSets(t *response.Text, keys []string) {
-	t.Text = append(t.Text, '[')
+func writeLabelSets(t *response.Encoder, keys []string) {
+	t.Buf = append(t.Buf, '[')
 	for i, key := range keys {
 		series, err := metric.ParseSeriesKey(key)
 		if err != nil {
@@ -54,33 +54,33 @@ func writeLabelSets(t *response.Text, keys []string) {
 			return
 		}
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = append(t.Text, `{"__name__":`...)
-		t.Text = response.AppendText(t.Text, series.Name().String())
+		t.Buf = append(t.Buf, `{"__name__":`...)
+		t.Buf = response.AppendText(t.Buf, series.Name().String())
 		for _, tag := range series.Tags().All() {
-			t.Text = append(t.Text, ',')
-			t.Text = response.AppendText(t.Text, tag.Key)
-			t.Text = append(t.Text, ':')
-			t.Text = response.AppendText(t.Text, tag.Value)
+			t.Buf = append(t.Buf, ',')
+			t.Buf = response.AppendText(t.Buf, tag.Key)
+			t.Buf = append(t.Buf, ':')
+			t.Buf = response.AppendText(t.Buf, tag.Value)
 		}
-		if t.Text = append(t.Text, '}'); !t.GoOn() {
+		if t.Buf = append(t.Buf, '}'); !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
-// bytesOf estimates the size of a result's text.
-func bytesOf(result *promql.Result) int {
+// estimateBytes estimates the encoded size of a result.
+func estimateBytes(result *promql.Result) int {
 	const pointBytes = 32
 	matrix, _ := result.Value.(engine.Matrix)
 	return response.ShortBytes + pointBytes*matrix.TotalSamples()
 }
 
-// writeResult appends the value of a question in PromQL, with at most limit series if that is not 0.
-func writeResult(t *response.Text, result *promql.Result, limit int) {
-	t.Text = append(append(append(t.Text, success+`{"resultType":"`...), string(result.Value.Type())...), `","result":`...)
+// writeResult appends the result of a PromQL query, with at most limit series unless limit is 0.
+func writeResult(t *response.Encoder, result *promql.Result, limit int) {
+	t.Buf = append(append(append(t.Buf, success+`{"resultType":"`...), string(result.Value.Type())...), `","result":`...)
 	cut := false
 	switch value := result.Value.(type) {
 	case engine.Matrix:
@@ -94,84 +94,84 @@ func writeResult(t *response.Text, result *promql.Result, limit int) {
 		}
 		writeVector(t, value)
 	case engine.Scalar:
-		t.Text = appendPoint(t.Text, value.T, value.V)
+		t.Buf = appendPoint(t.Buf, value.T, value.V)
 	case engine.String:
-		t.Text = append(appendTime(append(t.Text, '['), value.T), ',')
-		t.Text = append(response.AppendText(t.Text, value.V), ']')
+		t.Buf = append(appendTime(append(t.Buf, '['), value.T), ',')
+		t.Buf = append(response.AppendText(t.Buf, value.V), ']')
 	}
-	t.Text = append(t.Text, '}')
+	t.Buf = append(t.Buf, '}')
 	if cut {
 		result.Warnings = append(result.Warnings, truncated)
 	}
 	for _, remarks := range []struct {
-		name  string
-		texts []string
+		name     string
+		messages []string
 	}{{"warnings", result.Warnings}, {"infos", result.Infos}} {
-		if len(remarks.texts) > 0 {
-			t.Text = append(append(append(t.Text, `,"`...), remarks.name...), `":`...)
-			writeTexts(t, remarks.texts)
+		if len(remarks.messages) > 0 {
+			t.Buf = append(append(append(t.Buf, `,"`...), remarks.name...), `":`...)
+			writeStrings(t, remarks.messages)
 		}
 	}
-	t.Text = append(t.Text, '}')
+	t.Buf = append(t.Buf, '}')
 }
 
-func writeMatrix(t *response.Text, matrix engine.Matrix) {
-	var times timeTexts
-	t.Text = append(t.Text, '[')
+func writeMatrix(t *response.Encoder, matrix engine.Matrix) {
+	var times timeEncoder
+	t.Buf = append(t.Buf, '[')
 	for i, series := range matrix {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = append(t.Text, `{"metric":`...)
-		t.Text = appendLabels(t.Text, series.Metric)
+		t.Buf = append(t.Buf, `{"metric":`...)
+		t.Buf = appendLabels(t.Buf, series.Metric)
 		if len(series.Floats) > 0 {
-			t.Text = append(t.Text, `,"values":[`...)
+			t.Buf = append(t.Buf, `,"values":[`...)
 			for k, p := range series.Floats {
-				b := t.Text
+				b := t.Buf
 				if k > 0 {
 					b = append(b, ',')
 				}
 				b = append(times.append(append(b, '['), p.T), `,"`...)
-				if t.Text = append(appendNumber(b, p.F), `"]`...); !t.GoOn() {
+				if t.Buf = append(appendNumber(b, p.F), `"]`...); !t.FlushIfFull() {
 					return
 				}
 			}
-			t.Text = append(t.Text, ']')
+			t.Buf = append(t.Buf, ']')
 		}
 		if len(series.Histograms) > 0 {
-			t.Text = append(t.Text, `,"histograms":[`...)
+			t.Buf = append(t.Buf, `,"histograms":[`...)
 			for k, p := range series.Histograms {
 				if k > 0 {
-					t.Text = append(t.Text, ',')
+					t.Buf = append(t.Buf, ',')
 				}
-				if t.Text = appendHistogram(t.Text, p.T, p.H); !t.GoOn() {
+				if t.Buf = appendHistogram(t.Buf, p.T, p.H); !t.FlushIfFull() {
 					return
 				}
 			}
-			t.Text = append(t.Text, ']')
+			t.Buf = append(t.Buf, ']')
 		}
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
-func writeVector(t *response.Text, vector engine.Vector) {
-	t.Text = append(t.Text, '[')
+func writeVector(t *response.Encoder, vector engine.Vector) {
+	t.Buf = append(t.Buf, '[')
 	for i, sample := range vector {
 		if i > 0 {
-			t.Text = append(t.Text, ',')
+			t.Buf = append(t.Buf, ',')
 		}
-		t.Text = appendLabels(append(t.Text, `{"metric":`...), sample.Metric)
+		t.Buf = appendLabels(append(t.Buf, `{"metric":`...), sample.Metric)
 		if sample.H != nil {
-			t.Text = appendHistogram(append(t.Text, `,"histogram":`...), sample.T, sample.H)
+			t.Buf = appendHistogram(append(t.Buf, `,"histogram":`...), sample.T, sample.H)
 		} else {
-			t.Text = appendPoint(append(t.Text, `,"value":`...), sample.T, sample.F)
+			t.Buf = appendPoint(append(t.Buf, `,"value":`...), sample.T, sample.F)
 		}
-		if t.Text = append(t.Text, '}'); !t.GoOn() {
+		if t.Buf = append(t.Buf, '}'); !t.FlushIfFull() {
 			return
 		}
 	}
-	t.Text = append(t.Text, ']')
+	t.Buf = append(t.Buf, ']')
 }
 
 func appendLabels(b []byte, ls labels.Labels) []byte {
@@ -204,13 +204,13 @@ func appendMillis(b []byte, rest int64) []byte {
 	return b
 }
 
-// timeTexts is appendTime for many times near each other. It keeps the text of all but the last four digits of the seconds.
-type timeTexts struct {
+// timeEncoder is a faster appendTime for many nearby times. It caches all but the last four digits of the seconds.
+type timeEncoder struct {
 	upper int64
 	text  []byte
 }
 
-func (t *timeTexts) append(b []byte, ms int64) []byte {
+func (t *timeEncoder) append(b []byte, ms int64) []byte {
 	const lowerMillis = 10_000_000
 	upper, lower := ms/lowerMillis, uint32(ms%lowerMillis)
 	if upper <= 0 {
@@ -229,7 +229,7 @@ func appendPoint(b []byte, ms int64, value float64) []byte {
 	return append(appendNumber(b, value), `"]`...)
 }
 
-// appendNumber appends a value as Prometheus does: also +Inf, -Inf and NaN.
+// appendNumber appends a value as Prometheus does, including +Inf, -Inf and NaN.
 func appendNumber(b []byte, value float64) []byte {
 	if size := math.Abs(value); size != 0 && (size < 1e-6 || size >= 1e21) {
 		return strconv.AppendFloat(b, value, 'e', -1, 64)
@@ -265,7 +265,7 @@ func appendHistogram(b []byte, ms int64, h *histogram.FloatHistogram) []byte {
 	return append(b, "}]"...)
 }
 
-// boundariesOf says which ends belong to a bucket: 0 the upper, 1 the lower, 2 none, 3 both.
+// boundariesOf encodes which bounds of a bucket are inclusive: 0 the upper, 1 the lower, 2 neither, 3 both.
 func boundariesOf(lower, upper bool) int64 {
 	switch {
 	case lower && upper:
@@ -300,12 +300,12 @@ var errorTypes = map[fault.Kind]struct {
 	fault.Canceled:        {response.StatusClientClosedRequest, "canceled"},
 }
 
-// statusOf returns the status of an answer that reports e to clients of Prometheus.
+// statusOf returns the HTTP status that reports e to Prometheus clients.
 func statusOf(e *fault.Error) int {
 	switch e.Code() {
 	case response.CodeMethodNotAllowed:
 		return http.StatusMethodNotAllowed
-	case response.CodeRequestTimeout: // Prometheus would drop the samples after any status from 400 to 499
+	case response.CodeRequestTimeout: // Prometheus would drop the samples after a 4xx status
 		return http.StatusServiceUnavailable
 	}
 	return errorTypes[e.Kind()].status
@@ -315,7 +315,7 @@ func fail(x *response.Exchange, r *http.Request, e *fault.Error, message string)
 	x.SendJSON(r, statusOf(e), appendFault(nil, e, message))
 }
 
-// appendFault appends an error as Prometheus does, with this API's code and details as further members.
+// appendFault appends an error as Prometheus does, with the native error code and details as further fields.
 func appendFault(b []byte, e *fault.Error, message string) []byte {
 	b = append(append(append(b, `{"status":"error","errorType":"`...), errorTypes[e.Kind()].name...), `","error":`...)
 	b = append(response.AppendText(b, message), `,"code":`...)

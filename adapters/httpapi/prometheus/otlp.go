@@ -13,7 +13,7 @@ import (
 
 const contentTypeProtobuf = "application/x-protobuf"
 
-// otlpType returns the type of a request's body, which is also that of the answer.
+// otlpType returns the content type of a request, which the response uses too.
 func otlpType(h http.Header) (string, error) {
 	given := h.Get("Content-Type")
 	if media, _, err := mime.ParseMediaType(given); err == nil && (media == response.ContentTypeJSON || media == contentTypeProtobuf) {
@@ -40,14 +40,14 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 		return admission.ReadFault(err)
 	}
 	asJSON := contentType == response.ContentTypeJSON
-	if asJSON { // of which the decoder makes a copy
-		if _, free := b.Share.Reach(2 * int64(w.sent.Len())); !free {
+	if asJSON { // the decoder copies JSON
+		if _, free := b.Reservation.Reach(2 * int64(w.sent.Len())); !free {
 			return admission.ErrTooManyBytes
 		}
 	}
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
 	err = w.otlp.Decode(w.sent.Bytes(), asJSON, a.ports.Now())
-	a.countReadings(w.batch)
+	a.reportStored(w.batch)
 	if err != nil {
 		return err
 	}
@@ -59,8 +59,8 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 	return nil
 }
 
-// failOTLP answers with an error, as a google.rpc.Status; in JSON the code of this API is reason. Clients try again after
-// 503 and not after 500.
+// failOTLP responds with an error as a google.rpc.Status. In JSON, the native error code is in reason. Clients retry
+// after 503 but not after 500.
 func failOTLP(x *response.Exchange, r *http.Request, e *fault.Error, message string) {
 	status := statusOf(e)
 	if status >= http.StatusInternalServerError {

@@ -1,4 +1,4 @@
-// Package prometheus serves clients of Prometheus: its HTTP API, remote write, and the writes of OpenTelemetry that it takes, too.
+// Package prometheus serves Prometheus clients: the HTTP API, remote write and, as Prometheus does, OTLP ingestion.
 package prometheus
 
 import (
@@ -21,7 +21,7 @@ import (
 // Config configures an API. All fields are required.
 type Config struct {
 	Bodies *admission.Bodies
-	// Recorded is notified of the samples that a write has stored.
+	// Recorded is called with the number of samples that a write stored.
 	Recorded func(samples int)
 	PromQL   promql.Options
 }
@@ -33,12 +33,12 @@ type Ports struct {
 	Rules    inbound.Rules
 	Targets  inbound.Targets
 	Now      func() time.Time
-	// Reading returns the context of a read, which is watched until end is called with its error; end returns the error to
-	// answer with.
-	Reading func(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (ctx context.Context, end func(error) error, err error)
+	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
+	// error to respond with.
+	BeginRead func(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (ctx context.Context, end func(error) error, err error)
 }
 
-// API answers the requests of Prometheus' clients.
+// API serves the requests of Prometheus clients.
 type API struct {
 	config Config
 	ports  Ports // set once, before an endpoint that needs them runs
@@ -63,7 +63,7 @@ func (a *API) SetPorts(ports Ports) {
 	a.promql = promql.New(ports.Queries, a.config.PromQL)
 }
 
-// Routes returns the table of routes. ready makes an endpoint wait for the ports.
+// Routes returns the route table. ready wraps endpoints that need the ports.
 func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 	return routes.Table{
 		"/api/v1/write":               {Methods: routes.Post(access.Write, ready(a.postWrite)), Dialect: dialect},

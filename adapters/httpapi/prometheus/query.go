@@ -19,24 +19,24 @@ import (
 // FormBytesMax bounds the parameters in the body of a POST.
 const FormBytesMax = 1 << 20
 
-// The dialects of clients of Prometheus, and of exporters of OpenTelemetry.
+// The dialects of Prometheus clients and OpenTelemetry exporters.
 var (
-	dialect     = &response.Dialect{Fail: fail, Asked: asked, LongBodies: true}
-	otlpDialect = &response.Dialect{Fail: failOTLP, LongBodies: true}
+	dialect     = &response.Dialect{Fail: fail, QueryParams: queryParams, LargeBodies: true}
+	otlpDialect = &response.Dialect{Fail: failOTLP, LargeBodies: true}
 )
 
-// formParams returns the parameters of a request of Prometheus' API: of the query string, and of the body of a POST.
-// Unknown ones are ignored there.
+// formParams returns the parameters from the query string and from the body of a POST. The Prometheus API ignores
+// unknown ones.
 func (a *API) formParams(x *response.Exchange, r *http.Request) (params.Params, error) {
 	if err := a.config.Bodies.ReadForm(x, r, FormBytesMax); err != nil {
 		return params.Params{}, err
 	}
-	return params.OfForm(r.Form), nil
+	return params.FromForm(r.Form), nil
 }
 
-// asked returns the parameters of a request that say what it asks for, as a query string. Unknown ones are left out:
-// they may be credentials.
-func asked(form url.Values) string {
+// queryParams returns the parameters that describe a query, as a query string. It omits unknown ones, which may be
+// credentials.
+func queryParams(form url.Values) string {
 	known := url.Values{}
 	for _, name := range []string{"query", "match[]", "step", "start", "end", "time"} {
 		if values := form[name]; len(values) > 0 {
@@ -46,11 +46,11 @@ func asked(form url.Values) string {
 	return known.Encode()
 }
 
-// secondsMax bounds a time in seconds since 1970. Greater numbers are mostly milliseconds by mistake.
+// secondsMax bounds a Unix time in seconds. Larger values are usually milliseconds sent by mistake.
 const secondsMax = 1e11
 
-// instant returns the time in parameter name: seconds since 1970, or RFC 3339.
-func instant(p params.Params, name string, missing time.Time) (time.Time, error) {
+// parseTime returns the time in parameter name, given as Unix seconds or in RFC 3339.
+func parseTime(p params.Params, name string, missing time.Time) (time.Time, error) {
 	text, given := p.Get(name)
 	if !given {
 		return missing, nil
@@ -65,28 +65,28 @@ func instant(p params.Params, name string, missing time.Time) (time.Time, error)
 	return at, nil
 }
 
-// The earliest and the latest time of Prometheus' API, which its clients send for "no bound".
+// The minimum and maximum times of the Prometheus API, which clients send to mean "unbounded".
 const (
 	earliestTime = "-292273086-05-16T16:47:06Z"
 	latestTime   = "292277025-08-18T07:12:54.999999999Z"
 )
 
-// bound is instant for the start or end of a listing, which may lie beyond the times that samples can have.
-func bound(p params.Params, name string, missing time.Time) (time.Time, error) {
+// parseBound is like parseTime for the start or end of a listing, which may lie outside the range of sample timestamps.
+func parseBound(p params.Params, name string, missing time.Time) (time.Time, error) {
 	first, last := metric.TimestampMin.Time(), metric.TimestampMax.Time()
 	text, _ := p.Get(name)
-	seconds, _ := strconv.ParseFloat(text, 64) // Other texts give 0.
+	seconds, _ := strconv.ParseFloat(text, 64) // 0 if it is not a number
 	switch {
 	case text == earliestTime || seconds < float64(first.Unix()):
-		return first.Add(time.Microsecond), nil // The zero time would be no bound.
+		return first.Add(time.Microsecond), nil // the zero time would mean unbounded
 	case text == latestTime || seconds >= secondsMax:
 		return last, nil
 	}
-	return instant(p, name, missing)
+	return parseTime(p, name, missing)
 }
 
-// most returns the limit in parameter name. It is 0 if there is none, which clients of Prometheus also say as 0 or -1.
-func most(p params.Params, name string) (int, error) {
+// parseLimit returns the limit in parameter name, or 0 for no limit. Prometheus clients also send 0 or -1 for that.
+func parseLimit(p params.Params, name string) (int, error) {
 	text, given := p.Get(name)
 	if !given {
 		return 0, nil
@@ -98,20 +98,20 @@ func most(p params.Params, name string) (int, error) {
 	return int(min(max(n, 0), metric.ListingMax)), nil
 }
 
-// query answers a question in PromQL at one time.
+// query serves a PromQL instant query.
 func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
 	}
-	at, err := instant(p, "time", a.ports.Now())
+	at, err := parseTime(p, "time", a.ports.Now())
 	if err != nil {
 		return err
 	}
-	return a.ask(x, r, p, promql.Query{Start: at, End: at})
+	return a.exec(x, r, p, promql.Query{Start: at, End: at})
 }
 
-// queryRange answers a question in PromQL at each step of a range.
+// queryRange serves a PromQL range query.
 func (a *API) queryRange(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
@@ -125,11 +125,11 @@ func (a *API) queryRange(x *response.Exchange, r *http.Request, _ map[string]str
 		if _, given := p.Get(end.name); !given {
 			return fault.Field(end.name, "is missing", "seconds since 1970 or a time such as 2025-11-27T10:30:00Z")
 		}
-		if *end.at, err = instant(p, end.name, time.Time{}); err != nil {
+		if *end.at, err = parseTime(p, end.name, time.Time{}); err != nil {
 			return err
 		}
 	}
-	if q.Step, err = p.Span("step"); err != nil {
+	if q.Step, err = p.Duration("step"); err != nil {
 		return err
 	}
 	switch {
@@ -138,23 +138,23 @@ func (a *API) queryRange(x *response.Exchange, r *http.Request, _ map[string]str
 	case q.End.Before(q.Start):
 		return fault.Field("end", "is before start", "an end at or after start")
 	}
-	return a.ask(x, r, p, q)
+	return a.exec(x, r, p, q)
 }
 
-// ask completes and answers a question.
-func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q promql.Query) (err error) {
+// exec fills in the remaining parameters of q, executes it and sends the result.
+func (a *API) exec(x *response.Exchange, r *http.Request, p params.Params, q promql.Query) (err error) {
 	q.Text, _ = p.Get("query")
-	if q.Lookback, err = p.Span("lookback_delta"); err != nil {
+	if q.Lookback, err = p.Duration("lookback_delta"); err != nil {
 		return err
 	}
-	limit, err := most(p, "limit")
+	limit, err := parseLimit(p, "limit")
 	if err != nil {
 		return err
 	}
 	if q.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.Reading(x, r, p, q.Requirement)
+	ctx, end, err := a.ports.BeginRead(x, r, p, q.Requirement)
 	if err != nil {
 		return err
 	}
@@ -165,10 +165,10 @@ func (a *API) ask(x *response.Exchange, r *http.Request, p params.Params, q prom
 	}
 	defer result.Close()
 	x.SamplesRead = result.SamplesRead
-	return x.SendMade(ctx, r, bytesOf(result), func(t *response.Text) { writeResult(t, result, limit) })
+	return x.StreamJSON(ctx, r, estimateBytes(result), func(t *response.Encoder) { writeResult(t, result, limit) })
 }
 
-// names reads which labels or series are asked for.
+// names parses the parameters that select labels or series.
 func (a *API) names(p params.Params) (n promql.Names, err error) {
 	for _, text := range p.All("match[]") {
 		matchers, err := a.promql.Selector(text)
@@ -177,20 +177,20 @@ func (a *API) names(p params.Params) (n promql.Names, err error) {
 		}
 		n.Selectors = append(n.Selectors, matchers)
 	}
-	if n.Limit, err = most(p, "limit"); err != nil {
+	if n.Limit, err = parseLimit(p, "limit"); err != nil {
 		return n, err
 	}
-	if n.Start, err = bound(p, "start", time.Time{}); err != nil {
+	if n.Start, err = parseBound(p, "start", time.Time{}); err != nil {
 		return n, err
 	}
-	// An end that cannot be read is no bound, because earlier releases accepted any.
-	n.End, _ = bound(p, "end", time.Time{})
+	// An invalid end means unbounded, because earlier releases accepted any value.
+	n.End, _ = parseBound(p, "end", time.Time{})
 	n.Requirement, err = p.Requirement()
 	return n, err
 }
 
-// list answers with items. It leaves out series that ended before start or began after end.
-func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) error, write func(*response.Text, []string)) (err error) {
+// list serves a listing. It omits series that ended before start or began after end.
+func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) error, write func(*response.Encoder, []string)) (err error) {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) er
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.Reading(x, r, p, n.Requirement)
+	ctx, end, err := a.ports.BeginRead(x, r, p, n.Requirement)
 	if err != nil {
 		return err
 	}
@@ -208,13 +208,13 @@ func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) er
 	if err := list(&l); err != nil {
 		return err
 	}
-	return x.SendMade(ctx, r, response.ShortBytes, func(t *response.Text) {
-		t.Text = append(t.Text, success...)
+	return x.StreamJSON(ctx, r, response.ShortBytes, func(t *response.Encoder) {
+		t.Buf = append(t.Buf, success...)
 		write(t, l.listed.Items)
 		if l.listed.Truncated {
-			t.Text = append(t.Text, `,"warnings":["`+truncated+`"]`...)
+			t.Buf = append(t.Buf, `,"warnings":["`+truncated+`"]`...)
 		}
-		t.Text = append(t.Text, '}')
+		t.Buf = append(t.Buf, '}')
 	})
 }
 
@@ -223,7 +223,7 @@ func (a *API) labels(x *response.Exchange, r *http.Request, _ map[string]string)
 	return a.list(x, r, func(l *listing) (err error) {
 		l.listed, err = a.promql.LabelNames(l.ctx, l.names)
 		return err
-	}, writeTexts)
+	}, writeStrings)
 }
 
 // labelValues lists the values of a label.
@@ -238,7 +238,7 @@ func (a *API) labelValues(x *response.Exchange, r *http.Request, vars map[string
 	return a.list(x, r, func(l *listing) (err error) {
 		l.listed, err = a.promql.LabelValues(l.ctx, name, l.names)
 		return err
-	}, writeTexts)
+	}, writeStrings)
 }
 
 // series lists series.
@@ -252,7 +252,7 @@ func (a *API) series(x *response.Exchange, r *http.Request, _ map[string]string)
 	}, writeLabelSets)
 }
 
-// format answers a question in PromQL as Prometheus writes it.
+// format serves a PromQL expression as Prometheus formats it.
 func (a *API) format(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// rulesAsked are the parameters of a question about rules. Empty lists ask for all.
-type rulesAsked struct {
-	kind                 string // alert, record or both: ""
+// ruleFilter holds the parameters of a request for rules. An empty list matches everything.
+type ruleFilter struct {
+	kind                 string // "alert", "record", or "" for both
 	names, groups, files []string
 	selectors            [][]*labels.Matcher
 	withoutAlerts        bool
@@ -26,48 +26,48 @@ type rulesAsked struct {
 	token                string
 }
 
-// askedRules reads the parameters of a question about rules.
-func (a *API) askedRules(p params.Params) (asked rulesAsked, err error) {
-	asked.names, asked.groups, asked.files = p.All("rule_name[]"), p.All("rule_group[]"), p.All("file[]")
+// parseRuleFilter parses the parameters of a request for rules.
+func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
+	filter.names, filter.groups, filter.files = p.All("rule_name[]"), p.All("rule_group[]"), p.All("file[]")
 	text, _ := p.Get("type")
-	if asked.kind = strings.ToLower(text); asked.kind != "" && asked.kind != "alert" && asked.kind != "record" {
-		return asked, fault.Field("type", "is "+strconv.Quote(text), "alert or record")
+	if filter.kind = strings.ToLower(text); filter.kind != "" && filter.kind != "alert" && filter.kind != "record" {
+		return filter, fault.Field("type", "is "+strconv.Quote(text), "alert or record")
 	}
 	for _, text := range p.All("match[]") {
 		matchers, err := a.promql.Selector(text)
 		if err != nil {
-			return asked, err
+			return filter, err
 		}
 		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches("") }) {
-			return asked, fault.Field("match[]", "selects rules without labels, too", "a selector with a value, such as {severity=\"page\"}")
+			return filter, fault.Field("match[]", "selects rules without labels, too", "a selector with a value, such as {severity=\"page\"}")
 		}
-		asked.selectors = append(asked.selectors, matchers)
+		filter.selectors = append(filter.selectors, matchers)
 	}
 	if text, given := p.Get("exclude_alerts"); given && text != "" {
-		if asked.withoutAlerts, err = strconv.ParseBool(strings.ToLower(text)); err != nil {
-			return asked, fault.Field("exclude_alerts", "is "+strconv.Quote(text), "true or false")
+		if filter.withoutAlerts, err = strconv.ParseBool(strings.ToLower(text)); err != nil {
+			return filter, fault.Field("exclude_alerts", "is "+strconv.Quote(text), "true or false")
 		}
 	}
 	limit, limited := p.Get("group_limit")
 	limited = limited && limit != ""
 	if limited {
-		if asked.groupsMax, err = strconv.Atoi(limit); err != nil || asked.groupsMax <= 0 {
-			return asked, fault.Field("group_limit", "is "+strconv.Quote(limit), "a whole number above 0")
+		if filter.groupsMax, err = strconv.Atoi(limit); err != nil || filter.groupsMax <= 0 {
+			return filter, fault.Field("group_limit", "is "+strconv.Quote(limit), "a whole number above 0")
 		}
 	}
-	if asked.token, _ = p.Get("group_next_token"); asked.token != "" && !limited {
-		return asked, fault.Field("group_limit", "is missing", "a whole number, as group_next_token is given")
+	if filter.token, _ = p.Get("group_next_token"); filter.token != "" && !limited {
+		return filter, fault.Field("group_limit", "is missing", "a whole number, as group_next_token is given")
 	}
-	return asked, nil
+	return filter, nil
 }
 
-// wants reports whether a rule is asked for.
-func (q *rulesAsked) wants(s *rule.Status) bool {
+// matches reports whether a rule passes the filter.
+func (q *ruleFilter) matches(s *rule.Status) bool {
 	kind, name := "record", s.Record
 	if s.Alert != "" {
 		kind, name = "alert", s.Alert
 	}
-	if q.kind != "" && q.kind != kind || !among(q.names, name) {
+	if q.kind != "" && q.kind != kind || !isAllowed(q.names, name) {
 		return false
 	}
 	return len(q.selectors) == 0 || slices.ContainsFunc(q.selectors, func(matchers []*labels.Matcher) bool {
@@ -75,31 +75,31 @@ func (q *rulesAsked) wants(s *rule.Status) bool {
 	})
 }
 
-// among reports whether a list that asks for all if it is empty has text.
-func among(list []string, text string) bool { return len(list) == 0 || slices.Contains(list, text) }
+// isAllowed reports whether list is empty or contains text.
+func isAllowed(list []string, text string) bool { return len(list) == 0 || slices.Contains(list, text) }
 
-// tokenOf returns by what the next request for groups continues with g.
-func tokenOf(g *rule.GroupStatus) string {
+// pageToken returns the token of the page that starts with g.
+func pageToken(g *rule.GroupStatus) string {
 	sum := sha256.Sum256([]byte(g.File + ";" + g.Name))
 	return hex.EncodeToString(sum[:])
 }
 
-// choose returns the groups that have rules which are asked for, with only those, and the token for the next page.
-func (q *rulesAsked) choose(groups []rule.GroupStatus) (chosen []rule.GroupStatus, next string, err error) {
+// apply returns the groups with matching rules, reduced to those rules, and the token of the next page.
+func (q *ruleFilter) apply(groups []rule.GroupStatus) (chosen []rule.GroupStatus, next string, err error) {
 	if q.token != "" {
-		first := slices.IndexFunc(groups, func(g rule.GroupStatus) bool { return tokenOf(&g) == q.token })
+		first := slices.IndexFunc(groups, func(g rule.GroupStatus) bool { return pageToken(&g) == q.token })
 		if first < 0 {
-			return nil, "", fault.Field("group_next_token", "is of a group that is not there any more", "the one of the last answer; begin again without it")
+			return nil, "", fault.Field("group_next_token", "refers to a group that no longer exists", "the token from the previous response; start again without it")
 		}
 		groups = groups[first:]
 	}
 	for _, g := range groups {
-		if !among(q.groups, g.Name) || !among(q.files, g.File) {
+		if !isAllowed(q.groups, g.Name) || !isAllowed(q.files, g.File) {
 			continue
 		}
 		var rules []rule.Status
 		for i := range g.Rules {
-			if q.wants(&g.Rules[i]) {
+			if q.matches(&g.Rules[i]) {
 				rules = append(rules, g.Rules[i])
 			}
 		}
@@ -107,7 +107,7 @@ func (q *rulesAsked) choose(groups []rule.GroupStatus) (chosen []rule.GroupStatu
 			continue
 		}
 		if q.groupsMax > 0 && len(chosen) == q.groupsMax {
-			return chosen, tokenOf(&g), nil
+			return chosen, pageToken(&g), nil
 		}
 		g.Rules = rules
 		chosen = append(chosen, g)
@@ -115,13 +115,13 @@ func (q *rulesAsked) choose(groups []rule.GroupStatus) (chosen []rule.GroupStatu
 	return chosen, "", nil
 }
 
-// rules answers which rules there are, and what they say.
+// rules serves the rules and their state.
 func (a *API) rules(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
 	}
-	asked, err := a.askedRules(p)
+	filter, err := a.parseRuleFilter(p)
 	if err != nil {
 		return err
 	}
@@ -129,18 +129,18 @@ func (a *API) rules(x *response.Exchange, r *http.Request, _ map[string]string) 
 	if err != nil {
 		return err
 	}
-	groups, next, err := asked.choose(all.Groups)
+	groups, next, err := filter.apply(all.Groups)
 	if err != nil {
 		return err
 	}
 	response := rulesJSON{Groups: make([]groupJSON, len(groups)), Next: next}
 	for i := range groups {
-		response.Groups[i] = a.groupJSONOf(&groups[i], !asked.withoutAlerts)
+		response.Groups[i] = a.groupJSONOf(&groups[i], !filter.withoutAlerts)
 	}
-	return sendOfAll(x, r, all.Missing, "evaluates", response)
+	return sendWithWarnings(x, r, all.Missing, "evaluates", response)
 }
 
-// alerts answers which alerts are pending or fire.
+// alerts serves the pending and firing alerts.
 func (a *API) alerts(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	all, err := a.ports.Rules.Groups(r.Context())
 	if err != nil {
@@ -152,10 +152,10 @@ func (a *API) alerts(x *response.Exchange, r *http.Request, _ map[string]string)
 			list = append(list, alertsJSONOf(s.Alerts)...)
 		}
 	}
-	return sendOfAll(x, r, all.Missing, "evaluates", map[string]any{"alerts": list})
+	return sendWithWarnings(x, r, all.Missing, "evaluates", map[string]any{"alerts": list})
 }
 
-// alertmanagers answers where alerts are sent.
+// alertmanagers serves the Alertmanagers that alerts are sent to.
 func (a *API) alertmanagers(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	all, err := a.ports.Rules.Groups(r.Context())
 	if err != nil {
@@ -168,18 +168,19 @@ func (a *API) alertmanagers(x *response.Exchange, r *http.Request, _ map[string]
 	for _, url := range all.Alertmanagers {
 		active = append(active, server{url})
 	}
-	return sendOfAll(x, r, all.Missing, "evaluates", map[string]any{"activeAlertmanagers": active, "droppedAlertmanagers": []server{}})
+	return sendWithWarnings(x, r, all.Missing, "evaluates", map[string]any{"activeAlertmanagers": active, "droppedAlertmanagers": []server{}})
 }
 
-// sendOfAll sends what all nodes know, with a warning for each that did not answer. does is what it does, and nobody knows of.
-func sendOfAll(x *response.Exchange, r *http.Request, missing map[string]string, does string, data any) error {
+// sendWithWarnings sends data gathered from all nodes, with a warning for each node that did not respond. verb names
+// the work whose results are missing.
+func sendWithWarnings(x *response.Exchange, r *http.Request, missing map[string]string, verb string, data any) error {
 	response := struct {
 		Status   string   `json:"status"`
 		Data     any      `json:"data"`
 		Warnings []string `json:"warnings,omitempty"`
 	}{Status: "success", Data: data}
 	for node, reason := range missing {
-		response.Warnings = append(response.Warnings, "what node "+node+" "+does+" is missing: "+reason)
+		response.Warnings = append(response.Warnings, "what node "+node+" "+verb+" is missing: "+reason)
 	}
 	slices.Sort(response.Warnings)
 	return x.SendValue(r, http.StatusOK, response)

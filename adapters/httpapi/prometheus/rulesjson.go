@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// These types are answers as Prometheus has them. Clients depend on the JSON names.
+// These types mirror Prometheus' responses. Clients depend on the JSON names.
 type (
 	rulesJSON struct {
 		Groups []groupJSON `json:"groups"`
@@ -38,7 +38,7 @@ type (
 		KeepFiringFor float64 `json:"keepFiringFor"`
 		recordingJSON
 		Annotations map[string]string `json:"annotations"`
-		Alerts      []alertJSON       `json:"alerts"` // null if they are not asked for
+		Alerts      []alertJSON       `json:"alerts"` // null if excluded by the request
 	}
 	alertJSON struct {
 		Labels          map[string]string `json:"labels"`
@@ -50,7 +50,7 @@ type (
 	}
 )
 
-// unknown is the state and the health of a rule that was not evaluated yet, as far as the nodes know that answered.
+// unknown is the state and health of a rule that no responding node has evaluated yet.
 const unknown = "unknown"
 
 func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
@@ -89,7 +89,7 @@ func (a *API) ruleJSONOf(s *rule.Status, withAlerts bool) any {
 	return alerting
 }
 
-// alertsJSONOf returns the alerts that are pending or fire.
+// alertsJSONOf returns the pending and firing alerts.
 func alertsJSONOf(alerts []rule.Alert) []alertJSON {
 	list := []alertJSON{}
 	for _, a := range alerts {

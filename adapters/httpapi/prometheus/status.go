@@ -14,17 +14,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// buildInfo says which version answers. Grafana takes a node with "features" for another product, so there are none.
+// buildInfo serves the version. It lists no "features", because Grafana would then mistake the node for another
+// product.
 func (a *API) buildInfo(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	b := append([]byte(success), `{"version":"`+version+`","revision":"raftmetrics","branch":"","buildUser":"","buildDate":"","goVersion":`...)
 	x.SendJSON(r, http.StatusOK, append(response.AppendText(b, runtime.Version()), "}}"...))
 	return nil
 }
 
-// version is the version of Prometheus whose API this is, which clients use to decide what they may ask.
+// version is the Prometheus version whose API is implemented. Clients use it to detect features.
 const version = "3.16.0"
 
-// statItemsDefault is how many items a list of status/tsdb has when nothing is said, as in Prometheus.
+// statItemsDefault is the default length of the lists in status/tsdb, as in Prometheus.
 const statItemsDefault = 10
 
 // stat is an item of a list of status/tsdb.
@@ -43,14 +44,14 @@ func stats(items []metric.Ranked, limit int) []stat {
 	return stats
 }
 
-// tsdb answers which metrics have most series, and which labels most values. What Prometheus says beyond that has no
-// counterpart here or would take long to count, so it is missing.
+// tsdb serves the metrics and labels with the highest cardinality. Prometheus' other statistics are omitted, because
+// they have no counterpart here or would be slow to compute.
 func (a *API) tsdb(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
 	}
-	limit, err := p.Whole("limit", metric.RankedMax)
+	limit, err := p.PositiveInt("limit", metric.RankedMax)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (a *API) tsdb(x *response.Exchange, r *http.Request, _ map[string]string) (
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.Reading(x, r, p, requirement)
+	ctx, end, err := a.ports.BeginRead(x, r, p, requirement)
 	if err != nil {
 		return err
 	}
@@ -95,8 +96,8 @@ func isReserved(item metric.Ranked) bool {
 	return err == nil && !metric.Listing{}.Covers(name)
 }
 
-// countValues returns the number of different values of the metric's name and of at least limit labels, if there are so
-// many: those that have most values in one shard.
+// countValues returns the number of distinct values of the metric name and of up to limit labels: those with the most
+// values in a single shard.
 func (a *API) countValues(ctx context.Context, limit int, requirement consistency.Requirement) ([]metric.Ranked, error) {
 	names, err := a.countListed(ctx, metric.ListingSpec{Kind: metric.ListMetrics}, requirement)
 	if err != nil {
@@ -125,7 +126,7 @@ func (a *API) countValues(ctx context.Context, limit int, requirement consistenc
 
 // countListed returns how many items a listing has, at most metric.ListingMax.
 func (a *API) countListed(ctx context.Context, spec metric.ListingSpec, requirement consistency.Requirement) (int, error) {
-	ctx, release := context.WithCancel(ctx) // which releases the memory of the items
+	ctx, release := context.WithCancel(ctx) // canceling releases the items' memory
 	defer release()
 	spec.Limit = metric.ListingMax
 	listed, err := a.listed(ctx, spec, requirement)

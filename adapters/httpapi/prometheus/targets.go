@@ -11,12 +11,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// These types are answers as Prometheus has them. Clients depend on the JSON names.
+// These types mirror Prometheus' responses. Clients depend on the JSON names.
 type (
 	targetsJSON struct {
 		Active        []targetJSON   `json:"activeTargets"`
 		Dropped       []droppedJSON  `json:"droppedTargets"`
-		DroppedCounts map[string]int `json:"droppedTargetCounts"` // null if they are not asked for
+		DroppedCounts map[string]int `json:"droppedTargetCounts"` // null if excluded by the request
 	}
 	targetJSON struct {
 		Discovered map[string]string `json:"discoveredLabels"`
@@ -30,7 +30,7 @@ type (
 		Health     string            `json:"health"`
 		Interval   string            `json:"scrapeInterval"`
 		Timeout    string            `json:"scrapeTimeout"`
-		// Node and Since are not in Prometheus' answers.
+		// Node and Since are extensions to Prometheus' response.
 		Node  string     `json:"node"`
 		Since *time.Time `json:"healthSince,omitempty"`
 	}
@@ -40,7 +40,7 @@ type (
 	}
 )
 
-// targets answers what is scraped, and with which success.
+// targets serves the scrape targets and their health.
 func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
@@ -69,7 +69,7 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 			}
 		}
 	}
-	return sendOfAll(x, r, all.Missing, "scrapes", response)
+	return sendWithWarnings(x, r, all.Missing, "scrapes", response)
 }
 
 func targetJSONOf(t target.Status) targetJSON {

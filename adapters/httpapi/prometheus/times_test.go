@@ -6,9 +6,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestTimesOfAMatrixAreWrittenAsOthers(t *testing.T) {
+func TestTimeEncoderMatchesAppendTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var times timeTexts
+		var times timeEncoder
 		at, step := rapid.Int64Range(-1e14, 1e15).Draw(t, "start"), rapid.Int64Range(1, 1e8).Draw(t, "step")
 		for range 100 {
 			if got, want := string(times.append(nil, at)), string(appendTime(nil, at)); got != want {

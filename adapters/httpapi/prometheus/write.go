@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// write holds the reusable memory of one write by clients of Prometheus or OpenTelemetry.
+// write holds the reusable buffers of one remote write or OTLP request.
 type write struct {
 	batch   *appender.Batch
 	decoder *remotewrite.Decoder
@@ -32,7 +32,7 @@ func newWrite(known *appender.Known) *write {
 	return &write{batch: batch, decoder: remotewrite.NewDecoder(batch), otlp: otlp.NewDecoder(batch)}
 }
 
-// takeWrite returns unused memory; give it back with putWrite.
+// takeWrite returns buffers from the pool. Return them with putWrite.
 func (a *API) takeWrite() *write {
 	w, ok := a.writes.Get().(*write)
 	if !ok {
@@ -41,7 +41,7 @@ func (a *API) takeWrite() *write {
 	return w
 }
 
-// postWrite stores samples that Prometheus, or what speaks its protocol, sends.
+// postWrite stores the samples of a Prometheus remote write request.
 func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	version, err := remotewrite.VersionOf(r.Header.Get("Content-Type"))
 	if err != nil {
@@ -52,7 +52,7 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	w := a.takeWrite()
 	defer a.putWrite(w)
-	b, err := a.config.Bodies.OpenSent(x, r)
+	b, err := a.config.Bodies.OpenRaw(x, r)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
 	err = w.decoder.Decode(version, w.plain)
-	stored := a.countReadings(w.batch)
+	stored := a.reportStored(w.batch)
 	if version == remotewrite.Version2 {
 		x.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(stored[appender.Number]))
 		x.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(stored[appender.Histogram]))
@@ -81,7 +81,8 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 // storable returns the series that the caller may store.
 func storable(r *http.Request) metric.Part { return inbound.PermissionOf(r.Context()).Writes }
 
-// recordFor returns what stores the readings of a request. Each part of a long one has as much time as another write.
+// recordFor returns the function that stores the samples of a request. Each part of a large request gets the full write
+// timeout.
 func (a *API) recordFor(r *http.Request) func(inbound.RecordRequest) (inbound.RecordReply, error) {
 	return func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		ctx, cancel := admission.Bounded(r, 0, admission.RecordTimeoutMax)
@@ -90,14 +91,14 @@ func (a *API) recordFor(r *http.Request) func(inbound.RecordRequest) (inbound.Re
 	}
 }
 
-// countReadings notifies the observer of what a request has stored, and returns it.
-func (a *API) countReadings(b *appender.Batch) appender.Counts {
+// reportStored notifies the observer of the samples that a request stored, and returns the counts.
+func (a *API) reportStored(b *appender.Batch) appender.Counts {
 	stored := b.Stored()
 	a.config.Recorded(stored[appender.Number] + stored[appender.Histogram])
 	return stored
 }
 
-// rejectionOf returns the error of a request if some of its readings can never be stored, else nil.
+// rejectionOf returns an error if some samples of a request can never be stored, and nil otherwise.
 func rejectionOf(b *appender.Batch) *fault.Error {
 	counts, why := b.Rejected()
 	if why == nil {
@@ -115,7 +116,7 @@ func rejectionOf(b *appender.Batch) *fault.Error {
 // read reads and decompresses a body.
 func (w *write) read(b *admission.Body, length int64) error {
 	if length > 0 {
-		w.sent.Grow(int(min(length, admission.RoomStepBytes)) + bytes.MinRead)
+		w.sent.Grow(int(min(length, admission.ReserveStepBytes)) + bytes.MinRead)
 	}
 	if _, err := w.sent.ReadFrom(b); err != nil {
 		return admission.ReadFault(err)
@@ -127,7 +128,7 @@ func (w *write) read(b *admission.Body, length int64) error {
 	case size > admission.AgentBodyBytesMax:
 		return admission.ErrAgentBodyTooLarge
 	}
-	if _, free := b.Share.Reach(int64(w.sent.Len()) + int64(size)); !free {
+	if _, free := b.Reservation.Reach(int64(w.sent.Len()) + int64(size)); !free {
 		return admission.ErrTooManyBytes
 	}
 	if w.plain, err = s2.Decode(w.plain[:cap(w.plain)], w.sent.Bytes()); err != nil {
@@ -141,7 +142,7 @@ var errSnappy = fault.New(fault.Invalid, "invalid_snappy", "the body is not in t
 func (a *API) putWrite(w *write) {
 	w.batch.Reset()
 	w.decoder.Reset()
-	if w.sent.Cap()+cap(w.plain) > admission.BufferKeptBytesMax {
+	if w.sent.Cap()+cap(w.plain) > admission.PooledBufferBytesMax {
 		w.sent, w.plain = bytes.Buffer{}, nil
 	}
 	w.sent.Reset()

@@ -3,46 +3,47 @@ package response
 import "sync"
 
 const (
-	// PieceBytes is the size of the pieces in which most long answers are sent.
+	// PieceBytes is the size of the pieces in which most large responses are sent.
 	PieceBytes = 64 << 10
-	// longTextBytes is the size of the pieces of answers that have a long text, so most of them are sent as a whole.
-	longTextBytes = 512 << 10
-	// longTextsMax bounds the long texts, because clients may read slowly. Further answers are sent in small pieces.
-	longTextsMax = 16
-	// slackBytes is the room for what is appended before a full piece is sent.
+	// largeBufferBytes is the piece size of responses that get a large buffer, so that most of them are sent at once.
+	largeBufferBytes = 512 << 10
+	// largeBuffersMax bounds the large buffers in use, because clients may read slowly. Further responses are sent in
+	// small pieces.
+	largeBuffersMax = 16
+	// slackBytes is the spare capacity for bytes that are appended before a full piece is sent.
 	slackBytes = 16 << 10
 )
 
-// longTexts are reused, because the system takes longer to hand out so much memory than it takes to fill it.
-var longTexts = struct {
+// largeBuffers are pooled, because allocating that much memory takes longer than filling it.
+var largeBuffers = struct {
 	used chan struct{}
-	free sync.Pool // of *longText
-}{used: make(chan struct{}, longTextsMax)}
+	free sync.Pool // of *largeBuffer
+}{used: make(chan struct{}, largeBuffersMax)}
 
-type longText [longTextBytes + slackBytes]byte
+type largeBuffer [largeBufferBytes + slackBytes]byte
 
-// pieces are reused, too: a text that grows leaves five times its size as garbage.
-var pieces = sync.Pool{New: func() any { return new(pieceText) }}
+// smallBuffers are pooled too, because a growing buffer leaves five times its size as garbage.
+var smallBuffers = sync.Pool{New: func() any { return new(smallBuffer) }}
 
-type pieceText [PieceBytes + slackBytes]byte
+type smallBuffer [PieceBytes + slackBytes]byte
 
-// textMemory returns the memory for the text of an answer of about so many bytes, and the size of the pieces in which to send
-// it. The caller must call release when the text is sent.
-func textMemory(bytes int) (text []byte, piece int, release func()) {
+// acquireBuffer returns a buffer for a response of about the given size, and the size of the pieces in which to send
+// it. The caller must call release once the response is sent.
+func acquireBuffer(bytes int) (text []byte, piece int, release func()) {
 	if bytes > PieceBytes {
 		select {
-		case longTexts.used <- struct{}{}:
-			long, reused := longTexts.free.Get().(*longText)
+		case largeBuffers.used <- struct{}{}:
+			long, reused := largeBuffers.free.Get().(*largeBuffer)
 			if !reused {
-				long = new(longText)
+				long = new(largeBuffer)
 			}
-			return long[:0], longTextBytes, func() {
-				longTexts.free.Put(long)
-				<-longTexts.used
+			return long[:0], largeBufferBytes, func() {
+				largeBuffers.free.Put(long)
+				<-largeBuffers.used
 			}
 		default:
 		}
 	}
-	short, _ := pieces.Get().(*pieceText)
-	return short[:0], PieceBytes, func() { pieces.Put(short) }
+	short, _ := smallBuffers.Get().(*smallBuffer)
+	return short[:0], PieceBytes, func() { smallBuffers.Put(short) }
 }

@@ -2,23 +2,23 @@ package response
 
 import "testing"
 
-func TestLongTextsAreFew(t *testing.T) {
+func TestLargeBuffersAreBounded(t *testing.T) {
 	var releases []func()
 	take := func(bytes, wantedPiece int) {
 		t.Helper()
-		text, piece, release := textMemory(bytes)
+		text, piece, release := acquireBuffer(bytes)
 		releases = append(releases, release)
 		if len(text) != 0 || cap(text) < min(bytes, piece) || piece != wantedPiece {
 			t.Errorf("text %d: %d of %d bytes, sent from %d on, want %d", len(releases), len(text), cap(text), piece, wantedPiece)
 		}
 	}
-	for range longTextsMax {
-		take(PieceBytes+1, longTextBytes)
+	for range largeBuffersMax {
+		take(PieceBytes+1, largeBufferBytes)
 	}
-	take(longTextBytes, PieceBytes)
+	take(largeBufferBytes, PieceBytes)
 	releases[0]()
 	take(PieceBytes, PieceBytes)
-	take(longTextBytes, longTextBytes)
+	take(largeBufferBytes, largeBufferBytes)
 	for _, release := range releases[1:] {
 		release()
 	}

@@ -1,45 +1,46 @@
 package response
 
-// Text builds the text of an answer and sends it in pieces. After an error it builds nothing more.
-type Text struct {
-	Text  []byte // not sent yet
-	piece int    // the size at which it is sent
-	sent  bool   // some was sent
-	pass  func(piece []byte) error
+// Encoder buffers a response body and sends it in pieces. After an error it sends nothing more.
+type Encoder struct {
+	Buf   []byte // not sent yet
+	piece int    // the size at which Buf is sent
+	sent  bool   // at least one piece was sent
+	send  func(piece []byte) error
 	Err   error
-	// ended says that the text needs no line end.
-	ended bool
+	// finished means that the body needs no trailing newline.
+	finished bool
 }
 
-// NewText returns a text that pass gets in pieces. It begins in the memory of b.
-func NewText(b []byte, piece int, pass func(piece []byte) error) *Text {
-	return &Text{Text: b[:0], piece: piece, pass: pass}
+// NewEncoder returns an Encoder that passes pieces to send, and uses b as its initial buffer.
+func NewEncoder(b []byte, piece int, send func(piece []byte) error) *Encoder {
+	return &Encoder{Buf: b[:0], piece: piece, send: send}
 }
 
-// GoOn sends the text once it fills a piece. It returns false if there is no use in building more.
-func (t *Text) GoOn() bool {
-	if len(t.Text) >= t.piece && t.Err == nil {
-		t.Err = t.pass(t.Text)
-		t.Text, t.sent = t.Text[:0], true
+// FlushIfFull sends the buffer if it fills a piece. It returns false after an error, when the caller should stop
+// encoding.
+func (t *Encoder) FlushIfFull() bool {
+	if len(t.Buf) >= t.piece && t.Err == nil {
+		t.Err = t.send(t.Buf)
+		t.Buf, t.sent = t.Buf[:0], true
 	}
 	return t.Err == nil
 }
 
-// Begun reports whether the text has something already.
-func (t *Text) Begun() bool { return len(t.Text) > 0 || t.sent }
+// HasData reports whether anything has been written.
+func (t *Encoder) HasData() bool { return len(t.Buf) > 0 || t.sent }
 
-// Take ends a text that somebody else wrote, with an error or as it is.
-func (t *Text) Take(err error) {
-	t.ended = true
+// Finish ends a body that was written through Write, and records the writer's error, if any.
+func (t *Encoder) Finish(err error) {
+	t.finished = true
 	if t.Err == nil {
 		t.Err = err
 	}
 }
 
 // Write implements io.Writer: it appends b and sends full pieces.
-func (t *Text) Write(b []byte) (int, error) {
-	t.Text = append(t.Text, b...)
-	if !t.GoOn() {
+func (t *Encoder) Write(b []byte) (int, error) {
+	t.Buf = append(t.Buf, b...)
+	if !t.FlushIfFull() {
 		return 0, t.Err
 	}
 	return len(b), nil

@@ -25,7 +25,7 @@ const StatusClientClosedRequest = 499
 // RetryAfterOverload is how long clients should wait when the server is at a limit.
 const RetryAfterOverload = time.Second
 
-// StatusOfKind maps the kind of an error to the status of the answer.
+// StatusOfKind maps error kinds to HTTP statuses.
 var StatusOfKind = map[fault.Kind]int{
 	fault.Internal:        http.StatusInternalServerError,
 	fault.Invalid:         http.StatusBadRequest,
@@ -50,21 +50,21 @@ var statusOfCode = map[string]int{
 	CodeRequestTimeout:   http.StatusRequestTimeout,
 }
 
-// messageEnds completes messages by the request that helps, which use cases do not know.
-var messageEnds = map[string]string{
+// messageHints extends error messages with API-specific advice, which the use cases cannot give.
+var messageHints = map[string]string{
 	"timestamp_expired":   " with PUT /cluster/retention",
 	"timestamp_in_future": ", or allow them with the option FUTURE_MAX",
 	"retention_unseen":    "; GET /cluster/retention shows the current one",
 	"too_many_columns":    "; GET /samples has NDJSON, too",
 }
 
-// parameters maps what the domain calls a field to the parameter that clients know, where these differ.
+// parameters maps domain field names to API parameter names, where they differ.
 var parameters = map[string]string{
 	aggregate.FieldAggregations: "agg",
 	aggregate.FieldGroupBy:      "group_by",
 }
 
-// StatusOf returns the status of an answer that reports e.
+// StatusOf returns the HTTP status that reports e.
 func StatusOf(e *fault.Error) int {
 	if status, ok := statusOfCode[e.Code()]; ok {
 		return status
@@ -75,27 +75,27 @@ func StatusOf(e *fault.Error) int {
 	return http.StatusInternalServerError
 }
 
-// SendFault answers with err, unless an answer has started.
+// SendFault responds with err. If the response has already started, it marks it as aborted instead.
 func (x *Exchange) SendFault(r *http.Request, err error) {
 	e := outbound.FaultOf(err).Renamed(parameters)
 	x.Fault = e
 	if x.Status != 0 {
-		x.Cut = true
+		x.Aborted = true
 		return
 	}
-	if (e.Kind() == fault.Unavailable || Overloaded(e)) && e.RetryAfter() == 0 {
+	if (e.Kind() == fault.Unavailable || IsOverload(e)) && e.RetryAfter() == 0 {
 		e = e.WithRetryAfter(RetryAfterOverload)
 	}
 	if wait := e.RetryAfter(); wait > 0 {
 		seconds := int64(math.Ceil(wait.Seconds()))
 		x.Header().Set("Retry-After", strconv.FormatInt(max(seconds, 1), 10))
 	}
-	if x.Early = x.rejectedEarly(r); x.Early {
+	if x.RejectedEarly = x.isRejectedEarly(r); x.RejectedEarly {
 		x.Header().Set("Connection", "close")
 	}
-	message := e.Message() + messageEnds[e.Code()]
+	message := e.Message() + messageHints[e.Code()]
 	if e.Kind() == fault.Internal {
-		message = "the node failed to answer; its log has the cause under request id " + x.ID
+		message = "the node failed to serve the request; its log has the cause under request id " + x.ID
 	}
 	if x.Dialect != nil {
 		x.Dialect.Fail(x, r, e, message)
@@ -104,12 +104,12 @@ func (x *Exchange) SendFault(r *http.Request, err error) {
 	x.SendJSON(r, StatusOf(e), appendFault(nil, e, message))
 }
 
-// Overloaded reports whether e means that this request, or one that arrives faster, may succeed when there is less to do.
-func Overloaded(e *fault.Error) bool {
+// IsOverload reports whether e means that the request may succeed under less load, or if it arrives faster.
+func IsOverload(e *fault.Error) bool {
 	return e.Kind() == fault.Exhausted || e.Code() == CodeRequestTimeout
 }
 
-// appendFault appends {"error":{"code":…,"message":…,…}}, with the error's details as further members.
+// appendFault appends {"error":{"code":…,"message":…,…}}, with the error's details as further fields.
 func appendFault(b []byte, e *fault.Error, message string) []byte {
 	b = append(b, `{"error":{"code":`...)
 	b = AppendText(b, e.Code())
@@ -118,14 +118,14 @@ func appendFault(b []byte, e *fault.Error, message string) []byte {
 	return append(AppendDetails(b, e, "code", "message"), "}}"...)
 }
 
-// AppendDetails appends the error's details as members, except those whose names are taken.
+// AppendDetails appends the error's details as JSON fields, except those whose names are taken.
 func AppendDetails(b []byte, e *fault.Error, taken ...string) []byte {
 	for _, detail := range e.Details() {
 		if slices.Contains(taken, detail.Name) {
 			continue
 		}
 		value, err := json.Marshal(detail.Value)
-		if err != nil { // a detail that JSON cannot hold is left to the message
+		if err != nil { // skip a detail that JSON cannot represent
 			continue
 		}
 		b = append(b, ',')

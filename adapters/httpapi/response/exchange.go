@@ -1,5 +1,5 @@
-// Package response writes answers: what an endpoint sends as text or JSON, in one piece or while it is built, and errors in the
-// form that the client understands. An Exchange is one request with its answer.
+// Package response writes HTTP responses: text or JSON, buffered or streamed, and errors in the format that the client
+// understands. An Exchange is one request with its response.
 package response
 
 import (
@@ -17,54 +17,56 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 )
 
-// HeaderRequestID has the id of a request, which logs have, too.
+// HeaderRequestID holds the request id, which also appears in the logs.
 const HeaderRequestID = "X-Request-Id"
 
 const (
 	requestIDBytesMax = 64
-	// discardedByServer is how much of a body net/http itself discards before it answers.
+	// discardedByServer is how much of a body net/http itself discards before it responds.
 	discardedByServer = 256 << 10
 )
 
-// Dialect is what differs for the clients of another product. They may also authenticate in ways of their own.
+// Dialect describes how the API differs for the clients of another product. Such clients may also use their own
+// authentication schemes.
 type Dialect struct {
-	// Fail answers with an error in a form that these clients understand.
+	// Fail responds with an error in a format that these clients understand.
 	Fail func(x *Exchange, r *http.Request, e *fault.Error, message string)
-	// Asked returns the parameters in a form that say what a read asks for, as a query string. If it is nil, reads have none.
-	Asked func(url.Values) string
-	// LongBodies allows bodies of AgentBodyBytesMax.
-	LongBodies bool
+	// QueryParams returns the form parameters that describe a query, as a query string. It is nil if queries have no
+	// form parameters.
+	QueryParams func(url.Values) string
+	// LargeBodies allows bodies of up to admission.AgentBodyBytesMax.
+	LargeBodies bool
 	// PasswordInQuery accepts the token in the parameter p, too.
 	PasswordInQuery bool
 }
 
-// Exchange is one request and its answer. Endpoints write to it, and it records what the access log needs.
+// Exchange is one request and its response. Endpoints write to it, and it records what the access log needs.
 type Exchange struct {
 	http.ResponseWriter
-	Route   string
-	Dialect *Dialect // nil for this API's own clients
-	ID      string
-	Pretty  bool // JSON over several lines
-	Status  int  // 0 until the header is written
-	Sent    int64
-	Fault   *fault.Error // what was answered instead, if anything
-	Cut     bool         // an error came after the answer had started; the connection is closed so that the client notices
-	Upload  upload
-	Early   bool // refused while the client may still be sending much
-	Known   bool // carries a valid token
-	Caller  access.Caller
-	Audited string   // the administrative request, "" for others
-	Audit   []change // what it changes
+	Route         string
+	Dialect       *Dialect // nil for native API clients
+	ID            string
+	Pretty        bool // indent JSON
+	Status        int  // 0 until the header is written
+	Sent          int64
+	Fault         *fault.Error // the error of the response, if any
+	Aborted       bool         // failed after the response started; the connection is aborted
+	Upload        upload
+	RejectedEarly bool // rejected while the client may still be sending a large body
+	Authenticated bool // carries a valid token
+	Caller        access.Caller
+	Audited       string   // the administrative request, "" for others
+	Audit         []change // what it changes
 
-	Statement   string        // in SQL, "" for other requests
-	Asked       running.Query // zero unless it is a query
-	SamplesRead int64         // for it
+	Statement   string        // the SQL statement, "" for other requests
+	Query       running.Query // zero unless the request is a query
+	SamplesRead int64         // by the query
 }
 
 // change is a name and a value in the audit line of an administrative request.
 type change struct{ Name, Value string }
 
-// Code returns the code of the error that was answered, or "".
+// Code returns the error code of the response, or "".
 func (x *Exchange) Code() string {
 	if x.Fault == nil {
 		return ""
@@ -104,32 +106,32 @@ func (x *Exchange) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// CutRead ends a running read of the request's body, and all later ones.
-func (x *Exchange) CutRead() {
+// AbortRead interrupts a pending read of the request body and fails all later ones.
+func (x *Exchange) AbortRead() {
 	// It fails only without a connection, and then nothing can stall.
 	_ = http.NewResponseController(x.ResponseWriter).SetReadDeadline(time.Unix(1, 0))
 }
 
-// rejectedEarly reports whether the client may still be sending much. A client that waits for 100 Continue sends nothing
-// after another answer.
-func (x *Exchange) rejectedEarly(r *http.Request) bool {
+// isRejectedEarly reports whether the client may still be sending a large body. A client that waits for 100 Continue
+// sends nothing after any other response.
+func (x *Exchange) isRejectedEarly(r *http.Request) bool {
 	waits := r.Header.Get("Expect") != "" && !x.Upload.begun
 	return (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.Upload.ended && !waits
 }
 
-// Changes adds to the audit line what the request changes.
+// Changes records a change that the request makes in its audit line.
 func (x *Exchange) Changes(name, value string) { x.Audit = append(x.Audit, change{name, value}) }
 
 // Unwrap lets http.ResponseController reach the connection.
 func (x *Exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
-// RequestIDs makes ids for requests: a random part for the process and a counter.
+// RequestIDs generates request ids from a random per-process prefix and a counter.
 type RequestIDs struct {
 	prefix string
 	last   *atomic.Uint64
 }
 
-// NewRequestIDs returns ids that no other process has.
+// NewRequestIDs returns a generator whose ids are unique across processes.
 func NewRequestIDs() RequestIDs {
 	const prefixBytes = 6
 	var b [prefixBytes]byte

@@ -11,7 +11,7 @@ func AppendNumber(b []byte, v float64) []byte {
 	const plainMin, plainMax = 1e-6, 1e21
 	if abs := math.Abs(v); abs != 0 && (abs < plainMin || abs >= plainMax) {
 		b = strconv.AppendFloat(b, v, 'e', -1, 64)
-		if n := len(b); b[n-4] == 'e' && b[n-2] == '0' { // e-07 is e-7 there
+		if n := len(b); b[n-4] == 'e' && b[n-2] == '0' { // JavaScript writes e-07 as e-7
 			b[n-2] = b[n-1]
 			b = b[:n-1]
 		}
@@ -20,8 +20,9 @@ func AppendNumber(b []byte, v float64) []byte {
 	return AppendPlain(b, v)
 }
 
-// AppendPlain appends a number with the fewest digits that read back as the same float64, without an exponent. Most have few
-// digits behind the point, and need no search for them: no two decimals of up to 15 digits are the same float64.
+// AppendPlain appends the shortest decimal that reads back as the same float64, without an exponent. Most values have
+// few fractional digits and take a fast path, which is exact because distinct decimals of up to 15 digits are distinct
+// float64s.
 func AppendPlain(b []byte, v float64) []byte {
 	const scale, scaledMax = 1000, 1e15
 	scaled := math.RoundToEven(v * scale)

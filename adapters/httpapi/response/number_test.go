@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestPlainNumbersAreThoseOfStrconv(t *testing.T) {
+func TestAppendPlainMatchesStrconv(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		values := []float64{math.NaN(), math.Inf(1), 0, rapid.Float64().Draw(t, "any")}
 		for n := rapid.Int64().Draw(t, "digits"); n != 0; n /= 7 {

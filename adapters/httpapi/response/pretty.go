@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// prettyParam is the parameter of all native requests that spreads the JSON of the answer over lines, for people.
+// prettyParam is the parameter with which any native request gets indented JSON.
 const prettyParam = "pretty"
 
 // TakePretty removes prettyParam from the request, and reports whether it was there.
@@ -28,7 +28,7 @@ func TakePretty(r *http.Request) bool {
 	return pretty
 }
 
-// Indenter spreads JSON without white space over lines, while it is written.
+// Indenter indents a stream of compact JSON.
 type Indenter struct {
 	depth          int
 	quoted, escape bool

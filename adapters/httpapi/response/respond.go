@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// Types of answers.
+// Content types of responses.
 const (
 	ContentTypeJSON    = "application/json"
 	ContentTypeParquet = "application/vnd.apache.parquet"
@@ -22,17 +22,17 @@ const (
 )
 
 const (
-	// compressBytesMin is the smallest answer worth compressing; smaller ones fit one packet anyway.
+	// compressBytesMin is the smallest response worth compressing; smaller ones fit in one packet anyway.
 	compressBytesMin = 1400
 	hexDigits        = "0123456789abcdef"
 )
 
-// ShortBytes is enough for most short answers.
+// ShortBytes is a buffer size that fits most short responses.
 const ShortBytes = 256
 
 var compressors sync.Pool // of *gzip.Writer
 
-// compressor returns one that writes to w, to be put back into compressors.
+// compressor returns a gzip writer for w. The caller returns it to compressors.
 func compressor(w io.Writer) *gzip.Writer {
 	if z, ok := compressors.Get().(*gzip.Writer); ok {
 		z.Reset(w)
@@ -40,37 +40,38 @@ func compressor(w io.Writer) *gzip.Writer {
 	}
 	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
 	if err != nil {
-		panic("gzip refuses its own constant: " + err.Error())
+		panic("gzip rejects its own constant: " + err.Error())
 	}
 	return z
 }
 
-// SendJSON sends a JSON text and a line end, which is nicer in terminals.
+// SendJSON sends a JSON body with a trailing newline, which reads better in terminals.
 func (x *Exchange) SendJSON(r *http.Request, status int, body []byte) {
 	x.Send(r, status, ContentTypeJSON, append(body, '\n'))
 }
 
-// SendValue sends a value as encoding/json encodes it. It is slower than the append functions, for rare answers.
+// SendValue sends a value encoded by encoding/json. It is slower than the append functions and meant for infrequent
+// responses.
 func (x *Exchange) SendValue(r *http.Request, status int, value any) error {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(value); err != nil {
-		return fmt.Errorf("encode the answer: %w", err)
+		return fmt.Errorf("encode the response: %w", err)
 	}
 	x.SendJSON(r, status, bytes.TrimSuffix(text.Bytes(), []byte("\n")))
 	return nil
 }
 
-// Send sends body, compressed if the client takes that and it is worth it.
+// Send sends body, compressed if the client accepts gzip and the body is large enough.
 func (x *Exchange) Send(r *http.Request, status int, contentType string, body []byte) {
 	if x.Pretty && contentType == ContentTypeJSON {
 		body = new(Indenter).Append(make([]byte, 0, 2*len(body)), body)
 	}
 	long := len(body) >= compressBytesMin
 	if !x.Begin(r, contentType, long) {
-		// To other answers net/http adds the length itself, which takes less time.
-		if long || x.Early || r.Method == http.MethodHead {
+		// For other responses net/http adds the length itself, which is faster.
+		if long || x.RejectedEarly || r.Method == http.MethodHead {
 			x.Header().Set("Content-Length", strconv.Itoa(len(body)))
 		}
 		x.WriteHeader(status)
@@ -87,12 +88,12 @@ func (x *Exchange) Send(r *http.Request, status int, contentType string, body []
 	compressors.Put(w)
 }
 
-// Begin sets the headers of an answer but its length, and reports whether it is to be compressed. long says that
-// this is worth it.
+// Begin sets the response headers except Content-Length, and reports whether the body must be compressed. long means
+// that the body is large enough for compression.
 func (x *Exchange) Begin(r *http.Request, contentType string, long bool) (compressed bool) {
 	h := x.Header()
 	h.Set("Content-Type", contentType)
-	if !long || contentType == ContentTypeParquet { // which is compressed
+	if !long || contentType == ContentTypeParquet { // Parquet is already compressed
 		return false
 	}
 	h.Set("Vary", "Accept-Encoding")
@@ -122,11 +123,11 @@ func acceptsGzip(headers []string) bool {
 	return false
 }
 
-// AppendText appends text as a JSON string and replaces invalid UTF-8 by U+FFFD. Text between escapes, which is mostly
-// all of it, is appended in one step.
+// AppendText appends text as a JSON string and replaces invalid UTF-8 with U+FFFD. Runs without escapes, usually the
+// whole string, are appended in one step.
 func AppendText(b []byte, text string) []byte {
 	b = append(b, '"')
-	plain := 0 // start of the text not appended yet
+	plain := 0 // start of the pending run
 	for i := 0; i < len(text); {
 		c := text[i]
 		if c >= utf8.RuneSelf {
@@ -157,7 +158,7 @@ func AppendText(b []byte, text string) []byte {
 	return append(b, '"')
 }
 
-// SendText sends a plain word.
+// SendText sends one word as plain text.
 func (x *Exchange) SendText(r *http.Request, status int, word string) {
 	x.Send(r, status, contentTypeText, []byte(word+"\n"))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// stream sends a text in pieces while it is built.
+// stream sends a response body in pieces while it is being encoded.
 type stream struct {
 	x           *Exchange
 	r           *http.Request
@@ -20,25 +20,25 @@ type stream struct {
 	zipped      *gzip.Writer
 }
 
-// errHeaderOnly ends the building of an answer to a HEAD request.
-var errHeaderOnly = errors.New("only the header is requested")
+// errHeaderOnly stops the encoding of a response to a HEAD request.
+var errHeaderOnly = errors.New("only the header was requested")
 
-// SendMade sends the JSON text that produce builds, see SendLong.
-func (x *Exchange) SendMade(ctx context.Context, r *http.Request, bytes int, produce func(*Text)) error {
-	return x.SendLong(ctx, r, ContentTypeJSON, bytes, produce)
+// StreamJSON is Stream for a JSON body.
+func (x *Exchange) StreamJSON(ctx context.Context, r *http.Request, bytes int, produce func(*Encoder)) error {
+	return x.Stream(ctx, r, ContentTypeJSON, bytes, produce)
 }
 
-// SendLong sends the text that produce builds, and a line end unless it is ended: as a whole if it fits one piece, otherwise
-// while it is built. An error after the first piece closes the connection, so that the client does not take the part for the
-// whole.
-func (x *Exchange) SendLong(ctx context.Context, r *http.Request, contentType string, bytes int, produce func(*Text)) error {
+// Stream sends the body that produce writes, with a trailing newline unless produce called Finish. A body that fits in
+// one piece is sent at once; a larger one is streamed. An error after the first piece aborts the connection, so that
+// the client cannot mistake a partial body for a complete one.
+func (x *Exchange) Stream(ctx context.Context, r *http.Request, contentType string, bytes int, produce func(*Encoder)) error {
 	s := &stream{x: x, r: r, contentType: contentType}
-	memory, piece, release := textMemory(bytes)
+	memory, piece, release := acquireBuffer(bytes)
 	defer release()
-	t := NewText(memory, piece, func(piece []byte) error { return s.pass(ctx, piece) })
+	t := NewEncoder(memory, piece, func(piece []byte) error { return s.send(ctx, piece) })
 	produce(t)
-	if !t.ended {
-		t.Text = append(t.Text, '\n')
+	if !t.finished {
+		t.Buf = append(t.Buf, '\n')
 	}
 	switch {
 	case errors.Is(t.Err, errHeaderOnly):
@@ -49,14 +49,14 @@ func (x *Exchange) SendLong(ctx context.Context, r *http.Request, contentType st
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		x.Send(r, http.StatusOK, contentType, t.Text)
+		x.Send(r, http.StatusOK, contentType, t.Buf)
 		return nil
 	}
-	return s.end(t.pass(t.Text))
+	return s.end(t.send(t.Buf))
 }
 
-// pass sends one piece, before the context's deadline.
-func (s *stream) pass(ctx context.Context, piece []byte) error {
+// send sends one piece, subject to the context's deadline.
+func (s *stream) send(ctx context.Context, piece []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s *stream) pass(ctx context.Context, piece []byte) error {
 }
 
 // ErrNotRead is returned when the client went away or read too slowly.
-var ErrNotRead = fault.New(fault.Canceled, "answer_not_read", "the client did not read the whole answer in time")
+var ErrNotRead = fault.New(fault.Canceled, "answer_not_read", "the client did not read the whole response in time")
 
 func (s *stream) begin(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
@@ -91,7 +91,7 @@ func (s *stream) begin(ctx context.Context) {
 	s.x.WriteHeader(http.StatusOK)
 }
 
-// end sends the rest of the compressed text, unless err ended the answer. It returns err.
+// end flushes the compressor, unless the response failed with err. It returns err.
 func (s *stream) end(err error) error {
 	if s.zipped == nil {
 		return err

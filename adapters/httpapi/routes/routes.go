@@ -1,4 +1,5 @@
-// Package routes describes paths of the API: their methods, what a token must allow for each, and which clients they are for.
+// Package routes describes the API's paths: their methods, the scope that each requires, and the clients that they
+// serve.
 package routes
 
 import (
@@ -8,17 +9,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 )
 
-// Endpoint answers one method of a route. It writes the answer to x, or returns an error to answer with. vars are what the path
-// has for the names in the pattern.
+// Endpoint serves one method of a route. It writes the response to x, or returns an error to respond with. vars are the
+// path variables.
 type Endpoint func(x *response.Exchange, r *http.Request, vars map[string]string) error
 
 // Operation is one method of a route.
 type Operation struct {
-	Scope  access.Scope // what the caller's token must allow
-	Answer Endpoint
+	Scope   access.Scope // required of the caller's token
+	Handler Endpoint
 }
 
-// Operations are the methods of a route. The one for GET also answers HEAD. They are made by functions, so that none can lack its
+// Operations are the methods of a route. GET also serves HEAD. They are built by functions, so that none can lack a
 // scope.
 type Operations map[string]Operation
 
@@ -26,47 +27,47 @@ type Operations map[string]Operation
 type Route struct {
 	Methods Operations
 	Open    bool              // needs no token and does not count as a request in flight
-	Dialect *response.Dialect // nil for this API's own clients
-	Influx  bool              // clients of InfluxDB ask it, too, and send their token in their ways
-	Quiet   bool              // polled by machines every few seconds, so answers are logged at level debug
-	Probe   bool              // says whether the node is healthy, so it does not count among the requests that a token may have at once
+	Dialect *response.Dialect // nil for native API clients
+	Influx  bool              // also called by InfluxDB clients, with their authentication schemes
+	Quiet   bool              // polled every few seconds, so responses are logged at debug level
+	Probe   bool              // a health check, exempt from the token's concurrency limit
 }
 
-// Table has routes by their patterns.
+// Table maps patterns to routes.
 type Table map[string]Route
 
 // Get returns operations with GET.
-func Get(scope access.Scope, answer Endpoint) Operations {
-	return Operations{http.MethodGet: {scope, answer}}
+func Get(scope access.Scope, handler Endpoint) Operations {
+	return Operations{http.MethodGet: {scope, handler}}
 }
 
 // Post returns operations with POST.
-func Post(scope access.Scope, answer Endpoint) Operations { return Operations{}.Post(scope, answer) }
+func Post(scope access.Scope, handler Endpoint) Operations { return Operations{}.Post(scope, handler) }
 
 // Delete returns operations with DELETE.
-func Delete(scope access.Scope, answer Endpoint) Operations {
-	return Operations{}.Delete(scope, answer)
+func Delete(scope access.Scope, handler Endpoint) Operations {
+	return Operations{}.Delete(scope, handler)
 }
 
-// Both returns a read that clients may send as GET, or as POST with its parameters in the body.
-func Both(scope access.Scope, answer Endpoint) Operations {
-	return Get(scope, answer).Post(scope, answer)
+// Both returns operations for a read that clients may send as GET, or as POST with the parameters in the body.
+func Both(scope access.Scope, handler Endpoint) Operations {
+	return Get(scope, handler).Post(scope, handler)
 }
 
 // Post adds POST.
-func (o Operations) Post(scope access.Scope, answer Endpoint) Operations {
-	o[http.MethodPost] = Operation{scope, answer}
+func (o Operations) Post(scope access.Scope, handler Endpoint) Operations {
+	o[http.MethodPost] = Operation{scope, handler}
 	return o
 }
 
 // Put adds PUT.
-func (o Operations) Put(scope access.Scope, answer Endpoint) Operations {
-	o[http.MethodPut] = Operation{scope, answer}
+func (o Operations) Put(scope access.Scope, handler Endpoint) Operations {
+	o[http.MethodPut] = Operation{scope, handler}
 	return o
 }
 
 // Delete adds DELETE.
-func (o Operations) Delete(scope access.Scope, answer Endpoint) Operations {
-	o[http.MethodDelete] = Operation{scope, answer}
+func (o Operations) Delete(scope access.Scope, handler Endpoint) Operations {
+	o[http.MethodDelete] = Operation{scope, handler}
 	return o
 }
