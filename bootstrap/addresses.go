@@ -4,7 +4,6 @@ import (
 	"net"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // unreachable is the code of the problem that other nodes cannot open links to this one.
@@ -22,34 +21,45 @@ func (m *member) learn(conn *link.Conn) {
 	m.locator.Learn(node.ID(), node.Address())
 }
 
-// relocated logs that this node, as the meta group's leader, has corrected a node's address.
-func (m *member) relocated(node cluster.Node, address string) {
-	m.node.logger.Warn().Stringer("moved", node.ID()).Str("from", node.Address()).Str("to", address).
-		Msg("a node did not answer at its address in the cluster, but at another one, which the cluster now uses")
+// host implements member.Host.
+type host struct{ node *Node }
+
+// DiskFree implements member.Host.
+func (h host) DiskFree() *int64 { return h.node.diskFree() }
+
+// Setup implements member.Host.
+func (h host) Setup() string { return h.node.setupDigest() }
+
+// Removed ends a node that the cluster has removed: it has no replicas, and nobody talks to it.
+func (h host) Removed() {
+	select {
+	case h.node.dismissed <- struct{}{}:
+	default: // it is ending
+	}
 }
 
-// listed stores the address that this node has in the cluster, and where it listens now.
-func (m *member) listed(address string) {
-	membership, _, err := m.node.identity.Membership()
-	listen := m.node.Addr().String()
+// Listed stores the address that this node has in the cluster, and where it listens now.
+func (h host) Listed(address string) {
+	membership, _, err := h.node.identity.Membership()
+	listen := h.node.Addr().String()
 	if err == nil && (membership.Address != address || membership.Listen != listen) {
 		membership.Address, membership.Listen = address, listen
-		err = m.node.identity.SaveMembership(membership)
+		err = h.node.identity.SaveMembership(membership)
 	}
 	if err != nil {
-		m.problem("store this node's address", err)
+		h.node.events.TaskFailed("store this node's address", err)
 	}
 }
 
-// unreached makes a node that others cannot reach say so, in its log and its health.
-func (m *member) unreached(address string, unreached bool) {
+// Unreached makes a node that others cannot reach say so, in its log and its health.
+func (h host) Unreached(address string, unreached bool) {
 	if !unreached {
-		m.node.health.Clear(unreachable)
-		m.node.logger.Info().Str("address", address).Msg("other nodes reach this node again")
+		h.node.health.Clear(unreachable)
+		h.node.logger.Info().Str("address", address).Msg("other nodes reach this node again")
 		return
 	}
-	message := "other nodes can't reach node " + m.node.self().ID().String() + " at " + address +
+	message := "other nodes can't reach node " + h.node.self().ID().String() + " at " + address +
 		"; set ADVERTISE_ADDR to an address that they can reach"
-	m.node.health.Raise(unreachable, message)
-	m.node.logger.Warn().Msg(message)
+	h.node.health.Raise(unreachable, message)
+	h.node.logger.Warn().Msg(message)
 }

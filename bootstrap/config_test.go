@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
@@ -68,7 +69,7 @@ func TestContainersLogJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	logger := newLogger(c, formatted(c, &out))
+	logger := logging.New(c.NodeID, c.LogWriter(&out))
 	logger.Error().Msg("m")
 	if !strings.HasPrefix(out.String(), "{") {
 		t.Errorf("containers log %q, want JSON", out.String())

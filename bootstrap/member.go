@@ -36,7 +36,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -56,7 +55,6 @@ type member struct {
 	rpc         *rpc.Server
 	proposals   *stream.ProposalServer
 	snapshots   *stream.SnapshotSender
-	fetcher     *stream.SnapshotFetcher
 	machine     *apply.StateMachine
 	maintainer  *compaction.Maintainer
 	proposer    *route.Proposer
@@ -76,6 +74,7 @@ type member struct {
 	balancer    *lead.Balancer
 	locator     *reach.Locator
 	owners      *owners.Tracker
+	replies     *clustermember.Replies
 	heartbeat   *clustermember.Heartbeat
 	clock       *clustermember.Clock
 	recruiter   *join.Recruiter
@@ -99,9 +98,16 @@ type member struct {
 // newMember opens the node's data, builds the use cases and starts the replicas. Call run next.
 func newMember(ctx context.Context, n *Node, membership outbound.Membership, view *meta.View) (_ *member, err error) {
 	m := &member{node: n, view: view, founding: membership.Founding}
+	m.replies = clustermember.NewReplies(n.clock, n.retained)
+	m.clock = &clustermember.Clock{Clock: n.clock, Replies: m.replies}
+	m.witness = retention.NewWitness(retention.WitnessConfig{Clock: n.clock, Replies: m.replies})
+	m.locator = reach.New(reach.Config{
+		Self: n.self().ID(), View: view, Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
+	})
+	bridge := &raftBridge{node: n, view: view}
 	// All replicas may have moved to other nodes since.
 	used := membership.LogCreated && view.State().Holding(n.self().ID()) > 0
-	if m.storage, err = openStorage(n, membership, used, view, m.markCorrupt); err != nil { //nolint:contextcheck // DuckDB's instance outlives the start
+	if m.storage, err = openStorage(n, membership, used, view, bridge.markCorrupt); err != nil { //nolint:contextcheck // DuckDB's instance outlives the start
 		return nil, err
 	}
 	defer func() {
@@ -109,7 +115,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 			err = errors.Join(err, m.storage.close.run())
 		}
 	}()
-	if err := m.buildReplication(); err != nil {
+	if err := m.buildReplication(bridge); err != nil {
 		return nil, err
 	}
 	n.warnOfRetention(view.State())
@@ -156,15 +162,9 @@ func (m *member) showMetrics() {
 	m.storage.showMetrics(t)
 }
 
-// markCorrupt reports a shard whose storage found its file corrupt.
-func (m *member) markCorrupt(id shard.ID, err error) {
-	m.node.logger.Error().Err(err).Stringer("shard", id).Msg("the shard's file is corrupt: a cluster replaces the replica, a single node needs a backup")
-	m.replicas.MarkCorrupt(id)
-}
-
 // problem logs an error of a task that retries by itself.
 func (m *member) problem(action string, err error) {
-	m.node.logger.Warn().Err(err).Str("action", action).Msg("a cluster task failed and is retried")
+	m.node.events.TaskFailed(action, err)
 }
 
 // nodes returns the nodes of the cluster.
@@ -173,19 +173,6 @@ func (m *member) nodes() (ids []cluster.NodeID) {
 		ids = append(ids, n.ID())
 	}
 	return ids
-}
-
-// locate returns the node that holds a replica.
-func (m *member) locate(g multiraft.GroupID, replica uint64) (cluster.NodeID, bool) {
-	state := m.view.State()
-	p := state.Meta()
-	if id, ok := g.Shard(); ok {
-		if int(id) >= state.Blueprint().Shards.Count() {
-			return cluster.NodeID{}, false
-		}
-		p = state.Shard(id)
-	}
-	return p.Locate(cluster.ReplicaID(replica))
 }
 
 // accept serves an authenticated connection of another node.

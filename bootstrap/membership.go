@@ -22,15 +22,12 @@ func (n *Node) buildNewcomer() error {
 		return err
 	}
 	n.newcomer = join.NewNewcomer(join.NewcomerConfig{
-		Store: n.identity, Keyring: n.keyring, NewKey: link.NewClusterKey,
+		Store: n.identity, Keyring: n.keyring,
 		Plan:      cluster.Blueprint{Shards: shards, ReplicationFactor: c.ReplicationFactor},
 		Retention: c.RetentionPolicy, Hosts: c.Hosts(), Storage: c.Storage,
 		Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
 		Clock:   n.clock, Timer: n.clock, Entropy: system.Entropy{},
-		Waiting: func(reason string) {
-			n.health.Waits(n.newcomer.Waiting)
-			n.logger.Info().Str("address", n.self().Address()).Str("reason", reason).Msg("waiting to join a cluster")
-		},
+		Health: n.health, Observer: n.events,
 	})
 	return nil
 }
@@ -76,6 +73,7 @@ func (n *Node) runMember(ctx context.Context) error {
 		}
 	}
 	m.showMetrics()
+	n.health.Attach(m.replication)
 	n.member.Store(m)
 	err := n.server.SetPorts(m.ports())
 	if err == nil {

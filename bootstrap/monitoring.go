@@ -22,10 +22,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // monitoring is what a node does of the work of a Prometheus server besides storing and answering.
@@ -158,8 +156,7 @@ func (m *member) scrapeRecorder() *intake.Filter {
 
 func (m *member) ownFilter(next inbound.Recorder, more ...intake.Check) *intake.Filter {
 	return intake.New(intake.Config{
-		Next: next, View: m.view, Times: m.heartbeat.Times, Refresh: m.heartbeat.Refresh,
-		Look: func([]metric.Observation, outbound.Times) {}, Expired: func(int) {},
-		Checks: append([]intake.Check{intake.Expired(m.view.Retention)}, more...),
+		Next: next, Features: m.view, Heartbeat: m.heartbeat,
+		Checks: append([]intake.Check{intake.Expired(m.view)}, more...),
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
+	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -36,6 +37,7 @@ const drainWaitOfMembers = time.Second
 type Node struct {
 	config     config.Config
 	logger     zerolog.Logger
+	events     logging.Observer
 	close      closers
 	identity   identityStore
 	directory  string                 // the data directory, "" in memory
@@ -75,6 +77,8 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
 		logFailed: make(chan error, 1), dismissed: make(chan struct{}, 1),
 	}
+	n.events = logging.Observer{Logger: logger, Clock: n.clock, BackupDir: c.BackupDir}
+	n.health = health.New(health.Node{ID: c.NodeID, Role: c.Role().String(), Version: release()}, n.clock)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.close.run())
@@ -109,27 +113,11 @@ func (n *Node) self() cluster.Node { return n.keyring.Self() }
 // Addr returns where the node listens.
 func (n *Node) Addr() net.Addr { return n.listener.Addr() }
 
-// shards returns the status of the replicas: a node that has not joined a cluster yet has no replicas.
-func (n *Node) shards() []outbound.ShardStatus {
-	if m := n.member.Load(); m != nil {
-		return m.replication.Shards()
-	}
-	return nil
-}
-
 // failLog ends the node after a failed write of the Raft log: the content of the disk is unknown then.
 func (n *Node) failLog(err error) {
 	select {
 	case n.logFailed <- err:
 	default: // it has failed before
-	}
-}
-
-// removed ends a node that the cluster has removed: it has no replicas, and nobody talks to it.
-func (n *Node) removed() {
-	select {
-	case n.dismissed <- struct{}{}:
-	default: // it is ending
 	}
 }
 
@@ -152,7 +140,6 @@ func (n *Node) buildServer() (err error) {
 	}
 	n.links = link.NewServer(options)
 	n.journal = running.NewJournal(n.config.NodeID, n.clock)
-	n.health = health.New(health.Node{ID: n.config.NodeID, Role: n.config.Role().String(), Version: release()}, n.shards, n.clock)
 	drainWait := time.Duration(0)
 	if n.config.Role() != cluster.Embedded {
 		drainWait = drainWaitOfMembers

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -227,7 +228,7 @@ func TestListeningIsAlwaysLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	book := newLogbook()
-	n, err := NewNode(t.Context(), c, newLogger(c, book).Level(zerolog.ErrorLevel))
+	n, err := NewNode(t.Context(), c, logging.New(c.NodeID, book).Level(zerolog.ErrorLevel))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +243,7 @@ func TestLogHidesTheToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	logger := newLogger(c, &out)
+	logger := logging.New(c.NodeID, &out)
 	logger.Info().Object("config", c).Msg("starting")
 	var line struct {
 		Node   string

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -93,20 +91,7 @@ func (n *Node) ofMember(find func(*member) string) func() string {
 
 // watchProblems keeps the problems in /health up to date, and logs when one begins or ends, until ctx ends.
 func (n *Node) watchProblems(ctx context.Context) error {
-	n.health.Watch(ctx, n.clock.Beat(), n.checks(), func(p inbound.Problem, over bool) {
-		if over {
-			n.logger.Info().Str("problem", p.Code).Stringer("lasted", n.clock.Now().Sub(p.Since).Round(time.Second)).Msg("a problem is over")
-			return
-		}
-		level := zerolog.WarnLevel
-		switch {
-		case p.Rejects:
-			level = zerolog.ErrorLevel
-		case p.Notification:
-			level = zerolog.InfoLevel
-		}
-		n.logger.WithLevel(level).Str("problem", p.Code).Msg(p.Message)
-	})
+	n.health.Watch(ctx, n.clock.Beat(), n.checks(), n.events.ProblemChanged)
 	return nil
 }
 
@@ -291,14 +276,14 @@ func (n *Node) findTokenEnd() string {
 }
 
 func (m *member) findFlushFailed() string {
-	if failed := m.flushFailures.Describe(m.replication.Shard); failed != "" {
+	if failed := m.flushFailures.Describe(m.replication); failed != "" {
 		return "recent samples can't be written to their files, and fill the memory and the Raft log: " + failed
 	}
 	return ""
 }
 
 func (m *member) findMergeFailed() string {
-	if failed := m.mergeFailures.Describe(m.replication.Shard); failed != "" {
+	if failed := m.mergeFailures.Describe(m.replication); failed != "" {
 		return "files can't be merged, and expired samples keep their space: " + failed
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -55,10 +56,12 @@ func serve(ctx context.Context, read func() (config.Config, error), getenv func(
 	if err != nil {
 		return err
 	}
-	setLogLevel(c)
-	repeats := newLogRepeats(formatted(c, stderr))
+	if err := logging.SetLevel(c.LogLevel); err != nil {
+		return err
+	}
+	repeats := logging.NewRepeatFilter(c.LogWriter(stderr))
 	defer repeats.Close()
-	logger := newLogger(c, repeats)
+	logger := logging.New(c.NodeID, repeats)
 	if limit := c.GoMemory(); limit > 0 && getenv(goMemoryLimit) == "" {
 		debug.SetMemoryLimit(limit)
 	}
@@ -79,7 +82,7 @@ func serve(ctx context.Context, read func() (config.Config, error), getenv func(
 		return fmt.Errorf("start: %w", err)
 	}
 	node.welcome = welcome
-	node.reloader.OnReload(func(c config.Config) error { setLogLevel(c); return nil }, "LOG_LEVEL")
+	node.reloader.OnReload(func(c config.Config) error { return logging.SetLevel(c.LogLevel) }, "LOG_LEVEL")
 	node.reloader.ReloadOn(hangups, read)
 	return node.explain(node.Run(ctx))
 }

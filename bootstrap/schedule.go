@@ -3,7 +3,6 @@ package bootstrap
 import (
 	"context"
 	"os"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -24,16 +23,9 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 		return
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
-		Write: maker.WriteBackup, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
+		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
 		Shelf: &archive.Shelf{
 			Folder: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
-		},
-		Log: func(at time.Time, err error) {
-			if err != nil {
-				n.logger.Error().Err(err).Str("directory", c.BackupDir).Msg("the scheduled backup failed; it is tried again")
-				return
-			}
-			n.logger.Info().Str("directory", c.BackupDir).Stringer("took", n.clock.Now().Sub(at).Round(time.Millisecond)).Msg("scheduled backup made")
 		},
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {

@@ -79,3 +79,9 @@ func (w *Writer) addSum(name string, sum [sha256.Size]byte) { w.sums.WriteString
 
 // sumLine returns a line of SHA256SUMS.
 func sumLine(name string, sum [sha256.Size]byte) string { return fmt.Sprintf("%x  %s\n", sum, name) }
+
+// Format implements outbound.BackupFormat.
+type Format struct{}
+
+// NewWriter implements outbound.BackupFormat.
+func (Format) NewWriter(to io.Writer) outbound.BackupWriter { return NewWriter(to) }

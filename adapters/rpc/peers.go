@@ -171,3 +171,6 @@ func recruitFault(err error) error {
 func noNode(err error, message string) error {
 	return fault.Wrap(err, outbound.ErrNoNode.Kind(), outbound.ErrNoNode.Code(), message)
 }
+
+// At implements outbound.Peers for the other nodes.
+func (p *Peers) At(node cluster.NodeID) outbound.Node { return p.Client(node) }

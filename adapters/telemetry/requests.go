@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // recorder is a Recorder whose deletions are counted.
@@ -48,4 +49,20 @@ func (q queries) Aggregate(ctx context.Context, req inbound.AggregateRequest) (a
 		q.telemetry.Counter(QueriesRejected, f.Code()).Inc()
 	}
 	return result, err
+}
+
+// Witness returns next with the samples counted that are rejected as too old.
+func (t *Telemetry) Witness(next outbound.ClockWitness) outbound.ClockWitness {
+	return countingWitness{next, t}
+}
+
+type countingWitness struct {
+	outbound.ClockWitness
+	telemetry *Telemetry
+}
+
+// Rejected implements outbound.ClockWitness.
+func (w countingWitness) Rejected(samples int) {
+	w.telemetry.Counter(SamplesExpired).Add(float64(samples))
+	w.ClockWitness.Rejected(samples)
 }

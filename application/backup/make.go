@@ -18,12 +18,10 @@ import (
 
 // Config is what a Maker needs.
 type Config struct {
-	Self cluster.NodeID
-	// State returns the newest known cluster state, or nil if there is none yet.
-	State func() *cluster.State
-	Peers outbound.Peers
-	// Archive returns a writer of a backup to to.
-	Archive func(to io.Writer) outbound.BackupWriter
+	Self    cluster.NodeID
+	View    outbound.ClusterView
+	Peers   outbound.Peers
+	Format  outbound.BackupFormat
 	Clock   outbound.Clock
 	Version string // of this program
 	// InMemory is set when the cluster stores its samples in memory only. It has no files to copy then.
@@ -57,7 +55,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 	default:
 		return ErrBusy
 	}
-	state := m.c.State()
+	state := m.c.View.State()
 	if state == nil {
 		return meta.ErrNotAdopted
 	}
@@ -65,7 +63,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		Version: m.c.Version, ClusterID: state.Blueprint().ClusterID, TakenAt: m.c.Clock.Now().UTC(),
 		Placement: state.Blueprint().Shards, ReplicationFactor: state.Blueprint().ReplicationFactor,
 	}
-	archive := m.c.Archive(to)
+	archive := m.c.Format.NewWriter(to)
 	for _, id := range b.Placement.All() {
 		s, err := m.copyShard(ctx, id, archive)
 		if err != nil {
@@ -73,7 +71,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		}
 		b.Shards = append(b.Shards, s)
 	}
-	state = m.c.State() // The cluster may have been upgraded meanwhile.
+	state = m.c.View.State() // The cluster may have been upgraded meanwhile.
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.Documents(), state.Enabled(cluster.Chunks)
 	return archive.Finish(b)
 }
@@ -112,7 +110,7 @@ func errNoCopy(id shard.ID, errs []error) error {
 // holders returns the nodes with a replica of the shard, this one first.
 func (m *Maker) holders(id shard.ID) []cluster.NodeID {
 	var nodes []cluster.NodeID
-	for _, r := range m.c.State().Shard(id).Replicas {
+	for _, r := range m.c.View.State().Shard(id).Replicas {
 		if r.Node == m.c.Self {
 			nodes = slices.Insert(nodes, 0, r.Node)
 		} else {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -63,12 +64,16 @@ func (s *shelf) Finish(b outbound.Backup) error {
 	return nil
 }
 
+type format func(io.Writer) outbound.BackupWriter
+
+func (f format) NewWriter(to io.Writer) outbound.BackupWriter { return f(to) }
+
 func newMaker(t *testing.T, n *nodes, change func(*backup.Config)) (*backup.Maker, *shelf) {
 	t.Helper()
 	state, to := states.New(t, "a", "b", "c"), &shelf{}
 	c := backup.Config{
-		Self: states.ID(t, "a"), State: func() *cluster.State { return state }, Peers: n, Clock: states.Clock{}, Version: "v1",
-		Archive: func(io.Writer) outbound.BackupWriter { return to },
+		Self: states.ID(t, "a"), View: meta.NewView(state), Peers: n, Clock: states.Clock{}, Version: "v1",
+		Format: format(func(io.Writer) outbound.BackupWriter { return to }),
 	}
 	if change != nil {
 		change(&c)
@@ -96,14 +101,14 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 	for level := cluster.Chunks.Level() - 1; level <= cluster.Chunks.Level(); level++ {
 		state := states.New(t, "a")
 		m, to := newMaker(t, &nodes{}, func(c *backup.Config) {
-			c.State = func() *cluster.State { return state }
-			write := c.Archive
-			c.Archive = func(w io.Writer) outbound.BackupWriter {
+			c.View = meta.NewView(state)
+			write := c.Format.NewWriter
+			c.Format = format(func(w io.Writer) outbound.BackupWriter {
 				if err := state.SetFormatLevel(level); err != nil {
 					t.Error(err)
 				}
 				return write(w)
-			}
+			})
 		})
 		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
@@ -145,15 +150,15 @@ func TestBackupsThatCannotBeMade(t *testing.T) {
 		}
 	}
 	f("backup_in_memory", func(c *backup.Config) { c.InMemory = true })
-	f("not_adopted", func(c *backup.Config) { c.State = func() *cluster.State { return nil } })
+	f("not_adopted", func(c *backup.Config) { c.View = states.View(func() *cluster.State { return nil }) })
 	var m *backup.Maker
 	m, _ = newMaker(t, &nodes{}, func(c *backup.Config) {
-		c.Archive = func(io.Writer) outbound.BackupWriter {
+		c.Format = format(func(io.Writer) outbound.BackupWriter {
 			if err := m.WriteBackup(t.Context(), io.Discard); err == nil || fault.From(err).Code() != "backup_running" {
 				t.Errorf("a second backup at a time: %v", err)
 			}
 			return &shelf{}
-		}
+		})
 	})
 	if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 		t.Error(err)

@@ -22,17 +22,21 @@ const (
 	retryWait = 10 * time.Minute
 )
 
+// Source writes the backups of a Schedule: a Maker.
+type Source interface {
+	// WriteBackup is that of inbound.Storage.
+	WriteBackup(ctx context.Context, to io.Writer) error
+}
+
 // ScheduleConfig is what a Schedule needs.
 type ScheduleConfig struct {
-	// Write writes a backup, as inbound.Storage says.
-	Write func(ctx context.Context, to io.Writer) error
-	Shelf outbound.BackupShelf
-	Every time.Duration // between the beginnings of two backups
-	Keep  int           // how many are kept
-	Clock outbound.Clock
-	Timer outbound.Timer
-	// Log is called after each backup, with the error of one that failed. It must not block.
-	Log func(at time.Time, err error)
+	Source   Source
+	Shelf    outbound.BackupShelf
+	Every    time.Duration // between the beginnings of two backups
+	Keep     int           // how many are kept
+	Clock    outbound.Clock
+	Timer    outbound.Timer
+	Observer outbound.Observer
 }
 
 // Schedule makes backups at intervals. Run does its work. The other methods are safe for concurrent use.
@@ -98,7 +102,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 // make makes a backup, and returns when the next one is due.
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
-	err := s.c.Shelf.Add(at, func(to io.Writer) error { return s.c.Write(ctx, to) })
+	err := s.c.Shelf.Add(at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
 	switch {
 	case ctx.Err() != nil:
 		return at.Add(s.c.Every) // the node stops
@@ -131,5 +135,5 @@ func (s *Schedule) ended(at time.Time, err error) {
 	s.mu.Lock()
 	s.mu.problem = problem
 	s.mu.Unlock()
-	s.c.Log(at, err)
+	s.c.Observer.BackupEnded(at, err)
 }

@@ -9,8 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -60,13 +63,14 @@ func TestSchedule(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Hour)
 				defer cancel()
 				failed := 0
+				observer := outboundmock.NewMockObserver(gomock.NewController(t))
+				observer.EXPECT().BackupEnded(gomock.Any(), gomock.Any()).AnyTimes().Do(func(_ time.Time, err error) {
+					if err != nil {
+						failed++
+					}
+				})
 				s := backup.NewSchedule(backup.ScheduleConfig{
-					Write: r.WriteBackup, Shelf: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{}, Timer: states.Clock{},
-					Log: func(_ time.Time, err error) {
-						if err != nil {
-							failed++
-						}
-					},
+					Source: r, Observer: observer, Shelf: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{}, Timer: states.Clock{},
 				})
 				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) || r.kept != 7 {
 					t.Errorf("%v, %d failures, backups at %v, %d kept; want %v", err, failed, r.stored, r.kept, want)

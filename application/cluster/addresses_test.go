@@ -47,7 +47,7 @@ func TestANodeThatMovedIsFound(t *testing.T) {
 					t.Errorf("node %s is %s", node.Node.ID(), node.State)
 				}
 			}
-			if w.nodes[moved].unreached {
+			if w.nodes[moved].host.IsUnreached {
 				t.Error("the node says that others do not reach it")
 			}
 		})
@@ -77,16 +77,16 @@ func TestANodeThatOthersDoNotReachKnows(t *testing.T) {
 	n := w.nodes[worker2]
 	n.walled = true
 	w.turns(3)
-	if n.unreached {
+	if n.host.IsUnreached {
 		t.Error("it is reported at once")
 	}
 	w.turns(5)
-	if !n.unreached || w.nodes[worker1].unreached {
-		t.Errorf("worker 2 is unreached: %v, worker 1: %v", n.unreached, w.nodes[worker1].unreached)
+	if !n.host.IsUnreached || w.nodes[worker1].host.IsUnreached {
+		t.Errorf("worker 2 is unreached: %v, worker 1: %v", n.host.IsUnreached, w.nodes[worker1].host.IsUnreached)
 	}
 	n.walled = false
 	w.turns(3)
-	if n.unreached {
+	if n.host.IsUnreached {
 		t.Error("it is not reported that it is reached again")
 	}
 }
@@ -95,12 +95,12 @@ func TestALeaderThatOthersDoNotReachKnows(t *testing.T) {
 	w := trio(t)
 	w.nodes[control].walled = true
 	w.turns(30)
-	if !w.nodes[control].unreached {
+	if !w.nodes[control].host.IsUnreached {
 		t.Error("no node reports to the leader, and it does not know why")
 	}
 	w.nodes[control].walled = false
 	w.turns(3)
-	if w.nodes[control].unreached {
+	if w.nodes[control].host.IsUnreached {
 		t.Error("it does not know that it is reached again")
 	}
 }

@@ -394,7 +394,7 @@ func (c contested) admin() *admin.Service { return c.adminThrough(c) }
 // adminThrough returns a Service of this node that asks these peers.
 func (n *paperNode) adminThrough(peers outbound.Peers) *admin.Service {
 	return admin.New(admin.Config{
-		Self: n.node().ID(), View: n.view, Peers: peers, Shards: n.Shards, Recruiter: n.recruiter,
+		Self: n.node().ID(), View: n.view, Peers: peers, Replicas: n, Recruiter: n.recruiter,
 		RepairAfter: lead.RepairAfterDefault, Timer: n, SecretOfNodes: true,
 	})
 }

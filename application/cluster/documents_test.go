@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
+	"github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func (n *paperNode) documents() *admin.Documents {
-	return admin.NewDocuments(n.admin, n.heartbeat.Round)
+	return admin.NewDocuments(n.admin, roundNow{n.heartbeat})
 }
 
 // TestDocumentsThroughAnyNode changes a document through one node after the other, and reads it through all.
@@ -58,3 +59,8 @@ func TestDocumentsThroughAnyNode(t *testing.T) {
 		t.Fatalf("removed twice: %v", err)
 	}
 }
+
+// roundNow refreshes by a round of its own, because the loop of the heartbeat does not run.
+type roundNow struct{ *member.Heartbeat }
+
+func (r roundNow) Refresh(ctx context.Context) error { return r.Round(ctx) }

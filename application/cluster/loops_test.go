@@ -91,9 +91,9 @@ func TestTheHostTriesAgainWhatFailed(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[worker1]
 	failing := &failingHost{paperNode: n}
-	host := member.NewReplicaSync(n.node().ID(), n.view, failing, n, n, func(action string, err error) {
+	host := member.NewReplicaSync(n.node().ID(), n.view, failing, n, n, states.Failures(func(action string, err error) {
 		n.problems = append(n.problems, action+": "+err.Error())
-	})
+	}))
 	runRounds(t, n, host.Run)
 	if problems := strings.Join(n.problems, "\n"); !strings.Contains(problems, "start replica of shard 3") {
 		t.Fatalf("problems %q, want the failed replica named", problems)
@@ -218,7 +218,7 @@ func TestAStateIsStoredBeforeItIsActedUpon(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[control]
 	forgetful := &forgetfulNode{paperNode: n, err: fault.New(fault.DiskFull, "disk_full", "no room")}
-	host := member.NewReplicaSync(n.node().ID(), n.view, n, forgetful, n, func(string, error) {})
+	host := member.NewReplicaSync(n.node().ID(), n.view, n, forgetful, n, states.Failures(func(string, error) {}))
 	state := n.view.State().Clone()
 	for _, m := range []cluster.Move{{Group: cluster.ShardGroup(1), From: n.node().ID(), Epoch: 1}} {
 		if err := state.Apply(m); err != nil {
@@ -262,7 +262,7 @@ func handsOver(t *testing.T, losses int) (*deafHeirs, *paperGroup, *member.Leade
 	c.leader = n.replicas[group]
 	w.elect(c)
 	deaf := &deafHeirs{paperNode: n, group: group, losses: losses}
-	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, func(action string, err error) { t.Errorf("%s: %v", action, err) })
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(action string, err error) { t.Errorf("%s: %v", action, err) }))
 	leadership.TransferAll(t.Context())
 	return deaf, c, leadership
 }
@@ -312,7 +312,7 @@ func TestWishNotGrantedIsNotRepeatedSoon(t *testing.T) {
 	w.elect(c)
 	deaf := &deafHeirs{paperNode: n, group: group, losses: 1}
 	told := 0
-	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, func(string, error) { told++ })
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(string, error) { told++ }))
 	rounds := 0
 	for ; rounds < 100 && c.leader != preferred.ID; rounds++ {
 		leadership.Round(t.Context())
@@ -376,7 +376,7 @@ func TestADepartingReplicaRunsAfterARestart(t *testing.T) {
 	}
 	n.view.Update(state)
 	restarted := &startedHost{paperNode: n, started: map[cluster.RaftGroup]cluster.ReplicaID{}}
-	if err := member.NewReplicaSync(n.node().ID(), n.view, restarted, n, n, func(string, error) {}).Reconcile(t.Context()); err != nil {
+	if err := member.NewReplicaSync(n.node().ID(), n.view, restarted, n, n, states.Failures(func(string, error) {})).Reconcile(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := restarted.started[group], n.replicas[group]; got != want || want == 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 const worker4 = "worker-4:1"
@@ -123,7 +124,7 @@ func newBalancer(t *testing.T, state *cluster.State, proposer *outboundmock.Mock
 	c := outboundmock.NewMockClock(ctrl)
 	c.EXPECT().Monotonic().DoAndReturn(func() time.Duration { return *clock }).AnyTimes()
 	proposer.EXPECT().LeadsMeta().Return(true).AnyTimes()
-	return lead.NewBalancer(meta.NewView(state), proposer, c, nil, lead.RepairAfterDefault, nil), clock
+	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, c, nil, lead.RepairAfterDefault, nil), clock
 }
 
 // reports has all nodes but the silent ones report.

@@ -8,7 +8,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func policy(t *testing.T, text string) metric.RetentionPolicy {
@@ -83,10 +82,8 @@ func TestTheClusterTimeIsTheMedianOfLivingClocks(t *testing.T) {
 	w.turns(5)
 	want("two left, one of them ahead", 0)
 	leader.skew, w.nodes[worker1].skew = -1000*time.Hour, 0
-	retained := outbound.RetentionTime{}
-	leader.balancer.Consult(func() outbound.RetentionTime { return retained })
 	want("one behind", -1000*time.Hour)
-	retained.At = metric.Timestamp(w.now.Microseconds()) - 3600_000_000
+	leader.retained.At = metric.Timestamp(w.now.Microseconds()) - 3600_000_000
 	want("one behind, and the retention time is known", 0)
 	leader.skew, w.nodes[worker1].skew = 0, 1000*time.Hour
 	leader.skew = 1000 * time.Hour

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/cluster/reach"
+	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -76,8 +77,9 @@ type paperNode struct {
 	problems    []string
 	rejections  []string       // the reasons why it is not taken in
 	wakeups     chan time.Time // what After returns
-	unreached   bool           // others cannot open links to it, as they reported
-	walled      bool           // others cannot open links to it
+	host        states.Host
+	retained    outbound.RetentionTime // as the balancer knows it
+	walled      bool                   // others cannot open links to it
 }
 
 func newWorld(t *testing.T) *world {
@@ -138,30 +140,40 @@ func (n *paperNode) begin(founding []byte, state *cluster.State) {
 	if n.meta, err = meta.NewMachine(n.saved, n.view, n, n); err != nil {
 		t.Fatal(err)
 	}
-	report := func(action string, err error) { n.problems = append(n.problems, action+": "+err.Error()) }
+	report := states.Failures(func(action string, err error) { n.problems = append(n.problems, action+": "+err.Error()) })
 	self := member.Identity{Node: n.node().ID(), Incarnation: n.incarnation, Role: n.role, Address: n.name}
 	n.replicaSync = member.NewReplicaSync(self.Node, n.view, n, n, n, report)
 	n.leadership = member.NewLeadership(n.view, n, states.Cuts{}, n, report)
-	n.balancer = lead.NewBalancer(n.view, n, n, n, lead.RepairAfterDefault, report)
-	n.locator = reach.New(reach.Config{
-		Self: self.Node, View: n.view, Prober: n, Peers: n, Leader: n.balancer, Clock: n, Timer: n, LogError: report,
-		Relocated: func(cluster.Node, string) { w.relocated++ },
-	})
+	n.balancer = lead.NewBalancer(n.view, states.Replies(func() outbound.Times { return outbound.Times{Retention: n.retained} }), n, n, n, lead.RepairAfterDefault, report)
+	events := events{failures: report, w: w}
+	n.locator = reach.New(reach.Config{Self: self.Node, View: n.view, Clock: n, Timer: n, Observer: events})
+	n.locator.Connect(n, n, n.balancer)
+	n.host = states.Host{Free: new(int64(len(n.name)))}
+	replies := member.NewReplies(n, outbound.RetentionTime{})
 	n.heartbeat = member.NewHeartbeat(member.HeartbeatConfig{
-		Self: self, View: n.view, Relocations: n.locator.Relocations, Contact: n.locator.Contact, Suspect: n.locator.Suspect,
-		Severed:   n.locator.Severed,
-		Unreached: func(_ string, unreached bool) { n.unreached = unreached },
-		Peers:     n, Shards: n.Shards, Stored: n.replicaSync.Stored, Settled: n.leadership.Settled, Corrupt: n.damagedGroups,
-		DiskFree: func() *int64 { return new(int64(len(n.name))) }, RepairAfter: lead.RepairAfterDefault, Clock: n, Timer: n, LogError: report,
+		Self: self, View: n.view, Peers: n, Replies: replies, Replicas: n, Sync: n.replicaSync, Leadership: n.leadership,
+		Locator: n.locator, Witness: retention.NewWitness(retention.WitnessConfig{Clock: n, Replies: replies}), Host: &n.host,
+		RepairAfter: lead.RepairAfterDefault, Clock: n, Timer: n, Observer: report,
 	})
 	n.recruiter = join.NewRecruiter(join.RecruiterConfig{
-		Self: self.Node, Hosts: n.hosts, View: n.view, Founding: founding, Storage: "duckdb", Balancer: n.balancer, Found: n.locator.Learn, Contact: n, Clock: n, Timer: n, LogError: report,
+		Self: self.Node, Hosts: n.hosts, View: n.view, Founding: founding, Storage: "duckdb", Balancer: n.balancer, Locator: n.locator, Contact: n, Clock: n, Timer: n, Observer: report,
 	})
 	n.admin = admin.New(admin.Config{
-		Self: self.Node, View: n.view, Peers: n, Shards: n.Shards, Recruiter: n.recruiter, Prober: n, Contact: n.locator.Contact,
-		RepairAfter: lead.RepairAfterDefault, Timer: n, Entropy: n, SecretOfNodes: true, NoNode: func(string, error) {},
+		Self: self.Node, View: n.view, Peers: n, Replicas: n, Recruiter: n.recruiter, Prober: n, Locator: n.locator,
+		RepairAfter: lead.RepairAfterDefault, Timer: n, Entropy: n, SecretOfNodes: true, Observer: events,
 	})
 }
+
+// events is the observer of a node.
+type events struct {
+	outbound.Observer // the other events are not expected
+	failures          outbound.TaskObserver
+	w                 *world
+}
+
+func (e events) TaskFailed(action string, err error) { e.failures.TaskFailed(action, err) }
+func (e events) NodeRelocated(cluster.Node, string)  { e.w.relocated++ }
+func (events) NodeNotFound(string, error)            {}
 
 func (w *world) turn() {
 	w.now += time.Second
@@ -273,7 +285,7 @@ func (n *paperNode) damage(group cluster.RaftGroup) {
 	n.damaged[group] = n.replicas[group]
 }
 
-func (n *paperNode) damagedGroups() []cluster.RaftGroup {
+func (n *paperNode) Corrupt() []cluster.RaftGroup {
 	var groups []cluster.RaftGroup
 	for group, id := range n.damaged {
 		if n.replicas[group] == id {
@@ -604,3 +616,12 @@ func (n *paperNode) Probe(_ context.Context, id cluster.NodeID, address string) 
 
 // Uint64 implements outbound.Entropy.
 func (n *paperNode) Uint64() uint64 { return uint64(n.incarnation) }
+
+func (n *paperNode) Shard(id shard.ID) (outbound.ShardStatus, bool) {
+	for _, s := range n.Shards() {
+		if s.Shard == id {
+			return s, true
+		}
+	}
+	return outbound.ShardStatus{}, false
+}

@@ -54,10 +54,10 @@ var retryBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 
 // Options are what a Maintainer works with.
 type Options struct {
-	Machine Machine
-	Flusher outbound.ShardKeeper
-	Merger  outbound.ShardKeeper            // nil: there is nothing to merge
-	Durable func(id shard.ID, index uint64) // that of outbound.Replication
+	Machine     Machine
+	Flusher     outbound.ShardKeeper
+	Merger      outbound.ShardKeeper // nil: there is nothing to merge
+	Replication outbound.Replication // is told what is durable
 	// Short has a value when a write waits for memory that only a cut can free; nil: none ever does.
 	Short       <-chan struct{}
 	Clock       outbound.Clock
@@ -65,14 +65,7 @@ type Options struct {
 	AgeMax      time.Duration // 0: AgeMaxDefault
 	FlushesMax  int           // 0: FlushesMaxDefault
 	StopTimeout time.Duration // 0: StopTimeoutDefault
-	// Failed is called for every failed flush, one at a time, and must return soon; nil: no calls. Failed flushes are
-	// tried again: after a failure of kind Corrupt once a minute, because the cluster may replace the replica.
-	Failed func(id shard.ID, err error)
-	// MergeFailed is Failed for merges.
-	MergeFailed func(id shard.ID, err error)
-	// Unfinished is called when a stop has ended before that many shards were flushed: the next start replays what they
-	// lack from the log. nil: no call.
-	Unfinished func(shards int)
+	Observer    outbound.Observer
 }
 
 // Maintainer flushes and merges a node's shards in the background.
@@ -94,15 +87,6 @@ func New(o Options) *Maintainer {
 	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = StopTimeoutDefault
-	}
-	if o.Failed == nil {
-		o.Failed = func(shard.ID, error) {}
-	}
-	if o.MergeFailed == nil {
-		o.MergeFailed = func(shard.ID, error) {}
-	}
-	if o.Unfinished == nil {
-		o.Unfinished = func(int) {}
 	}
 	if o.Merger == nil {
 		o.Merger = noMerger{}

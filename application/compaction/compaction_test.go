@@ -113,28 +113,30 @@ func newMergingRig(t *testing.T, shards int, merger outbound.ShardKeeper) *rig {
 	}
 	var ctx context.Context
 	ctx, r.cancel = context.WithCancel(t.Context())
+	replication, observer := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockObserver(ctrl)
+	replication.EXPECT().Durable(gomock.Any(), gomock.Any()).AnyTimes().Do(func(id shard.ID, index uint64) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.mu.durable[id] = index
+	})
+	observer.EXPECT().FlushFailed(gomock.Any(), gomock.Any()).AnyTimes().Do(func(_ shard.ID, err error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.mu.failures = append(r.mu.failures, err)
+	})
+	observer.EXPECT().CompactionFailed(gomock.Any(), gomock.Any()).AnyTimes().Do(func(_ shard.ID, err error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.mu.failures = append(r.mu.failures, err)
+	})
+	observer.EXPECT().FlushesAbandoned(gomock.Any()).AnyTimes().Do(func(shards int) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.mu.unfinished += shards
+	})
 	r.Maintainer = compaction.New(compaction.Options{
 		Machine: r.machine, Flusher: r.flusher, Merger: merger, Clock: r, Timer: r,
-		Durable: func(id shard.ID, index uint64) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.mu.durable[id] = index
-		},
-		Failed: func(_ shard.ID, err error) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.mu.failures = append(r.mu.failures, err)
-		},
-		MergeFailed: func(_ shard.ID, err error) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.mu.failures = append(r.mu.failures, err)
-		},
-		Unfinished: func(shards int) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.mu.unfinished += shards
-		},
+		Replication: replication, Observer: observer,
 	})
 	go func() { r.ended <- r.Run(ctx) }()
 	return r

@@ -105,7 +105,7 @@ func (r *run) merged(done mergeResult) {
 	p.again = false
 	switch {
 	case done.err != nil:
-		r.options.MergeFailed(done.id, done.err)
+		r.options.Observer.CompactionFailed(done.id, done.err)
 		p.retryAfter = r.options.Clock.Monotonic() + retryBackoff.Delay(p.failures+1)
 		p.failures++
 		p.all = false

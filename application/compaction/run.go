@@ -233,7 +233,7 @@ func (r *run) finished(done result) {
 	again := p.again
 	p.again = false
 	if done.err != nil {
-		r.options.Failed(done.id, done.err)
+		r.options.Observer.FlushFailed(done.id, done.err)
 		pause := retryBackoff.Delay(p.failures + 1)
 		if p.broken = fault.KindOf(done.err) == fault.Corrupt; p.broken {
 			pause = retryBackoff.Max
@@ -251,7 +251,7 @@ func (r *run) finished(done result) {
 	p.failures, p.retryAfter, p.broken = 0, 0, false
 	p.durable = max(p.durable, done.durable)
 	if done.durable > 0 {
-		r.options.Durable(done.id, done.durable)
+		r.options.Replication.Durable(done.id, done.durable)
 	}
 	if again {
 		r.enqueue(done.id)
@@ -338,7 +338,7 @@ func (r *run) stop(ctx context.Context, cancel context.CancelFunc) error {
 		}
 	}
 	if left > 0 {
-		r.options.Unfinished(left)
+		r.options.Observer.FlushesAbandoned(left)
 	}
 	return errors.Join(failures...)
 }

@@ -36,11 +36,11 @@ func (f *Failures) note(ctx context.Context, id shard.ID, err error) {
 
 // Describe returns the shards with the error of the first, or "" if there are none. It forgets shards that this node no
 // longer has, because nothing is flushed or merged of them again.
-func (f *Failures) Describe(statusOf func(shard.ID) (outbound.ShardStatus, bool)) string {
+func (f *Failures) Describe(replicas outbound.ReplicaStatus) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.mu.errs, func(id shard.ID, _ error) bool {
-		_, here := statusOf(id)
+		_, here := replicas.Shard(id)
 		return !here
 	})
 	if len(f.mu.errs) == 0 {

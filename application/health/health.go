@@ -66,21 +66,21 @@ type Surroundings interface {
 
 // Reporter reports a node's health. It is safe for concurrent use.
 type Reporter struct {
-	node   Node
-	shards func() []outbound.ShardStatus
-	phase  atomic.Int32
-	clock  outbound.Clock
-	mu     struct {
+	node  Node
+	phase atomic.Int32
+	clock outbound.Clock
+	mu    struct {
 		sync.Mutex
-		waiting  func() string     // nil: the node does not wait
-		around   Surroundings      // nil on a node without a cluster
-		problems []inbound.Problem // oldest first, each code once
+		waiting  func() string          // nil: the node does not wait
+		around   Surroundings           // nil on a node without a cluster
+		replicas outbound.ReplicaStatus // nil until the node has opened its data
+		problems []inbound.Problem      // oldest first, each code once
 	}
 }
 
 // New returns a reporter of a node that is starting.
-func New(node Node, shards func() []outbound.ShardStatus, clock outbound.Clock) *Reporter {
-	return &Reporter{node: node, shards: shards, clock: clock}
+func New(node Node, clock outbound.Clock) *Reporter {
+	return &Reporter{node: node, clock: clock}
 }
 
 // Raise adds a problem for which nothing is refused, or changes the message of the one that has this code. It stays until
@@ -129,6 +129,23 @@ func (r *Reporter) Waits(why func() string) {
 	r.mu.waiting = why
 }
 
+// Attach makes the reports cover the node's replicas, which are opened later than the Reporter begins to serve.
+func (r *Reporter) Attach(replicas outbound.ReplicaStatus) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.replicas = replicas
+}
+
+func (r *Reporter) statuses() []outbound.ShardStatus {
+	r.mu.Lock()
+	replicas := r.mu.replicas
+	r.mu.Unlock()
+	if replicas == nil {
+		return nil
+	}
+	return replicas.Shards()
+}
+
 // Joined marks the node as a member of a cluster, which around describes.
 func (r *Reporter) Joined(around Surroundings) {
 	r.mu.Lock()
@@ -144,7 +161,7 @@ func (r *Reporter) Stopping() { r.phase.Store(phaseStopping) }
 
 // Health implements inbound.HealthReporter.
 func (r *Reporter) Health(context.Context) inbound.Health {
-	statuses := r.shards()
+	statuses := r.statuses()
 	h := inbound.Health{NodeID: r.node.ID, Role: r.node.Role, Version: r.node.Version, Shards: len(statuses)}
 	r.mu.Lock()
 	waiting, around := r.mu.waiting, r.mu.around

@@ -39,7 +39,8 @@ func TestLife(t *testing.T) {
 	var now []outbound.ShardStatus
 	observer := outboundmock.NewMockReplication(gomock.NewController(t))
 	observer.EXPECT().Shards().AnyTimes().DoAndReturn(func() []outbound.ShardStatus { return now })
-	r := health.New(health.Node{ID: "worker-1", Role: "worker"}, observer.Shards, wall{})
+	r := health.New(health.Node{ID: "worker-1", Role: "worker"}, wall{})
+	r.Attach(observer)
 
 	many := make([]shard.ID, 20)
 	for i := range many {
@@ -123,7 +124,8 @@ func TestProblemsDegradeAHealthyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		observer := outboundmock.NewMockReplication(gomock.NewController(t))
 		observer.EXPECT().Shards().AnyTimes().Return(shards(1))
-		r := health.New(health.Node{ID: "a", Role: "embedded"}, observer.Shards, wall{})
+		r := health.New(health.Node{ID: "a", Role: "embedded"}, wall{})
+		r.Attach(observer)
 		r.Opened()
 		began := time.Now()
 		check := func(status inbound.Status, message string, problems ...inbound.Problem) {
@@ -161,7 +163,8 @@ func TestAMemberOfACluster(t *testing.T) {
 	var now []outbound.ShardStatus
 	observer := outboundmock.NewMockReplication(gomock.NewController(t))
 	observer.EXPECT().Shards().AnyTimes().DoAndReturn(func() []outbound.ShardStatus { return now })
-	r := health.New(health.Node{ID: "worker-1", Role: "worker"}, observer.Shards, wall{})
+	r := health.New(health.Node{ID: "worker-1", Role: "worker"}, wall{})
+	r.Attach(observer)
 	check := func(want inbound.Health) {
 		t.Helper()
 		want.NodeID, want.Role, want.Shards = "worker-1", "worker", len(now)
@@ -200,7 +203,8 @@ func TestAMemberOfACluster(t *testing.T) {
 func TestAnOverdueRepairIsTold(t *testing.T) {
 	observer := outboundmock.NewMockReplication(gomock.NewController(t))
 	observer.EXPECT().Shards().AnyTimes().Return(shards(1))
-	r := health.New(health.Node{ID: "a", Role: "worker"}, observer.Shards, wall{})
+	r := health.New(health.Node{ID: "a", Role: "worker"}, wall{})
+	r.Attach(observer)
 	r.Opened()
 	r.Joined(around{overdue: []shard.ID{6, 7}})
 	h := r.Health(t.Context())
@@ -239,7 +243,8 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		observer := outboundmock.NewMockReplication(gomock.NewController(t))
 		observer.EXPECT().Shards().AnyTimes().Return(shards(1))
-		r := health.New(health.Node{ID: "a", Role: "worker"}, observer.Shards, wall{began: time.Now()})
+		r := health.New(health.Node{ID: "a", Role: "worker"}, wall{began: time.Now()})
+		r.Attach(observer)
 		r.Opened()
 		found := &findings{texts: map[string]string{}}
 		var log []string
@@ -325,7 +330,7 @@ func TestFailuresLastUntilASuccess(t *testing.T) {
 		if _, got := f.Flusher(flusher).Flush(ctx, id); !errors.Is(got, err) {
 			t.Errorf("Flush=%v, want %v", got, err)
 		}
-		if got := f.Describe(own.Shard); got != want {
+		if got := f.Describe(own); got != want {
 			t.Errorf("Describe=%q, want %q", got, want)
 		}
 	}
@@ -339,4 +344,13 @@ func TestFailuresLastUntilASuccess(t *testing.T) {
 	flush(stopped, 3, broken, "shard 1: broken")
 	delete(own, 1)
 	flush(t.Context(), 2, nil, "") // nobody will flush shard 1 here again
+}
+
+func (h here) Shards() (all []outbound.ShardStatus) {
+	for id := range h {
+		if s, ok := h.Shard(id); ok {
+			all = append(all, s)
+		}
+	}
+	return all
 }

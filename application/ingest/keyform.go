@@ -48,7 +48,7 @@ const hearWait = 50 * time.Millisecond
 // keyForms knows which form to use. It is safe for concurrent use.
 type keyForms struct {
 	features outbound.Features      // nil: OwnKeys from the beginning
-	leader   outbound.LeaderContact // nil: features are always up to date
+	leader   outbound.LeaderReplies // nil: features are always up to date
 	clock    outbound.Clock
 	timer    outbound.Timer
 	until    atomic.Int64 // the monotonic time at which JoinedKeys end, plus one; 0: not known yet

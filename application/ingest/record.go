@@ -48,7 +48,7 @@ type Options struct {
 	Timer     outbound.Timer
 	Entropy   outbound.Entropy
 	Features  outbound.Features      // nil: all but cluster.KeepValues
-	Leader    outbound.LeaderContact // nil: Features are always up to date
+	Leader    outbound.LeaderReplies // nil: Features are always up to date
 	Timeout   time.Duration          // 0: TimeoutDefault
 	WritesMax int                    // 0: WritesMaxDefault
 }

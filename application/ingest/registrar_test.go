@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -163,7 +164,10 @@ func TestCallersHaveTheirOwnKeys(t *testing.T) {
 	n.wantSamples(t, []metric.Observation{a, a, b}, 1)
 }
 
-type leaderContact struct{ heard *atomic.Bool }
+type leaderContact struct {
+	outbound.LeaderReplies
+	heard *atomic.Bool
+}
 
 func (l leaderContact) HasLeader() bool { return l.heard.Load() }
 
@@ -174,7 +178,7 @@ func TestKeysWaitForTheLeader(t *testing.T) {
 		a, b := n.apart(t)
 		var own, heard atomic.Bool
 		o := n.options()
-		o.Features, o.Leader = states.Gate(cluster.OwnKeys, own.Load), leaderContact{&heard}
+		o.Features, o.Leader = states.Gate(cluster.OwnKeys, own.Load), leaderContact{heard: &heard}
 		recorder := ingest.New(o)
 		if _, err := recorder.Record(t.Context(), keyed("1", 1, a)); fault.From(err).Code() != "no_leader" {
 			t.Errorf("with a key: %v, want no_leader", err)

@@ -26,24 +26,24 @@ const (
 var errPending = fault.New(fault.Unavailable, "retention_pending",
 	"the retention was changed, but some shards have not applied it yet; the cluster retries, and until then they keep samples as before")
 
+// PolicyStore keeps the policy in the cluster state.
+type PolicyStore interface {
+	// Policy returns the policy as this node knows it.
+	Policy(ctx context.Context) (metric.RetentionPolicy, error)
+	// ReplacePolicy returns once the policy is replicated and this node knows it.
+	ReplacePolicy(ctx context.Context, policy metric.RetentionPolicy) error
+}
+
 // AdminConfig configures an Admin.
 type AdminConfig struct {
-	// Known returns the policy as this node knows it, and Replace changes it; both as inbound.Cluster says.
-	Known   func(context.Context) (metric.RetentionPolicy, error)
-	Replace func(context.Context, metric.RetentionPolicy) error
-	Shards  int // of the cluster
-	Policy  Policy
-	Time    Time // knows the time on every node
-	// Refresh makes Policy and Time as new as the cluster's, or says within a while why it could not.
-	Refresh  func(ctx context.Context) error
-	Proposer Proposer
-	Timer    outbound.Timer
-	// Confirm makes the retention time what a person has confirmed, or says why it could not.
-	Confirm func(ctx context.Context, at metric.Timestamp) error
-	// ClusterTime returns the cluster time, or false if this node does not know it.
-	ClusterTime func() (metric.Timestamp, bool)
-	Queries     inbound.Queries
-	Selectors   SelectorParser
+	Store     PolicyStore
+	Shards    int // of the cluster
+	Policy    Policy
+	Heartbeat outbound.Heartbeat
+	Proposer  Proposer
+	Timer     outbound.Timer
+	Queries   inbound.Queries
+	Selectors SelectorParser
 }
 
 // Admin is the part of inbound.Cluster that concerns retention. It changes it so that all shards go by it once the change is answered. A Keeper would get there too,
@@ -53,21 +53,21 @@ type Admin struct {
 	mistaken atomic.Pointer[string] // see MistakenPattern
 }
 
-// NewAdmin returns an administration of retention that changes the policy with c.Replace.
+// NewAdmin returns an administration of retention that changes the policy in c.Store.
 func NewAdmin(c AdminConfig) *Admin { return &Admin{config: c} }
 
 // Retention implements inbound.Cluster.
 func (a *Admin) Retention(ctx context.Context) (metric.RetentionPolicy, error) {
-	return a.config.Known(ctx)
+	return a.config.Store.Policy(ctx)
 }
 
-// SetRetention implements inbound.Cluster. In addition to the errors of Replace it returns Unavailable with code
+// SetRetention implements inbound.Cluster. In addition to the errors of ReplacePolicy it returns Unavailable with code
 // retention_pending where the policy is changed and some shards do not go by it yet, and the errors of checkPatterns.
 func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy) error {
 	if err := a.checkPatterns(ctx, policy); err != nil {
 		return err
 	}
-	if err := a.config.Replace(ctx, policy); err != nil {
+	if err := a.config.Store.ReplacePolicy(ctx, policy); err != nil {
 		return err
 	}
 	return a.apply(ctx)
@@ -75,7 +75,7 @@ func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy)
 
 // Confirm implements inbound.Cluster.
 func (a *Admin) Confirm(ctx context.Context, clusterTime metric.Timestamp) error {
-	if err := a.config.Confirm(ctx, clusterTime); err != nil {
+	if err := a.config.Heartbeat.Confirm(ctx, clusterTime); err != nil {
 		return err
 	}
 	return a.apply(ctx)
@@ -105,7 +105,7 @@ func (a *Admin) apply(ctx context.Context) error {
 // CutoffAge returns how old a sample of a metric that no rule names may be, in seconds, as cut-offs stand
 // at whole hours; 0 while nothing is forgotten.
 func (a *Admin) CutoffAge() float64 {
-	now, ok := a.config.Time.RetentionTime()
+	now, ok := a.config.Heartbeat.Times().Earliest()
 	if !ok {
 		return 0
 	}
@@ -122,8 +122,8 @@ func (a *Admin) refresh(ctx context.Context) (metric.Timestamp, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
 	for {
-		err := a.config.Refresh(ctx)
-		if now, ok := a.config.Time.RetentionTime(); ok && err == nil {
+		err := a.config.Heartbeat.Refresh(ctx)
+		if now, ok := a.config.Heartbeat.Times().Earliest(); ok && err == nil {
 			return now, nil
 		}
 		if ctx.Err() != nil {

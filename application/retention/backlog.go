@@ -53,7 +53,8 @@ func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (in
 // times returns a backlog that has only its times.
 func (a *Admin) times(ctx context.Context) (b inbound.RetentionBacklog, err error) {
 	retention, err := a.refresh(ctx)
-	clusterTime, known := a.config.ClusterTime()
+	clusterTime := a.config.Heartbeat.Times().Cluster
+	known := clusterTime != 0
 	if err != nil || !known {
 		return b, errTimeUnknown.WithCause(err)
 	}

@@ -26,13 +26,12 @@ type PruneProposer interface {
 
 // PrunerConfig is what a Pruner needs.
 type PrunerConfig struct {
-	Shards        func() []outbound.ShardStatus // of outbound.Replication
+	Replicas      outbound.ReplicaStatus
 	Series        outbound.ShardWriter
 	PruneProposer PruneProposer
 	Timer         outbound.Timer
 	Entropy       outbound.Entropy
-	// Report is called for failures, which are retried. It must not block.
-	Report func(action string, err error)
+	Observer      outbound.TaskObserver
 }
 
 // Pruner removes series whose samples were all deleted or have expired, from the shards that this node leads.
@@ -51,7 +50,7 @@ func (c *Pruner) Run(ctx context.Context) error {
 		case <-c.config.Timer.After(pruneIntervalMin + time.Duration(c.config.Entropy.Uint64()%uint64(pruneJitter))):
 		}
 		if err := c.Round(ctx); err != nil && ctx.Err() == nil {
-			c.config.Report("remove series without samples", err)
+			c.config.Observer.TaskFailed("remove series without samples", err)
 		}
 	}
 }
@@ -59,7 +58,7 @@ func (c *Pruner) Run(ctx context.Context) error {
 // Round looks at each shard once.
 func (c *Pruner) Round(ctx context.Context) error {
 	var errs []error
-	for _, s := range c.config.Shards() {
+	for _, s := range c.config.Replicas.Shards() {
 		if !s.Leader || c.config.Series.CountSeries(s.Shard).Empty == 0 {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // pruneStore has the series of some shards.
@@ -64,12 +65,12 @@ func TestPruner(t *testing.T) {
 		observer := outboundmock.NewMockReplication(gomock.NewController(t))
 		observer.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0, Leader: true}, {Shard: 1}, {Shard: 2, Leader: true}}).AnyTimes()
 		c := retention.NewPruner(retention.PrunerConfig{
-			Shards: observer.Shards, Series: seriesCounter{of: s}, PruneProposer: s, Timer: virtualClock{}, Entropy: virtualClock{},
-			Report: func(_ string, err error) {
+			Replicas: observer, Series: seriesCounter{of: s}, PruneProposer: s, Timer: virtualClock{}, Entropy: virtualClock{},
+			Observer: states.Failures(func(_ string, err error) {
 				s.Lock()
 				defer s.Unlock()
 				s.told = append(s.told, err)
-			},
+			}),
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		go func() { _ = c.Run(ctx) }()

@@ -54,6 +54,15 @@ type Policy interface {
 type Time interface {
 	// RetentionTime returns the earlier one of retention time and cluster time; false if this node does not know it.
 	RetentionTime() (metric.Timestamp, bool)
+	// Young reports whether the cluster is so new that its clocks may still be corrected. Then only a change of the policy
+	// moves cut-offs: they would stay if the clocks were set back.
+	Young() bool
+}
+
+// TimeStore keeps the retention time for the node's next start.
+type TimeStore interface {
+	// SaveRetentionTime replaces the stored time.
+	SaveRetentionTime(r outbound.RetentionTime) error
 }
 
 // KeeperConfig configures a Keeper.
@@ -62,17 +71,13 @@ type KeeperConfig struct {
 	Policy Policy
 	// Time knows the time only on the meta group's leader, see Timekeeper. So one keeper works in a cluster, or for a moment
 	// two, which is harmless.
-	Time Time
-	// Young reports whether the cluster is so new that its clocks may still be corrected. Then only a change of the policy
-	// moves cut-offs: they would stay if the clocks were set back. Nil means that it is not.
-	Young func() bool
-	// Save stores the retention time that this node knows, for its next start. Nil means that it has no disk.
-	Save     func() error
+	Time     Time
+	Replies  outbound.LeaderReplies
+	Store    TimeStore
 	Proposer Proposer
 	Timer    outbound.Timer
 	Entropy  outbound.Entropy
-	// Report is called for failures, which are retried. It must not block.
-	Report func(action string, err error)
+	Observer outbound.TaskObserver
 }
 
 // Keeper moves the cut-offs of all shards as time passes and as the policy changes. Run it on every node.
@@ -84,12 +89,6 @@ type Keeper struct {
 
 // NewKeeper returns a keeper; Run does its work.
 func NewKeeper(c KeeperConfig) *Keeper {
-	if c.Young == nil {
-		c.Young = func() bool { return false }
-	}
-	if c.Save == nil {
-		c.Save = func() error { return nil }
-	}
 	return &Keeper{config: c}
 }
 
@@ -101,17 +100,25 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if goesOn {
 			wait = roundLeast + time.Duration(k.config.Entropy.Uint64()%uint64(roundSpread))
 			if err := k.Round(ctx); err != nil && ctx.Err() == nil {
-				k.config.Report("forget what is too old", err)
+				k.config.Observer.TaskFailed("forget what is too old", err)
 				wait = firstWait
 			}
 		}
-		if err := k.config.Save(); err != nil {
-			k.config.Report("store the retention time", err)
+		if err := k.save(); err != nil {
+			k.config.Observer.TaskFailed("store the retention time", err)
 		}
 		if !goesOn {
 			return nil
 		}
 	}
+}
+
+// save stores the retention time, if this node knows it.
+func (k *Keeper) save() error {
+	if r := k.config.Replies.Times().Retention; r.At != 0 {
+		return k.config.Store.SaveRetentionTime(r)
+	}
+	return nil
 }
 
 // pause waits, or until the policy is another one than of the last round; false when ctx ends.
@@ -143,7 +150,7 @@ func (k *Keeper) Round(ctx context.Context) error {
 	policy := k.config.Policy.Retention()
 	changed := k.epoch != 0 && k.epoch != policy.Epoch
 	k.epoch = policy.Epoch
-	if k.taken == nil && !changed && k.config.Young() {
+	if k.taken == nil && !changed && k.config.Time.Young() {
 		return nil
 	}
 	if policy.Epoch == 0 && policy.IsZero() {

@@ -18,7 +18,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -58,6 +62,36 @@ func (r *rig) RetentionTime() (metric.Timestamp, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return metric.Timestamp(time.Now().UnixMicro()) + r.skew, r.leads
+}
+
+func (*rig) Young() bool { return false }
+
+// heartbeat returns a heartbeat that knows the time while the rig leads.
+func (r *rig) heartbeat(t *testing.T) *outboundmock.MockHeartbeat {
+	t.Helper()
+	h := outboundmock.NewMockHeartbeat(gomock.NewController(t))
+	h.EXPECT().Times().AnyTimes().DoAndReturn(func() (times outbound.Times) {
+		if now, known := r.RetentionTime(); known {
+			times.Cluster = now
+		}
+		return times
+	})
+	return h
+}
+
+type failingStore struct{ err error }
+
+func (s failingStore) SaveRetentionTime(outbound.RetentionTime) error { return s.err }
+
+// policyStore is the store of a cluster's policy.
+type policyStore struct{ inbound.Cluster }
+
+func (s policyStore) Policy(ctx context.Context) (metric.RetentionPolicy, error) {
+	return s.Retention(ctx)
+}
+
+func (s policyStore) ReplacePolicy(ctx context.Context, p metric.RetentionPolicy) error {
+	return s.SetRetention(ctx, p)
 }
 
 func (r *rig) After(d time.Duration) <-chan time.Time { return time.After(d) }
@@ -100,12 +134,12 @@ func (r *rig) count(shards int) []int {
 
 func (r *rig) keeper(shards int) *retention.Keeper {
 	return retention.NewKeeper(retention.KeeperConfig{
-		Shards: shards, Policy: r, Time: r, Proposer: r, Timer: r, Entropy: r,
-		Report: func(_ string, err error) {
+		Shards: shards, Policy: r, Time: r, Replies: states.NoReplies, Proposer: r, Timer: r, Entropy: r,
+		Observer: states.Failures(func(_ string, err error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.told = append(r.told, err)
-		},
+		}),
 	})
 }
 
@@ -190,7 +224,9 @@ func TestAFullDiskDoesNotFailTheStop(t *testing.T) {
 	r, full := newRig(metric.RetentionPolicy{}), errors.New("the disk is full")
 	var told error
 	k := retention.NewKeeper(retention.KeeperConfig{
-		Policy: r, Time: r, Timer: r, Entropy: r, Save: func() error { return full }, Report: func(_ string, err error) { told = err },
+		Policy: r, Time: r, Timer: r, Entropy: r, Store: failingStore{full},
+		Replies:  states.Replies(func() outbound.Times { return outbound.Times{Retention: outbound.RetentionTime{At: 1}} }),
+		Observer: states.Failures(func(_ string, err error) { told = err }),
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -213,12 +249,13 @@ func TestAChangeHoldsOnceItIsAnswered(t *testing.T) {
 		r.leads = false // it has just started, and does not know the time
 		known := r.policy
 		next := inboundmock.NewMockCluster(gomock.NewController(t))
+		heartbeat := r.heartbeat(t)
+		heartbeat.EXPECT().Refresh(gomock.Any()).AnyTimes().DoAndReturn(func(context.Context) error {
+			r.change(func() { r.leads, r.policy = true, known })
+			return nil
+		})
 		admin := retention.NewAdmin(retention.AdminConfig{
-			Known: next.Retention, Replace: next.SetRetention, Shards: 3, Policy: r, Time: r, Proposer: r, Timer: r,
-			Refresh: func(context.Context) error {
-				r.change(func() { r.leads, r.policy = true, known })
-				return nil
-			},
+			Store: policyStore{next}, Shards: 3, Policy: r, Heartbeat: heartbeat, Proposer: r, Timer: r,
 		})
 		set := func(text string) error {
 			t.Helper()
@@ -267,7 +304,7 @@ func TestAChangeHoldsOnceItIsAnswered(t *testing.T) {
 func TestCutoffAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // which begins at the full hour
 		r := newRig(parse(t, "2d,debug_*=1h"))
-		admin := retention.NewAdmin(retention.AdminConfig{Policy: r, Time: r})
+		admin := retention.NewAdmin(retention.AdminConfig{Policy: r, Heartbeat: r.heartbeat(t)})
 		want := func(what string, want float64) {
 			t.Helper()
 			if got := admin.CutoffAge(); got != want {

@@ -8,15 +8,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+// Leader is this node in its role as the meta group's leader.
+type Leader interface {
+	// Report is that of outbound.Node.
+	Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error)
+	// Clocks returns what this node has heard of the time, or false if it does not lead the meta group.
+	Clocks() (outbound.HeardClocks, bool)
+}
+
 // TimekeeperConfig configures a Timekeeper.
 type TimekeeperConfig struct {
-	// Next is that of outbound.Node: it takes the reports.
-	Next func(context.Context, outbound.NodeReport) (outbound.ReportReply, error)
-	// Heard returns what this node has heard of the time, or false if it does not lead the meta group.
-	Heard func() (outbound.HeardClocks, bool)
-	// Known returns the retention time as this node knows it.
-	Known func() outbound.RetentionTime
-	Clock outbound.Clock
+	Leader  Leader
+	Replies outbound.LeaderReplies
+	Clock   outbound.Clock
 }
 
 // Timekeeper has the retention time on the leader of the meta group, and adds it to the replies to heartbeats. A new leader
@@ -29,12 +33,12 @@ type Timekeeper struct {
 	}
 }
 
-// NewTimekeeper returns a receiver of reports before c.Next.
+// NewTimekeeper returns a receiver of reports in front of c.Leader.
 func NewTimekeeper(c TimekeeperConfig) *Timekeeper { return &Timekeeper{config: c} }
 
 // Report is that of outbound.Node.
 func (t *Timekeeper) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
-	reply, err := t.config.Next(ctx, r)
+	reply, err := t.config.Leader.Report(ctx, r)
 	if err == nil {
 		reply.Retention, _ = t.advance(r.Confirmed)
 	}
@@ -56,8 +60,8 @@ func (t *Timekeeper) Young() bool {
 // advance returns the retention time and what the clocks show, or nothing if this node does not lead. It sets the former to
 // confirmed first, unless that is 0 or the clocks show less.
 func (t *Timekeeper) advance(confirmed metric.Timestamp) (at outbound.RetentionTime, clocks metric.Timestamp) {
-	heard, leads := t.config.Heard()
-	known, now := t.config.Known(), t.config.Clock.Monotonic()
+	heard, leads := t.config.Leader.Clocks()
+	known, now := t.config.Replies.Times().Retention, t.config.Clock.Monotonic()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !leads {

@@ -6,22 +6,22 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestTheLeaderKeepsTheRetentionTime has clocks jump, a person confirm them, and the leader change.
 func TestTheLeaderKeepsTheRetentionTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		next := func(context.Context, outbound.NodeReport) (outbound.ReportReply, error) {
-			return outbound.ReportReply{Clock: 7}, nil
-		}
 		known, clocks, leads := outbound.RetentionTime{At: began}, began, true
 		k := retention.NewTimekeeper(retention.TimekeeperConfig{
-			Next: next, Clock: states.Clock{}, Known: func() outbound.RetentionTime { return known },
-			Heard: func() (outbound.HeardClocks, bool) { return outbound.HeardClocks{Now: clocks, Late: clocks}, leads },
+			Leader:  leader(func() (outbound.HeardClocks, bool) { return outbound.HeardClocks{Now: clocks, Late: clocks}, leads }),
+			Replies: states.Replies(func() outbound.Times { return outbound.Times{Retention: known} }), Clock: states.Clock{},
 		})
 		want := func(what string, r outbound.NodeReport, want metric.Timestamp) {
 			t.Helper()
@@ -69,7 +69,7 @@ func TestWitness(t *testing.T) {
 			}
 			return outbound.Times{Cluster: now(), Retention: outbound.RetentionTime{At: now() - day, Young: young}}
 		}
-		w := retention.NewWitness(retention.WitnessConfig{Clock: states.Clock{}, Times: times})
+		w := retention.NewWitness(retention.WitnessConfig{Clock: states.Clock{}, Replies: states.Replies(times)})
 		cpu, err := metric.ParseSeriesKey("cpu")
 		if err != nil {
 			t.Fatal(err)
@@ -114,4 +114,44 @@ func TestWitness(t *testing.T) {
 		write(0)
 		want("without a cluster time", 0, 0)
 	})
+}
+
+// leader has the clocks that the function returns, and accepts every report.
+type leader func() (outbound.HeardClocks, bool)
+
+func (l leader) Clocks() (outbound.HeardClocks, bool) { return l() }
+
+func (leader) Report(context.Context, outbound.NodeReport) (outbound.ReportReply, error) {
+	return outbound.ReportReply{Clock: 7}, nil
+}
+
+func TestIsClockUnset(t *testing.T) {
+	f := func(what string, now metric.Timestamp, young bool, uptime time.Duration, agreed, want bool) {
+		t.Helper()
+		times := outbound.Times{Cluster: now, Retention: outbound.RetentionTime{At: now, Young: young}}
+		clock := outboundmock.NewMockClock(gomock.NewController(t))
+		clock.EXPECT().Monotonic().Return(uptime).AnyTimes()
+		w := retention.NewWitness(retention.WitnessConfig{
+			Clock: clock, Replies: states.Replies(func() outbound.Times { return times }),
+		})
+		if agreed {
+			cpu, err := metric.ParseSeriesKey("cpu")
+			if err != nil {
+				t.Fatal(err)
+			}
+			o, err := metric.NewObservationAt(cpu, now, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.Look([]metric.Observation{o}, times)
+		}
+		if got := w.IsClockUnset(); got != want {
+			t.Errorf("%s: IsClockUnset=%v, want %v", what, got, want)
+		}
+	}
+	f("in 1970", day, true, time.Hour, true, true)
+	f("just restarted", began, false, time.Minute, false, true)
+	f("a client agrees", began, false, time.Minute, true, false)
+	f("restarted long ago", began, false, 10*time.Minute, false, false)
+	f("a new cluster", began, true, time.Minute, false, false)
 }

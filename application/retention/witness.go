@@ -30,11 +30,12 @@ type Witness struct {
 	}
 }
 
+var _ outbound.ClockWitness = (*Witness)(nil)
+
 // WitnessConfig configures a Witness.
 type WitnessConfig struct {
-	Clock outbound.Clock
-	// Times returns what this node knows of the time.
-	Times func() outbound.Times
+	Clock   outbound.Clock
+	Replies outbound.LeaderReplies
 }
 
 // NewWitness returns a witness that has seen nothing.
@@ -64,7 +65,7 @@ func (w *Witness) Look(observations []metric.Observation, times outbound.Times) 
 // Rejected notes samples that were refused as too old. In a new cluster they differ: its retention time may be ahead of the true
 // one, and then nothing else says so.
 func (w *Witness) Rejected(samples int) {
-	if times := w.config.Times(); times.Cluster != 0 && times.Retention.Young {
+	if times := w.config.Replies.Times(); times.Cluster != 0 && times.Retention.Young {
 		w.note(outbound.Witness{Differ: uint64(samples)}, times.Cluster)
 	}
 }
@@ -94,7 +95,7 @@ func (w *Witness) turn(now metric.Timestamp) {
 
 // Seen returns what clients have said of the cluster time in the last minutes.
 func (w *Witness) Seen() outbound.Witness {
-	now := w.config.Times().Cluster
+	now := w.config.Replies.Times().Cluster
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now == 0 {
@@ -102,4 +103,15 @@ func (w *Witness) Seen() outbound.Witness {
 	}
 	w.turn(now)
 	return outbound.Witness{Agree: w.mu.recent.Agree + w.mu.previous.Agree, Differ: w.mu.recent.Differ + w.mu.previous.Differ}
+}
+
+// clockSetMax is how long after the start of a node its machine may take to set the clock.
+const clockSetMax = 10 * time.Minute
+
+// IsClockUnset implements outbound.ClockWitness. A machine without a battery for its clock starts in 1970, or at the time
+// when it stopped; the latter is suspected after a restart, until a client's timestamp agrees with the clock.
+func (w *Witness) IsClockUnset() bool {
+	times := w.config.Replies.Times()
+	restarted := !times.Retention.Young && w.config.Clock.Monotonic() < clockSetMax
+	return NeverSet(times.Cluster) || restarted && w.Seen().Agree == 0
 }

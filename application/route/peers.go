@@ -11,7 +11,7 @@ var _ outbound.Peers = Peers{}
 type Peers struct {
 	Self   cluster.NodeID
 	Own    outbound.Node // this one
-	Others func(cluster.NodeID) outbound.Node
+	Others outbound.Peers
 }
 
 // At implements outbound.Peers.
@@ -19,5 +19,5 @@ func (p Peers) At(node cluster.NodeID) outbound.Node {
 	if node == p.Self {
 		return p.Own
 	}
-	return p.Others(node)
+	return p.Others.At(node)
 }

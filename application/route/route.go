@@ -22,8 +22,8 @@ const avoidFor = 2 * time.Second
 // their leaders, and what earlier answers taught. It is safe for concurrent use.
 type Map struct {
 	self     cluster.NodeID
-	state    func() *cluster.State
-	statusOf func(shard.ID) (outbound.ShardStatus, bool) // of outbound.Replication
+	view     outbound.ClusterView
+	replicas outbound.ReplicaStatus
 	clock    outbound.Clock
 	mu       struct {
 		sync.Mutex
@@ -32,9 +32,9 @@ type Map struct {
 	}
 }
 
-// NewMap returns the map of the node self. state returns the newest cluster state known.
-func NewMap(self cluster.NodeID, state func() *cluster.State, statusOf func(shard.ID) (outbound.ShardStatus, bool), clock outbound.Clock) *Map {
-	m := &Map{self: self, state: state, statusOf: statusOf, clock: clock}
+// NewMap returns the map of the node self.
+func NewMap(self cluster.NodeID, view outbound.ClusterView, replicas outbound.ReplicaStatus, clock outbound.Clock) *Map {
+	m := &Map{self: self, view: view, replicas: replicas, clock: clock}
 	m.mu.leaders = map[shard.ID]cluster.NodeID{}
 	m.mu.avoid = map[cluster.NodeID]time.Duration{}
 	return m
@@ -43,7 +43,7 @@ func NewMap(self cluster.NodeID, state func() *cluster.State, statusOf func(shar
 // holders returns the nodes that may hold a replica of the shard, wanted ones first, those that did
 // not answer lately last.
 func (m *Map) holders(id shard.ID) []cluster.NodeID {
-	state := m.state()
+	state := m.view.State()
 	if state == nil || int(id) >= state.Blueprint().Shards.Count() {
 		return nil
 	}
@@ -96,12 +96,12 @@ func (m *Map) writers(id shard.ID) []cluster.NodeID {
 }
 
 func (m *Map) leader(id shard.ID) cluster.NodeID {
-	status, here := m.statusOf(id)
+	status, here := m.replicas.Shard(id)
 	if here && status.Leader {
 		return m.self
 	}
 	if here && status.LeaderReplica != 0 {
-		if node, ok := m.state().Shard(id).Locate(cluster.ReplicaID(status.LeaderReplica)); ok {
+		if node, ok := m.view.State().Shard(id).Locate(cluster.ReplicaID(status.LeaderReplica)); ok {
 			return node
 		}
 	}

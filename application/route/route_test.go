@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -23,6 +24,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -74,7 +77,9 @@ func id(t *testing.T, name string) cluster.NodeID {
 
 func (w *town) router(t *testing.T) (*route.Proposer, *route.Querier) {
 	t.Helper()
-	m := route.NewMap(id(t, "here"), func() *cluster.State { return w.state }, w.Shard, w)
+	replicas := outboundmock.NewMockReplication(gomock.NewController(t))
+	replicas.EXPECT().Shard(gomock.Any()).DoAndReturn(w.Shard).AnyTimes()
+	m := route.NewMap(id(t, "here"), states.View(func() *cluster.State { return w.state }), replicas, w)
 	return route.NewProposer(m, w), route.NewQuerier(m, w, w, w)
 }
 

@@ -105,7 +105,7 @@ func (q *Querier) serves(read consistency.Read) bool {
 // able reports that this node's own replica of the shard can answer: it is not empty because it is still being filled,
 // and knows a leader or need not know one.
 func (q *Querier) able(id shard.ID, need consistency.Requirement) bool {
-	status, here := q.where.statusOf(id)
+	status, here := q.where.replicas.Shard(id)
 	return here && status.Applied > 0 && (status.Serving || need == consistency.Of(consistency.None))
 }
 

@@ -1,6 +1,13 @@
 package config
 
-import "github.com/rs/zerolog"
+import (
+	"io"
+
+	"github.com/rs/zerolog"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/logging"
+)
 
 // Values of LOG_FORMAT.
 const (
@@ -25,4 +32,12 @@ func (c Config) MarshalZerologObject(e *zerolog.Event) {
 		Stringer("memtable_memory_limit", c.MemtableMemory).
 		Int("duckdb_threads", c.DuckDBThreads).
 		Str("log_level", c.LogLevel)
+}
+
+// LogWriter returns a writer of log lines to out in the format that LOG_FORMAT names.
+func (c Config) LogWriter(out io.Writer) io.Writer {
+	if c.LogFormat == LogText || c.LogFormat == LogAuto && cli.IsTerminal(out) {
+		return logging.AsText(out)
+	}
+	return out
 }

@@ -82,3 +82,9 @@ type LogExtent struct {
 	Last  uint64 // the index of the last entry, committed or not
 	Term  uint64 // of the last entry
 }
+
+// BackupFormat is the file format of backups.
+type BackupFormat interface {
+	// NewWriter returns a writer of one backup to to.
+	NewWriter(to io.Writer) BackupWriter
+}

@@ -2,9 +2,12 @@ package outbound
 
 import (
 	"context"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // ReplicaManager creates and destroys the replicas of this node.
@@ -19,6 +22,8 @@ type ReplicaManager interface {
 	Destroy(ctx context.Context, group cluster.RaftGroup) error
 	// Replicas returns the replicas on this node, running or not, by Raft group.
 	Replicas() map[cluster.RaftGroup]cluster.ReplicaID
+	// Corrupt returns, at once, the Raft groups whose replica on this node is corrupt or has lost data.
+	Corrupt() []cluster.RaftGroup
 }
 
 // GroupController changes the Raft configuration of the Raft groups whose leader is on this node.
@@ -98,8 +103,58 @@ type Features interface {
 	Enabled(f cluster.Feature) bool
 }
 
-// LeaderContact says whether this node's view of the cluster is up to date.
-type LeaderContact interface {
-	// HasLeader reports, at once, whether the leader of the meta group has replied to this node lately.
+// ClusterView is this node's copy of the cluster state. All methods return at once.
+type ClusterView interface {
+	Features
+	// State returns the newest known state, or nil if there is none yet. Callers must not change it.
+	State() *cluster.State
+	// NodeIDs returns the members of the cluster.
+	NodeIDs() []cluster.NodeID
+}
+
+// LeaderReplies is what this node has learned from the replies of the meta group's leader. All methods return at once.
+type LeaderReplies interface {
+	// HasLeader reports whether the leader has replied lately. If so, the ClusterView is as new as that reply.
 	HasLeader() bool
+	// Times returns the times in the last reply, advanced by this node's monotonic clock.
+	Times() Times
+}
+
+// Heartbeat is this node's periodic exchange with the meta group's leader.
+type Heartbeat interface {
+	LeaderReplies
+	// Refresh makes the ClusterView and the times at least as new as the leader's were at the call. It returns an error
+	// within about a second if no leader replied.
+	Refresh(ctx context.Context) error
+	// Confirm sets the retention time to one that an operator has confirmed. It returns Unavailable (no_leader), or
+	// Conflict (time_not_confirmed) if the leader did not accept the time.
+	Confirm(ctx context.Context, at metric.Timestamp) error
+}
+
+// Locator tracks whether and where this node reaches the other members. All methods return at once.
+type Locator interface {
+	// Learn records an address at which a member may be reachable.
+	Learn(id cluster.NodeID, address string)
+	// Suspect schedules a probe of a member that may be unreachable.
+	Suspect(id cluster.NodeID)
+	// Contact returns whether a member responded to the last probe, and the time since its last response or since it
+	// became unreachable. known is false if it was not probed yet.
+	Contact(id cluster.NodeID) (reachable bool, age time.Duration, known bool)
+	// Relocations returns the members that are reachable only at other addresses than those in the cluster state.
+	Relocations() []Relocation
+	// Severed returns the shards whose leader other nodes follow but this one cannot reach, with the leader's node.
+	Severed() map[shard.ID]cluster.NodeID
+}
+
+// ClockWitness compares the timestamps of clients with the cluster time. All methods return at once.
+type ClockWitness interface {
+	// Look counts the observations of a write that arrives at the given times.
+	Look(observations []metric.Observation, times Times)
+	// Rejected counts samples that were rejected as too old. It is 1 for a write that a shard rejected, because shards do
+	// not count them.
+	Rejected(samples int)
+	// Seen returns how many recent samples agree with the cluster time, and how many do not.
+	Seen() Witness
+	// IsClockUnset reports whether the cluster time may come from a clock that has not been set since its machine started.
+	IsClockUnset() bool
 }

@@ -11,6 +11,7 @@
 //   - cluster.go: replicas, membership, and the cluster state
 //   - documents.go: small texts that the whole cluster keeps
 //   - rules.go: what evaluates rules, and where their alerts go
+//   - observer.go: the events of use cases
 //   - environment.go: clock, timer and random numbers
 //
 // Unless its comment says otherwise, a method is safe for concurrent use and returns when its context ends. A
@@ -18,4 +19,4 @@
 // names the error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BatchProposer,Clock,Entropy,GroupController,MemberProber,MetaGroup,Node,Proposer,Recruiter,ReplicaManager,Replication,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BatchProposer,Clock,ClockWitness,Entropy,GroupController,Heartbeat,Locator,MemberProber,MetaGroup,Node,Observer,Proposer,Recruiter,ReplicaManager,Replication,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore

@@ -56,16 +56,22 @@ type ShardStatus struct {
 	Applied       uint64
 }
 
-// Replication is Raft in this node's replicas of the shards.
-type Replication interface {
-	// Propose is that of Proposer, for a shard that this node leads.
-	Propose(ctx context.Context, id shard.ID, command []byte) (outcome []byte, err error)
-	// ProposeEach is that of BatchProposer, for shards that this node leads.
-	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
+// ReplicaStatus is the Raft status of this node's replicas of the shards.
+type ReplicaStatus interface {
 	// Shard returns, at once, the status of this node's replica of the shard, or false if there is none.
 	Shard(id shard.ID) (ShardStatus, bool)
 	// Shards returns, at once, the status of every replica on this node, ascending by shard.
 	Shards() []ShardStatus
+}
+
+// Replication is Raft in this node's replicas of the shards.
+type Replication interface {
+	ReplicaStatus
+
+	// Propose is that of Proposer, for a shard that this node leads.
+	Propose(ctx context.Context, id shard.ID, command []byte) (outcome []byte, err error)
+	// ProposeEach is that of BatchProposer, for shards that this node leads.
+	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
 
 	// Fence makes reads see all earlier writes. It returns once this node has applied, in each of shards, every write that was
 	// acknowledged by any node before the call. It uses no clocks (Raft's ReadIndex, section 6.4 of the thesis). It returns

@@ -121,3 +121,6 @@ func (k *Keyring) read() (cluster.Node, *membership) {
 	defer k.mu.Unlock()
 	return k.mu.self, k.mu.membership
 }
+
+// NewClusterKey returns a random key for a cluster that this node founds.
+func (*Keyring) NewClusterKey() []byte { return NewClusterKey() }

@@ -18,15 +18,15 @@ const documentTextBytesMax = 8 << 20
 
 // Documents implements outbound.Documents with the cluster's state.
 type Documents struct {
-	service *Service
-	refresh func(context.Context) error
+	service   *Service
+	heartbeat outbound.Heartbeat
 }
 
 var _ outbound.Documents = (*Documents)(nil)
 
-// NewDocuments returns the documents of the service's cluster. refresh fetches the newest state from the meta group's leader.
-func NewDocuments(s *Service, refresh func(context.Context) error) *Documents {
-	return &Documents{service: s, refresh: refresh}
+// NewDocuments returns the documents of the service's cluster.
+func NewDocuments(s *Service, heartbeat outbound.Heartbeat) *Documents {
+	return &Documents{service: s, heartbeat: heartbeat}
 }
 
 // Fence implements outbound.Documents. It proposes a command that changes nothing: its outcome says how new the state is.
@@ -48,7 +48,7 @@ func (d *Documents) change(ctx context.Context, c meta.Command) error {
 		return err
 	}
 	if d.service.View.Epoch() < epoch {
-		_ = d.refresh(ctx) // else the next heartbeat brings the state
+		_ = d.heartbeat.Refresh(ctx) // else the next heartbeat brings the state
 	}
 	return d.service.awaitView(ctx, func(state *cluster.State) bool { return state.Epoch() >= epoch }, errStateUnseen)
 }

@@ -96,7 +96,7 @@ const noNodeAfter = join.ContactMax + time.Second/2
 func (s *Service) unadded(ctx context.Context, address string, err error, late <-chan time.Time) error {
 	switch {
 	case errors.Is(err, outbound.ErrNoNode):
-		s.NoNode(address, err)
+		s.Observer.NodeNotFound(address, err)
 		select {
 		case <-late:
 		case <-ctx.Done():

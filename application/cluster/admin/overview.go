@@ -43,7 +43,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		})
 	}
 	own := heard[s.Self]
-	own.Shards = s.Shards() // newer than the last report
+	own.Shards = s.Replicas.Shards() // newer than the last report
 	heard[s.Self] = own
 	for i := range state.Blueprint().Shards.Count() {
 		overview.Shards = append(overview.Shards, shardOverview(shard.ID(i), state.Shard(shard.ID(i)), heard))
@@ -56,7 +56,7 @@ func (s *Service) contact(id cluster.NodeID) (results bool, age time.Duration, k
 	if id == s.Self {
 		return true, 0, true
 	}
-	return s.Contact(id)
+	return s.Locator.Contact(id)
 }
 
 func stateOf(n cluster.Node, results, known bool) inbound.NodeState {

@@ -38,21 +38,17 @@ type Config struct {
 	Self      cluster.NodeID
 	View      *meta.View
 	Peers     outbound.Peers
-	Shards    func() []outbound.ShardStatus // of outbound.Replication
+	Replicas  outbound.ReplicaStatus
 	Recruiter *join.Recruiter
 	Prober    outbound.MemberProber
-	// Contact returns what this node itself knows of another one: whether it answers, and since when. It returns false if
-	// that was not tried yet.
-	Contact func(cluster.NodeID) (results bool, age time.Duration, known bool)
+	Locator   outbound.Locator
 	// RepairAfter is the time after which the cluster replaces the replicas of a silent node.
 	RepairAfter time.Duration
 	Timer       outbound.Timer
 	Entropy     outbound.Entropy
 	// SecretOfNodes reports that the nodes trust each other by a secret that no client has and nobody can guess.
 	SecretOfNodes bool
-	// NoNode is called when no node answers at an address that was to be added, with what happened instead. Clients
-	// do not get that. It must not block.
-	NoNode func(address string, err error)
+	Observer      outbound.Observer
 }
 
 // Service answers operators. It is safe for concurrent use.

@@ -34,11 +34,13 @@ func service(t *testing.T) (*admin.Service, *meta.View, *outboundmock.MockNode) 
 	node, shards := outboundmock.NewMockNode(ctrl), outboundmock.NewMockReplication(ctrl)
 	shards.EXPECT().Shards().Return(nil).AnyTimes()
 	view := meta.NewView(states.New(t, "a", "b", "c", "d"))
+	locator := outboundmock.NewMockLocator(gomock.NewController(t))
+	locator.EXPECT().Contact(gomock.Any()).AnyTimes().DoAndReturn(func(id cluster.NodeID) (bool, time.Duration, bool) {
+		return id == states.ID(t, "a"), time.Minute, id != states.ID(t, "c")
+	})
 	return admin.New(admin.Config{
-		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Shards: shards.Shards, RepairAfter: time.Minute, Timer: states.Clock{},
-		Contact: func(id cluster.NodeID) (results bool, age time.Duration, known bool) {
-			return id == states.ID(t, "a"), time.Minute, id != states.ID(t, "c")
-		},
+		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards, RepairAfter: time.Minute, Timer: states.Clock{},
+		Locator: locator,
 	}), view, node
 }
 
@@ -155,7 +157,10 @@ func TestNoNodeTakesAsLongEverywhere(t *testing.T) {
 			return outbound.Introduction{}, outbound.ErrNoNode
 		})
 		s.Recruiter = join.NewRecruiter(join.RecruiterConfig{View: view, Contact: contact, Clock: states.Clock{}, Timer: states.Clock{}})
-		s.SecretOfNodes, s.NoNode = true, func(string, error) {}
+		observer := outboundmock.NewMockObserver(gomock.NewController(t))
+		observer.EXPECT().NodeNotFound("closed:1", gomock.Any())
+		observer.EXPECT().NodeNotFound("silent:1", gomock.Any())
+		s.SecretOfNodes, s.Observer = true, observer
 		var took []time.Duration
 		for _, address := range []string{"closed:1", "silent:1"} {
 			began := time.Now()

@@ -37,16 +37,22 @@ type Keyring interface {
 	Self() cluster.Node
 	// ClusterID returns the node's cluster, "" before Join.
 	ClusterID() string
+	// NewClusterKey returns a random key for a new cluster.
+	NewClusterKey() []byte
 	// Join makes the node a member of a cluster.
 	Join(clusterID string, key []byte) error
+}
+
+// Health shows clients that the node is waiting: health.Reporter.
+type Health interface {
+	// Waits marks the node as waiting, for the reason that why returns at the time of each request.
+	Waits(why func() string)
 }
 
 // NewcomerConfig is what a Newcomer needs.
 type NewcomerConfig struct {
 	Store   Store
 	Keyring Keyring
-	// NewKey returns a random key for a new cluster.
-	NewKey func() []byte
 	// Plan is the cluster that this node may found. A Newcomer sets its ClusterID.
 	Plan cluster.Blueprint
 	// Retention is the retention of a cluster that this node founds.
@@ -54,13 +60,13 @@ type NewcomerConfig struct {
 	// Hosts are the addresses of the nodes that a control node founds its cluster with.
 	Hosts []string
 	// Storage is the kind of storage, which must be the same on all nodes.
-	Storage string
-	Contact outbound.Recruiter
-	Clock   outbound.Clock
-	Timer   outbound.Timer
-	Entropy outbound.Entropy
-	// Waiting is called with each new reason why the node belongs to no cluster yet. It must not block.
-	Waiting func(reason string)
+	Storage  string
+	Contact  outbound.Recruiter
+	Clock    outbound.Clock
+	Timer    outbound.Timer
+	Entropy  outbound.Entropy
+	Health   Health
+	Observer outbound.Observer
 }
 
 // Newcomer makes a node a member of a cluster: the node founds a cluster, or another node adopts it. It is safe for
@@ -136,7 +142,8 @@ func (n *Newcomer) Wait(ctx context.Context) error {
 	}
 	for last := ""; ; {
 		if reason := n.reason(); reason != last {
-			n.c.Waiting(reason)
+			n.c.Health.Waits(n.Waiting)
+			n.c.Observer.JoinWaiting(n.c.Keyring.Self(), reason)
 			last = reason
 		}
 		select {
@@ -190,7 +197,7 @@ func (n *Newcomer) found(state *cluster.State) error {
 		return err
 	}
 	err = n.join(outbound.Membership{
-		ClusterID: state.Blueprint().ClusterID, Key: n.c.NewKey(), Founding: encoded, Address: n.c.Keyring.Self().Address(),
+		ClusterID: state.Blueprint().ClusterID, Key: n.c.Keyring.NewClusterKey(), Founding: encoded, Address: n.c.Keyring.Self().Address(),
 	}, encoded)
 	if errors.Is(err, errOtherCluster) {
 		return nil

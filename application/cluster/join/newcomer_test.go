@@ -11,6 +11,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -39,7 +40,9 @@ func (r *records) SaveState(encoded []byte) error {
 	return nil
 }
 
-func (r *records) Self() cluster.Node        { return r.self }
+func (r *records) Self() cluster.Node    { return r.self }
+func (r *records) NewClusterKey() []byte { return []byte("key") }
+
 func (r *records) ClusterID() string         { return r.membership.ClusterID }
 func (r *records) Join(string, []byte) error { return nil }
 
@@ -72,10 +75,13 @@ func newNewcomer(t *testing.T, self cluster.Node, hosts ...string) (*Newcomer, *
 	t.Helper()
 	contact := outboundmock.NewMockRecruiter(gomock.NewController(t))
 	r, reasons := &records{self: self}, &[]string{}
+	observer := outboundmock.NewMockObserver(gomock.NewController(t))
+	observer.EXPECT().JoinWaiting(gomock.Any(), gomock.Any()).AnyTimes().
+		Do(func(_ cluster.Node, reason string) { *reasons = append(*reasons, reason) })
 	return NewNewcomer(NewcomerConfig{
-		Store: r, Keyring: r, NewKey: func() []byte { return []byte("key") }, Plan: plan(t, ""), Hosts: hosts,
+		Store: r, Keyring: r, Plan: plan(t, ""), Hosts: hosts,
 		Contact: contact, Clock: bubbleClock{}, Timer: bubbleClock{}, Entropy: constant(7),
-		Waiting: func(reason string) { *reasons = append(*reasons, reason) },
+		Health: health.New(health.Node{}, bubbleClock{}), Observer: observer,
 	}), r, contact, reasons
 }
 

@@ -36,11 +36,11 @@ type RecruiterConfig struct {
 	Founding []byte // the encoded state that the cluster was founded with
 	Storage  string // STORAGE of this node, which must be the same on all nodes
 	Balancer *lead.Balancer
-	Found    func(id cluster.NodeID, address string) // called when a member answers at an address
+	Locator  outbound.Locator // learns the addresses at which members respond
 	Contact  outbound.Recruiter
 	Clock    outbound.Clock
 	Timer    outbound.Timer
-	LogError meta.ErrorLogger
+	Observer outbound.TaskObserver
 }
 
 // NewRecruiter returns a recruiter that begins with Run.
@@ -71,7 +71,7 @@ func (r *Recruiter) Round(ctx context.Context) {
 			return
 		}
 		if err := r.Recruit(ctx, address); err != nil && fault.KindOf(err) != fault.Unavailable && ctx.Err() == nil {
-			r.LogError("recruit "+address, err)
+			r.Observer.TaskFailed("recruit "+address, err)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 				who.Node, address, who.ClusterID, ours))
 		}
 		if known, member := state.Node(who.Node); member && known.Incarnation() == who.Incarnation {
-			r.Found(who.Node, address)
+			r.Locator.Learn(who.Node, address)
 		}
 		return who, nil
 	}
@@ -140,7 +140,7 @@ func (r *Recruiter) reject(ctx context.Context, address string, reason error) er
 		return reason
 	}
 	if err := r.refuser.reject(ctx, address, fault.From(reason).Message()); err != nil && ctx.Err() == nil {
-		r.LogError("send "+address+" the reason why it is refused", err)
+		r.Observer.TaskFailed("send "+address+" the reason why it is refused", err)
 	}
 	return reason
 }

@@ -30,11 +30,13 @@ func recruiter(t *testing.T, leads bool) (*join.Recruiter, *outboundmock.MockRec
 	proposer.EXPECT().LeadsMeta().Return(leads).AnyTimes()
 	view := meta.NewView(states.New(t, "a", "b"))
 	failures := &[]string{}
+	locator := outboundmock.NewMockLocator(gomock.NewController(t))
+	locator.EXPECT().Learn(gomock.Any(), gomock.Any()).AnyTimes()
 	return join.NewRecruiter(join.RecruiterConfig{
 		Self: states.ID(t, "a"), Hosts: []string{"b:1"}, View: view, Storage: "duckdb", Contact: contact, Clock: states.Clock{}, Timer: states.Clock{},
-		Found:    func(cluster.NodeID, string) {},
-		Balancer: lead.NewBalancer(view, proposer, states.Clock{}, states.Clock{}, time.Minute, nil),
-		LogError: func(action string, err error) { *failures = append(*failures, action+": "+err.Error()) },
+		Locator:  locator,
+		Balancer: lead.NewBalancer(view, states.NoReplies, proposer, states.Clock{}, states.Clock{}, time.Minute, nil),
+		Observer: states.Failures(func(action string, err error) { *failures = append(*failures, action+": "+err.Error()) }),
 	}), contact, failures
 }
 

@@ -29,9 +29,9 @@ type Balancer struct {
 	clock       outbound.Clock
 	timer       outbound.Timer
 	repairAfter time.Duration
-	logError    meta.ErrorLogger
-	retention   func() outbound.RetentionTime // see Consult
-	slots       moveSlots                     // only Round uses it
+	observer    outbound.TaskObserver
+	replies     outbound.LeaderReplies
+	slots       moveSlots // only Round uses it
 	mu          struct {
 		sync.Mutex
 		leading bool
@@ -42,9 +42,14 @@ type Balancer struct {
 
 // NewBalancer returns a balancer that begins with Run. It replaces the replicas of a node that has been silent for
 // repairAfter.
-func NewBalancer(view *meta.View, proposer outbound.MetaGroup, clock outbound.Clock, timer outbound.Timer, repairAfter time.Duration, logError meta.ErrorLogger) *Balancer {
-	b := &Balancer{view: view, meta: proposer, clock: clock, timer: timer, repairAfter: repairAfter, logError: logError}
-	b.Consult(func() (unknown outbound.RetentionTime) { return unknown })
+func NewBalancer(
+	view *meta.View, replies outbound.LeaderReplies, proposer outbound.MetaGroup, clock outbound.Clock,
+	timer outbound.Timer, repairAfter time.Duration, observer outbound.TaskObserver,
+) *Balancer {
+	b := &Balancer{
+		view: view, replies: replies, meta: proposer, clock: clock, timer: timer, repairAfter: repairAfter,
+		observer: observer,
+	}
 	b.mu.heard = map[cluster.NodeID]time.Duration{}
 	b.mu.latest = map[cluster.NodeID]outbound.NodeReport{}
 	return b
@@ -54,7 +59,7 @@ func NewBalancer(view *meta.View, proposer outbound.MetaGroup, clock outbound.Cl
 func (b *Balancer) Run(ctx context.Context) error {
 	for {
 		if err := b.Round(ctx); err != nil && ctx.Err() == nil {
-			b.logError("balance replicas", err)
+			b.observer.TaskFailed("balance replicas", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -21,9 +21,9 @@ import (
 func balancer(t *testing.T, state *cluster.State) (*lead.Balancer, *outboundmock.MockMetaGroup) {
 	t.Helper()
 	proposer := outboundmock.NewMockMetaGroup(gomock.NewController(t))
-	return lead.NewBalancer(meta.NewView(state), proposer, states.Clock{}, states.Clock{}, time.Minute, func(action string, err error) {
+	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, states.Clock{}, states.Clock{}, time.Minute, states.Failures(func(action string, err error) {
 		t.Errorf("%s: %v", action, err)
-	}), proposer
+	})), proposer
 }
 
 // TestANewLeaderTakesNobodyForSilent has a node lead the meta group after a long time in which others reported elsewhere.

@@ -120,7 +120,8 @@ func (b *Balancer) Clocks() (heard outbound.HeardClocks, ok bool) {
 
 // clocks computes the median of the clocks of all living nodes, so a few that are wrong do not change it.
 func (b *Balancer) clocks(state *cluster.State) (heard outbound.HeardClocks, ok bool) {
-	retention := b.retention().At
+	// If half of the clocks differ from the others, the half that is closer to the retention time is right.
+	retention := b.replies.Times().Retention.At
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.clock.Monotonic()
@@ -142,7 +143,3 @@ func (b *Balancer) clocks(state *cluster.State) (heard outbound.HeardClocks, ok 
 	}
 	return heard, true
 }
-
-// Consult has the retention time decide where half of the clocks differ from the others: the ones closer to it are right.
-// retention returns it. Call Consult before Run.
-func (b *Balancer) Consult(retention func() outbound.RetentionTime) { b.retention = retention }

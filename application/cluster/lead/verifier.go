@@ -34,9 +34,8 @@ const (
 
 // VerifierConfig is what a Verifier needs.
 type VerifierConfig struct {
-	Self cluster.NodeID
-	// State returns the newest known cluster state, or nil if there is none yet.
-	State    func() *cluster.State
+	Self     cluster.NodeID
+	View     outbound.ClusterView
 	Proposer outbound.Proposer // reaches the leader of any shard
 	Peers    outbound.Peers
 	Entropy  outbound.Entropy
@@ -54,7 +53,7 @@ func NewVerifier(c VerifierConfig) *Verifier { return &Verifier{c} }
 
 // Flush implements inbound.Storage.
 func (v *Verifier) Flush(ctx context.Context) error {
-	state := v.State()
+	state := v.View.State()
 	if state == nil {
 		return meta.ErrNotAdopted
 	}
@@ -94,7 +93,7 @@ func each(count int, do func(int)) {
 
 // Verify implements inbound.Storage.
 func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
-	state := v.State()
+	state := v.View.State()
 	if state == nil {
 		return inbound.Verification{}, meta.ErrNotAdopted
 	}

@@ -58,7 +58,7 @@ func newArchive(t *testing.T, shards int) (*archive, *lead.Verifier) {
 	a.digest = func(context.Context, string, shard.ID, int) (string, error) { return "same", nil }
 	a.flush = func(string) error { return nil }
 	return a, lead.NewVerifier(lead.VerifierConfig{
-		Self: states.ID(t, "a"), State: func() *cluster.State { return a.state },
+		Self: states.ID(t, "a"), View: states.View(func() *cluster.State { return a.state }),
 		Proposer: a, Peers: a, Entropy: a, Clock: a, Timer: a,
 	})
 }

@@ -47,7 +47,7 @@ func mockedVerifier(t *testing.T, state *cluster.State) (*lead.Verifier, verifie
 		m.nodes[node] = outboundmock.NewMockNode(ctrl)
 	}
 	return lead.NewVerifier(lead.VerifierConfig{
-		Self: states.ID(t, "a"), State: meta.NewView(state).State, Proposer: m.proposer,
+		Self: states.ID(t, "a"), View: meta.NewView(state), Proposer: m.proposer,
 		Peers: m, Entropy: m.entropy, Clock: states.Clock{}, Timer: states.Clock{},
 	}), m
 }

@@ -27,7 +27,7 @@ var _ outbound.Clock = (*Clock)(nil)
 // that is known it takes a lock once a second. It is safe for concurrent use.
 type Clock struct {
 	outbound.Clock
-	ClusterTime func() (metric.Timestamp, bool)
+	Replies outbound.LeaderReplies
 
 	last atomic.Pointer[comparison]
 }
@@ -60,7 +60,7 @@ func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *
 	if last != nil {
 		next.behind, next.known = last.behind, last.known && distance(next.offset, last.offset) <= clockTrusted
 	}
-	if at, known := c.ClusterTime(); !known {
+	if at := c.Replies.Times().Cluster; at == 0 {
 		next.looked -= clockLooks // so that the time is right as soon as it is known
 	} else {
 		switch behind := at - metric.Timestamp(now.UnixMicro()); {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // hands are the times that a test sets.
@@ -18,9 +20,12 @@ type hands struct {
 
 func (h *hands) Now() time.Time           { return h.own }
 func (h *hands) Monotonic() time.Duration { return h.passed }
-func (h *hands) clusterTime() (metric.Timestamp, bool) {
+func (h *hands) times() outbound.Times {
 	h.looks++
-	return metric.Timestamp(h.cluster.UnixMicro()), !h.cluster.IsZero()
+	if h.cluster.IsZero() {
+		return outbound.Times{}
+	}
+	return outbound.Times{Cluster: metric.Timestamp(h.cluster.UnixMicro())}
 }
 
 func (h *hands) pass(d time.Duration) {
@@ -34,7 +39,7 @@ func (h *hands) pass(d time.Duration) {
 func TestClockIsSetRight(t *testing.T) {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	h := &hands{own: start}
-	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
+	c := &member.Clock{Clock: h, Replies: states.Replies(h.times)}
 	f := func(what string, want time.Time) {
 		t.Helper()
 		if got := c.Now(); !got.Equal(want) {
@@ -70,7 +75,7 @@ func TestClockIsSetRight(t *testing.T) {
 // TestClockIsRightOnceTheTimeIsKnown has a clock that is wrong from the start.
 func TestClockIsRightOnceTheTimeIsKnown(t *testing.T) {
 	h := &hands{own: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
-	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
+	c := &member.Clock{Clock: h, Replies: states.Replies(h.times)}
 	if got := c.Now(); !got.Equal(h.own) {
 		t.Errorf("%v before the cluster time is known, want the node's own %v", got, h.own)
 	}
@@ -84,7 +89,7 @@ func TestClockIsRightOnceTheTimeIsKnown(t *testing.T) {
 // TestLateMessagesSetNoClockBack has the cluster time seem earlier for a while, and then for good.
 func TestLateMessagesSetNoClockBack(t *testing.T) {
 	h := &hands{own: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
-	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
+	c := &member.Clock{Clock: h, Replies: states.Replies(h.times)}
 	f := func(late time.Duration, seconds int, want time.Duration) {
 		t.Helper()
 		for range seconds {
@@ -105,7 +110,7 @@ func TestLateMessagesSetNoClockBack(t *testing.T) {
 
 func BenchmarkClock(b *testing.B) {
 	h := &hands{own: time.Now(), cluster: time.Now()}
-	c := &member.Clock{Clock: h, ClusterTime: h.clusterTime}
+	c := &member.Clock{Clock: h, Replies: states.Replies(h.times)}
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
 			c.Now()

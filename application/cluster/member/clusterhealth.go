@@ -22,18 +22,11 @@ type repair struct {
 	began time.Time
 }
 
-// HasLeader reports whether the meta group's leader has replied to this node lately.
-func (h *Heartbeat) HasLeader() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.mu.replied && h.Clock.Monotonic()-h.mu.repliedAt <= replyMaxAge
-}
-
 // Silent reports whether the meta group's leader, at its last reply, had not received a report of the node for a while.
 // Without a leader it reports whether the node does not answer this one.
 func (h *Heartbeat) Silent(id cluster.NodeID) bool {
 	if !h.HasLeader() && id != h.Self.Node {
-		if results, _, known := h.Contact(id); known {
+		if results, _, known := h.Locator.Contact(id); known {
 			return !results
 		}
 	}
@@ -58,7 +51,7 @@ func (h *Heartbeat) Rejection() string {
 }
 
 // Bypassed implements health.Surroundings.
-func (h *Heartbeat) Bypassed() bool { return len(h.Severed()) > 0 }
+func (h *Heartbeat) Bypassed() bool { return len(h.Locator.Severed()) > 0 }
 
 // Impeded implements health.Surroundings. A shard is impeded if this node does not reach its leader, which others follow.
 // Otherwise one with a voter on this node is impeded if that voter knows no leader, and any other if it has lost its
@@ -68,7 +61,7 @@ func (h *Heartbeat) Impeded(own []outbound.ShardStatus) []shard.ID {
 	if state == nil {
 		return nil
 	}
-	lost, cutOff, severed := state.WithoutMajority(h.Silent), h.isCutOff(), h.Severed()
+	lost, cutOff, severed := state.WithoutMajority(h.Silent), h.isCutOff(), h.Locator.Severed()
 	var impeded []shard.ID
 	for i := range state.Blueprint().Shards.Count() {
 		id := shard.ID(i)

@@ -45,53 +45,49 @@ type Identity struct {
 	Address string
 }
 
+// Host is the process that a Heartbeat reports on. No method may block for long.
+type Host interface {
+	// DiskFree returns the free bytes on the disk of the node's data, or nil if it has none or they are unknown.
+	DiskFree() *int64
+	// Setup returns outbound.NodeReport.Setup.
+	Setup() string
+	// Listed receives the node's address in the cluster state, once that equals Identity.Address and after each change.
+	Listed(address string)
+	// Unreached is called when other nodes stop reaching this one at address, and when they reach it again.
+	Unreached(address string, unreached bool)
+	// Removed is called when the cluster has removed the node.
+	Removed()
+}
+
+// SyncStatus says how far this node has carried out the cluster state; see ReplicaSync. Its methods return at once.
+type SyncStatus interface {
+	// Stored returns the epoch of the cluster state that this node has stored.
+	Stored() uint64
+	// Corrupt returns the Raft groups whose replica on this node is corrupt or has lost data.
+	Corrupt() []cluster.RaftGroup
+}
+
+var _ outbound.Heartbeat = (*Heartbeat)(nil)
+
 // HeartbeatConfig is what a Heartbeat needs.
 type HeartbeatConfig struct {
-	Self  Identity
-	View  *meta.View
-	Peers outbound.Peers // one of them, perhaps this node, leads the meta group and receives the report
-	// Shards lists the status of this node's replicas.
-	Shards func() []outbound.ShardStatus // of outbound.Replication
-	// Stored returns the epoch of the cluster state that this node has stored. It must not block.
-	Stored func() uint64
-	// Settled lists the Raft groups led by this node that have reached their placement.
-	Settled func() []outbound.SettledGroup
+	Self       Identity
+	View       *meta.View
+	Peers      outbound.Peers // one of them, perhaps this node, leads the meta group and receives the report
+	*Replies                  // gets the leader's replies
+	Replicas   outbound.ReplicaStatus
+	Sync       SyncStatus
+	Leadership *Leadership // knows which Raft groups have reached their placement
+	Locator    outbound.Locator
+	Witness    outbound.ClockWitness
+	Host       Host
 	// Version is the version of this program, for people.
 	Version string
-	// Corrupt lists the Raft groups whose replica on this node is corrupt or has lost data. It must not block.
-	// Nil means that there are none.
-	Corrupt func() []cluster.RaftGroup
-	// DiskFree returns how many bytes are free on the disk of this node's data, or nil if unknown. It must not block.
-	// Nil means that there is no disk.
-	DiskFree func() *int64
-	// Setup returns outbound.NodeReport.Setup. It must not block. Nil means that there is none.
-	Setup func() string
-	// Relocations lists the nodes that this one reaches only at other addresses than those in the cluster state. Nil means
-	// that there are none.
-	Relocations func() []outbound.Relocation
-	// Listed is called with the node's address in the cluster state, when that has become Self.Address and after each
-	// later change. Unreached is called when other nodes stop reaching this one, and when they reach it again. Neither may
-	// block for long. Nil means that nobody wants to know.
-	Listed    func(address string)
-	Unreached func(address string, unreached bool)
-	// Contact returns what this node itself knows of another one: whether it answers, and since when. It returns false if
-	// that was not tried yet. Suspect has it tried soon. Nil means that there are no others.
-	Contact func(cluster.NodeID) (results bool, age time.Duration, known bool)
-	Suspect func(cluster.NodeID)
-	// Severed returns the shards whose leader other nodes follow but this one does not reach, with the leader's node. It must
-	// not block. Nil means that there are none.
-	Severed func() map[shard.ID]cluster.NodeID
-	// Retention is the retention time that this node knew when it started, at the monotonic time 0.
-	Retention outbound.RetentionTime
-	// Witness returns what clients' timestamps say about the time. It must not block. Nil means that nobody looks.
-	Witness func() outbound.Witness
-	// Removed is called when the cluster has removed this node. It must not block. Nil means that nobody wants to know.
-	Removed func()
 	// RepairAfter is the time after which the cluster replaces the replicas of a silent node.
 	RepairAfter time.Duration
 	Clock       outbound.Clock
 	Timer       outbound.Timer
-	LogError    meta.ErrorLogger
+	Observer    outbound.TaskObserver
 }
 
 // Heartbeat reports this node's status to the meta group's leader and keeps what the leader replies. Its methods are
@@ -104,59 +100,17 @@ type Heartbeat struct {
 	requested chan chan error // by Refresh; each inner channel has room for the result
 	mu        struct {
 		sync.Mutex
-		silent      []cluster.NodeID       // by the leader's last reply
-		unanswered  int                    // consecutive rounds in which no other node answered
-		rejection   string                 // why the leader or all others reject this node's reports, "" if the leader accepts them
-		clusterTime metric.Timestamp       // at timedAt, 0 if no reply had one
-		clockLate   metric.Timestamp       // at timedAt
-		timedAt     time.Duration          // monotonic
-		retention   outbound.RetentionTime // at retainedAt
-		retainedAt  time.Duration          // monotonic
-		confirmed   metric.Timestamp       // for the next report, unless it is 0
-		replied     bool                   // the leader has replied
-		repliedAt   time.Duration          // the monotonic time of its last reply
-		repairs     map[shard.ID]repair
+		silent     []cluster.NodeID // by the leader's last reply
+		unanswered int              // consecutive rounds in which no other node answered
+		rejection  string           // why the leader or all others reject this node's reports, "" if the leader accepts them
+		confirmed  metric.Timestamp // for the next report, unless it is 0
+		repairs    map[shard.ID]repair
 	}
 }
 
 // NewHeartbeat returns a heartbeat that begins with Run.
 func NewHeartbeat(c HeartbeatConfig) *Heartbeat {
-	if c.Corrupt == nil {
-		c.Corrupt = func() []cluster.RaftGroup { return nil }
-	}
-	if c.DiskFree == nil {
-		c.DiskFree = func() *int64 { return nil }
-	}
-	if c.Setup == nil {
-		c.Setup = func() string { return "" }
-	}
-	if c.Relocations == nil {
-		c.Relocations = func() []outbound.Relocation { return nil }
-	}
-	if c.Listed == nil {
-		c.Listed = func(string) {}
-	}
-	if c.Unreached == nil {
-		c.Unreached = func(string, bool) {}
-	}
-	if c.Contact == nil {
-		c.Contact = func(cluster.NodeID) (bool, time.Duration, bool) { return false, 0, false }
-	}
-	if c.Suspect == nil {
-		c.Suspect = func(cluster.NodeID) {}
-	}
-	if c.Severed == nil {
-		c.Severed = func() map[shard.ID]cluster.NodeID { return nil }
-	}
-	if c.Witness == nil {
-		c.Witness = func() outbound.Witness { return outbound.Witness{} }
-	}
-	if c.Removed == nil {
-		c.Removed = func() {}
-	}
-	h := &Heartbeat{HeartbeatConfig: c, requested: make(chan chan error)}
-	h.mu.retention = c.Retention
-	return h
+	return &Heartbeat{HeartbeatConfig: c, requested: make(chan chan error)}
 }
 
 // Run sends a report every heartbeatInterval, and when Refresh requests one, until ctx ends.
@@ -171,7 +125,7 @@ func (h *Heartbeat) Run(ctx context.Context) error {
 			failed = 0
 		}
 		if failed > electionRounds && ctx.Err() == nil {
-			h.LogError("report to the meta group's leader", err)
+			h.Observer.TaskFailed("report to the meta group's leader", err)
 		}
 		var more bool
 		if waiting, more = h.pause(ctx); !more {
@@ -244,7 +198,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 			rejection = fault.From(err).Message()
 		}
 		if kind == fault.NotFound {
-			h.Removed()
+			h.Host.Removed()
 		}
 		if kind == fault.Conflict || kind == fault.NotFound {
 			break // these are certain
@@ -261,7 +215,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 func (h *Heartbeat) suspectAll(state *cluster.State) {
 	for _, n := range state.Nodes() {
 		if n.ID() != h.Self.Node {
-			h.Suspect(n.ID())
+			h.Locator.Suspect(n.ID())
 		}
 	}
 }
@@ -270,13 +224,13 @@ func (h *Heartbeat) suspectAll(state *cluster.State) {
 func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 	r := outbound.NodeReport{
 		Node: h.Self.Node, Incarnation: h.Self.Incarnation, Key: h.Self.Key, Role: h.Self.Role, Address: h.address(state),
-		Relocations: h.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
-		Epoch: h.Stored(), Settled: h.Settled(), Shards: h.Shards(), DiskFree: h.DiskFree(),
-		Witness: h.Witness(), Confirmed: h.takeConfirmed(), Setup: h.Setup(),
+		Relocations: h.Locator.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
+		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(), DiskFree: h.Host.DiskFree(),
+		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
 	}
 	// A clock outside the range of timestamps is not reported.
 	r.Clock, _ = metric.TimestampOf(h.Clock.Now())
-	for _, group := range h.Corrupt() {
+	for _, group := range h.Sync.Corrupt() {
 		// A replica whose placement is changing may be replaced already. It is reported later, if it is still there.
 		if p := state.Placement(group); p.Settled {
 			r.Corrupt = append(r.Corrupt, outbound.CorruptReplica{Group: group, Epoch: p.Epoch})
@@ -319,19 +273,13 @@ func (h *Heartbeat) accept(reply outbound.ReportReply) (err error) {
 	var state *cluster.State
 	if reply.State != nil {
 		state, err = meta.DecodeState(reply.State)
+		if err != nil {
+			state = nil
+		}
 	}
 	h.mu.Lock()
 	h.mu.silent, h.mu.rejection = reply.Silent, ""
-	h.mu.replied, h.mu.repliedAt = true, h.Clock.Monotonic()
-	if reply.Clock != 0 || h.mu.repliedAt-h.mu.timedAt > timeKept {
-		h.mu.clusterTime, h.mu.clockLate, h.mu.timedAt = reply.Clock, reply.ClockLate, h.mu.repliedAt
-	}
-	if reply.Retention.At != 0 {
-		h.mu.retention, h.mu.retainedAt = reply.Retention, h.mu.repliedAt
-	}
-	if err == nil && state != nil { // with mu: after HasLeader the view is as new as the reply
-		h.View.Update(state)
-	}
+	h.record(reply, state, h.View)
 	h.mu.Unlock()
 	if err != nil {
 		return err
@@ -349,11 +297,11 @@ func (h *Heartbeat) checkAddress(reply outbound.ReportReply) {
 	}
 	if address := self.Address(); address != h.listed && (h.listed != "" || address == h.Self.Address) {
 		h.listed = address
-		h.Listed(address)
+		h.Host.Listed(address)
 	}
 	if h.unreached != reply.Unreached {
 		h.unreached = reply.Unreached
-		h.Unreached(self.Address(), h.unreached)
+		h.Host.Unreached(self.Address(), h.unreached)
 	}
 }
 

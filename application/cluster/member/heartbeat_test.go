@@ -23,6 +23,12 @@ import (
 
 var errUnreachable = fault.New(fault.Unavailable, "unreachable", "no answer")
 
+// inSync is a node that has stored the newest state.
+type inSync struct{ view *meta.View }
+
+func (s inSync) Stored() uint64             { return s.view.Epoch() }
+func (inSync) Corrupt() []cluster.RaftGroup { return nil }
+
 // heartbeat returns the heartbeat of node c in a cluster of a, b and c, which does not lead the meta group.
 func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockNode) {
 	t.Helper()
@@ -32,9 +38,17 @@ func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockN
 	shards.EXPECT().Shards().Return(nil).AnyTimes()
 	view := meta.NewView(states.New(t, "a", "b", "c"))
 	peers := &states.Members{Any: others, Nodes: map[cluster.NodeID]outbound.Node{states.ID(t, "c"): local}}
+	locator, witness := outboundmock.NewMockLocator(ctrl), outboundmock.NewMockClockWitness(ctrl)
+	locator.EXPECT().Relocations().AnyTimes()
+	locator.EXPECT().Severed().AnyTimes()
+	locator.EXPECT().Suspect(gomock.Any()).AnyTimes()
+	locator.EXPECT().Contact(gomock.Any()).AnyTimes()
+	witness.EXPECT().Seen().AnyTimes()
 	return member.NewHeartbeat(member.HeartbeatConfig{
 		Self: member.Identity{Node: states.ID(t, "c"), Incarnation: 1, Address: "c:1"}, View: view, Peers: peers,
-		Shards: shards.Shards, Stored: view.Epoch, Settled: func() []outbound.SettledGroup { return nil }, Clock: states.Clock{}, Timer: states.Clock{},
+		Replies: member.NewReplies(states.Clock{}, outbound.RetentionTime{}), Replicas: shards, Sync: inSync{view},
+		Leadership: member.NewLeadership(view, nil, nil, nil, nil), Locator: locator, Witness: witness, Host: &states.Host{},
+		Clock: states.Clock{}, Timer: states.Clock{},
 	}), view, others
 }
 
@@ -96,7 +110,10 @@ func TestAShardIsImpededWhileOnlyOthersReachItsLeader(t *testing.T) {
 	if h.Bypassed() || len(h.Impeded(own)) != 0 {
 		t.Fatalf("bypassed %v, impeded %v, want neither", h.Bypassed(), h.Impeded(own))
 	}
-	h.Severed = func() map[shard.ID]cluster.NodeID { return map[shard.ID]cluster.NodeID{0: states.ID(t, "a")} }
+	locator := outboundmock.NewMockLocator(gomock.NewController(t))
+	locator.EXPECT().Severed().Return(map[shard.ID]cluster.NodeID{0: states.ID(t, "a")}).AnyTimes()
+	locator.EXPECT().Contact(gomock.Any()).AnyTimes()
+	h.Locator = locator
 	if !h.Bypassed() || len(h.Impeded(own)) != 1 {
 		t.Errorf("bypassed %v, impeded %v, want the only shard", h.Bypassed(), h.Impeded(own))
 	}
@@ -109,8 +126,13 @@ func TestHeartbeatForgetsWhatAFormerLeaderKnew(t *testing.T) {
 		h, _, peers := heartbeat(t)
 		a, b, c := states.ID(t, "a"), states.ID(t, "b"), states.ID(t, "c")
 		suspects, probed := map[cluster.NodeID]int{}, false
-		h.Suspect = func(id cluster.NodeID) { suspects[id]++ }
-		h.Contact = func(id cluster.NodeID) (results bool, age time.Duration, known bool) { return id == b, 0, probed }
+		locator := outboundmock.NewMockLocator(gomock.NewController(t))
+		h.Locator = locator
+		locator.EXPECT().Relocations().AnyTimes()
+		locator.EXPECT().Severed().AnyTimes()
+		locator.EXPECT().Suspect(gomock.Any()).AnyTimes().Do(func(id cluster.NodeID) { suspects[id]++ })
+		locator.EXPECT().Contact(gomock.Any()).AnyTimes().
+			DoAndReturn(func(id cluster.NodeID) (bool, time.Duration, bool) { return id == b, 0, probed })
 		check := func(when string, leader, silentA, silentB bool) {
 			t.Helper()
 			if h.HasLeader() != leader || h.Silent(a) != silentA || h.Silent(b) != silentB || h.Silent(c) {
@@ -194,7 +216,7 @@ func TestHeartbeatIgnoresALateState(t *testing.T) {
 // TestTheRetentionTimePassesWhileANodeStarts has a node wait for its cluster for long before it has a heartbeat.
 func TestTheRetentionTimePassesWhileANodeStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := member.NewHeartbeat(member.HeartbeatConfig{Clock: states.Clock{}, Retention: outbound.RetentionTime{At: 5, Young: true}})
+		h := member.NewReplies(states.Clock{}, outbound.RetentionTime{At: 5, Young: true})
 		want := outbound.RetentionTime{At: metric.Timestamp(5 + states.Clock{}.Monotonic().Microseconds()), Young: true}
 		if got := h.Retained(); got != want {
 			t.Errorf("Retained=%+v, want %+v", got, want)

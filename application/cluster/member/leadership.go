@@ -47,7 +47,7 @@ type Leadership struct {
 	control  outbound.GroupController
 	links    Links
 	timer    outbound.Timer
-	logError meta.ErrorLogger
+	observer outbound.TaskObserver
 	rounds   map[cluster.RaftGroup]int // consecutive rounds in which this node led the settled Raft group; only Round uses it
 	backoff  map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
 	stopping chan struct{}             // closed when TransferAll has ended
@@ -59,10 +59,10 @@ type Leadership struct {
 
 // NewLeadership returns a Leadership that begins with Run.
 func NewLeadership(
-	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer, logError meta.ErrorLogger,
+	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer, observer outbound.TaskObserver,
 ) *Leadership {
 	l := &Leadership{
-		view: view, control: control, links: links, timer: timer, logError: logError,
+		view: view, control: control, links: links, timer: timer, observer: observer,
 		rounds: map[cluster.RaftGroup]int{}, backoff: map[cluster.RaftGroup]int{}, stopping: make(chan struct{}),
 	}
 	l.mu.settled = map[cluster.RaftGroup]uint64{}
@@ -142,7 +142,7 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 	if step, due := l.handoverStep(state, group, configuration); due && l.backoff[group] == 0 {
 		l.backoff[group] = handoverRounds
 		if err := l.change(ctx, group, step); err != nil && ctx.Err() == nil {
-			l.logError(fmt.Sprintf("hand %s to a better connected node", group), err)
+			l.observer.TaskFailed(fmt.Sprintf("hand %s to a better connected node", group), err)
 		}
 		return
 	}
@@ -165,7 +165,7 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 		l.setSettled(group, 0)
 	}
 	if err := l.change(ctx, group, step); err != nil && ctx.Err() == nil {
-		l.logError(fmt.Sprintf("change configuration of %s", group), err)
+		l.observer.TaskFailed(fmt.Sprintf("change configuration of %s", group), err)
 	}
 }
 
@@ -255,7 +255,7 @@ func (l *Leadership) TransferAll(ctx context.Context) {
 	defer close(l.stopping)
 	l.forEach(func(group cluster.RaftGroup) {
 		if err := l.transferUntilDone(ctx, group); err != nil {
-			l.logError(fmt.Sprintf("transfer leadership of %s", group), err)
+			l.observer.TaskFailed(fmt.Sprintf("transfer leadership of %s", group), err)
 		}
 	})
 }

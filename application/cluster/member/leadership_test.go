@@ -24,9 +24,9 @@ func leadership(t *testing.T, configuration cluster.Configuration) (*member.Lead
 	control.EXPECT().Configuration(cluster.ShardGroup(0)).Return(configuration, true).AnyTimes()
 	failures := &[]error{}
 	view := meta.NewView(states.New(t, "a", "b", "c"))
-	return member.NewLeadership(view, control, states.Cuts{}, states.Clock{}, func(_ string, err error) {
+	return member.NewLeadership(view, control, states.Cuts{}, states.Clock{}, states.Failures(func(_ string, err error) {
 		*failures = append(*failures, err)
-	}), control, failures
+	})), control, failures
 }
 
 // hang is a change that does not end before its deadline.

@@ -26,13 +26,13 @@ type ReplicaSync struct {
 	replicas outbound.ReplicaManager
 	store    outbound.StateStore
 	timer    outbound.Timer
-	logError meta.ErrorLogger
+	observer outbound.TaskObserver
 	saved    atomic.Uint64 // the epoch of the last stored state; only Reconcile changes it
 }
 
 // NewReplicaSync returns the ReplicaSync of the node self. It begins with Run.
-func NewReplicaSync(self cluster.NodeID, view *meta.View, replicas outbound.ReplicaManager, store outbound.StateStore, timer outbound.Timer, logError meta.ErrorLogger) *ReplicaSync {
-	return &ReplicaSync{self: self, view: view, replicas: replicas, store: store, timer: timer, logError: logError}
+func NewReplicaSync(self cluster.NodeID, view *meta.View, replicas outbound.ReplicaManager, store outbound.StateStore, timer outbound.Timer, observer outbound.TaskObserver) *ReplicaSync {
+	return &ReplicaSync{self: self, view: view, replicas: replicas, store: store, timer: timer, observer: observer}
 }
 
 // Run reconciles after every change of the cluster state until ctx ends, and retries what failed.
@@ -41,7 +41,7 @@ func (s *ReplicaSync) Run(ctx context.Context) error {
 		changed := s.view.Changed()
 		var retry <-chan time.Time
 		if err := s.Reconcile(ctx); err != nil && ctx.Err() == nil {
-			s.logError("start and destroy replicas", err)
+			s.observer.TaskFailed("start and destroy replicas", err)
 			retry = s.timer.After(syncRetryWait)
 		}
 		select {
@@ -122,3 +122,6 @@ func (s *ReplicaSync) start(ctx context.Context, group cluster.RaftGroup, p clus
 	}
 	return nil
 }
+
+// Corrupt implements SyncStatus.
+func (s *ReplicaSync) Corrupt() []cluster.RaftGroup { return s.replicas.Corrupt() }

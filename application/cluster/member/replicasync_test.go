@@ -43,7 +43,7 @@ func TestReplicaSyncRetriesWhatFailed(t *testing.T) {
 		)
 		var failures []error
 		began := time.Now()
-		s := member.NewReplicaSync(states.ID(t, "a"), view, replicas, store, states.Clock{}, func(_ string, err error) { failures = append(failures, err) })
+		s := member.NewReplicaSync(states.ID(t, "a"), view, replicas, store, states.Clock{}, states.Failures(func(_ string, err error) { failures = append(failures, err) }))
 		if err := s.Run(ctx); err != nil || len(failures) != 2 || time.Since(began) != 2*time.Second {
 			t.Errorf("Run=%v after %v with failures %v, want two, a second apart", err, time.Since(began), failures)
 		}

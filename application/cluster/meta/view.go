@@ -20,9 +20,6 @@ import (
 // ErrNotAdopted is the error of a node that has no cluster state yet.
 var ErrNotAdopted = fault.New(fault.Unavailable, "not_adopted", "this node belongs to no cluster yet; see /health for what it waits for")
 
-// ErrorLogger logs an action of a background loop that failed and will be retried. It must not block.
-type ErrorLogger func(action string, err error)
-
 // View is this node's copy of the cluster state. It never returns to an older state, and the states that it returns never
 // change. It is safe for concurrent use.
 type View struct {
@@ -60,6 +57,16 @@ func (v *View) Retention() metric.RetentionPolicy {
 func (v *View) Enabled(f cluster.Feature) bool {
 	s := v.State()
 	return s != nil && s.Enabled(f)
+}
+
+// NodeIDs implements outbound.ClusterView.
+func (v *View) NodeIDs() (ids []cluster.NodeID) {
+	if s := v.State(); s != nil {
+		for _, n := range s.Nodes() {
+			ids = append(ids, n.ID())
+		}
+	}
+	return ids
 }
 
 // Epoch returns the epoch of the newest state, or 0 if there is none yet.

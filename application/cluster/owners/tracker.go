@@ -35,18 +35,12 @@ type Local interface {
 	Status() ownership.Status
 }
 
-// Replicas is the part of outbound.Replication that shows who leads.
-type Replicas interface {
-	Shard(id shard.ID) (outbound.ShardStatus, bool)
-	Shards() []outbound.ShardStatus
-}
-
 // Config is what a Tracker needs.
 type Config struct {
 	Self     cluster.NodeID
 	Cluster  *meta.View
 	Peers    outbound.Peers
-	Replicas Replicas
+	Replicas outbound.ReplicaStatus
 	Local    Local
 	Clock    outbound.Clock
 	Timer    outbound.Timer

@@ -30,6 +30,8 @@ type Leader interface {
 	LeadsMeta() bool
 	// Silent reports whether a node has not reported for a while.
 	Silent(id cluster.NodeID) bool
+	// Clocks returns what this node has heard of the time, or false if it does not lead the meta group.
+	Clocks() (outbound.HeardClocks, bool)
 	// Propose replicates a change of the cluster state.
 	Propose(ctx context.Context, c meta.Command) error
 }
@@ -38,20 +40,18 @@ type Leader interface {
 type Config struct {
 	Self     cluster.NodeID
 	View     *meta.View
-	Prober   outbound.MemberProber
-	Peers    outbound.Peers
-	Leader   Leader
 	Clock    outbound.Clock
 	Timer    outbound.Timer
-	LogError meta.ErrorLogger
-	// Relocated is called after this node has changed a node's address in the cluster state. It must not block.
-	Relocated func(node cluster.Node, address string)
+	Observer outbound.Observer
 }
 
 // Locator knows where the members of the cluster answer. It is safe for concurrent use, except Round.
 type Locator struct {
 	Config
-	mu struct {
+	prober outbound.MemberProber
+	peers  outbound.Peers
+	leader Leader
+	mu     struct {
 		sync.Mutex
 		places map[cluster.NodeID]*place // of other nodes
 		own    string                    // where others reach this node, if they do not at its address in the state
@@ -79,12 +79,23 @@ type contact struct {
 	since   time.Duration // monotonic: when the node last answered, or when it began not to
 }
 
-// New returns a locator. Call Run.
+var _ outbound.Locator = (*Locator)(nil)
+
+// New returns a locator. Call Connect, then Run.
 func New(c Config) *Locator {
 	l := &Locator{Config: c}
 	l.mu.places = map[cluster.NodeID]*place{}
 	return l
 }
+
+// Connect supplies what Run, Round, Report and Clocks need. It is not part of New, because the connections to other nodes
+// that these use depend on Address and Suspect.
+func (l *Locator) Connect(prober outbound.MemberProber, peers outbound.Peers, leader Leader) {
+	l.prober, l.peers, l.leader = prober, peers, leader
+}
+
+// Clocks returns the clocks of Leader.
+func (l *Locator) Clocks() (outbound.HeardClocks, bool) { return l.leader.Clocks() }
 
 // Address returns the address at which to call another node. It returns false if the node is not a member.
 func (l *Locator) Address(id cluster.NodeID) (string, bool) {
@@ -169,7 +180,7 @@ func (l *Locator) Report(ctx context.Context, r outbound.NodeReport) (outbound.R
 			l.mu.Unlock()
 		}
 	}
-	reply, err := l.Leader.Report(ctx, r)
+	reply, err := l.leader.Report(ctx, r)
 	reply.Unreached = l.isUnreached(r.Node)
 	return reply, err
 }

@@ -45,12 +45,14 @@ func newRig(t *testing.T, leads bool) *rig {
 		prober: outboundmock.NewMockMemberProber(ctrl), peers: &states.Members{}, proposer: outboundmock.NewMockMetaGroup(ctrl),
 	}
 	r.proposer.EXPECT().LeadsMeta().Return(leads).AnyTimes()
-	logError := func(_ string, err error) { r.logged = append(r.logged, err) }
-	r.Locator = reach.New(reach.Config{
-		Self: states.ID(t, "a"), View: r.view, Prober: r.prober, Peers: r.peers, Clock: states.Clock{}, Timer: states.Clock{}, LogError: logError,
-		Leader:    lead.NewBalancer(r.view, r.proposer, states.Clock{}, states.Clock{}, time.Minute, logError),
-		Relocated: func(_ cluster.Node, address string) { r.relocated = append(r.relocated, address) },
-	})
+	observer := outboundmock.NewMockObserver(ctrl)
+	observer.EXPECT().TaskFailed(gomock.Any(), gomock.Any()).AnyTimes().
+		Do(func(_ string, err error) { r.logged = append(r.logged, err) })
+	observer.EXPECT().NodeRelocated(gomock.Any(), gomock.Any()).AnyTimes().
+		Do(func(_ cluster.Node, address string) { r.relocated = append(r.relocated, address) })
+	clock := states.Clock{}
+	r.Locator = reach.New(reach.Config{Self: states.ID(t, "a"), View: r.view, Clock: clock, Timer: clock, Observer: observer})
+	r.Connect(r.prober, r.peers, lead.NewBalancer(r.view, states.NoReplies, r.proposer, clock, clock, time.Minute, observer))
 	return r
 }
 

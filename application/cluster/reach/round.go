@@ -37,7 +37,7 @@ func (l *Locator) Run(ctx context.Context) error {
 // Round looks for the nodes that did not answer. On the meta group's leader it checks all nodes, and corrects the
 // addresses in the cluster state.
 func (l *Locator) Round(ctx context.Context) {
-	leads := l.Leader.LeadsMeta()
+	leads := l.leader.LeadsMeta()
 	var probes sync.WaitGroup
 	for id, addresses := range l.targets(leads) {
 		probes.Go(func() {
@@ -75,7 +75,7 @@ func (l *Locator) targets(all bool) map[cluster.NodeID][]string {
 func (l *Locator) probe(ctx context.Context, id cluster.NodeID, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
-	return l.Prober.Probe(ctx, id, address)
+	return l.prober.Probe(ctx, id, address)
 }
 
 // record stores at which of the addresses the node answered, -1 for none, and why not at the last one.
@@ -102,7 +102,7 @@ func (l *Locator) record(id cluster.NodeID, addresses []string, answered int, fa
 func (l *Locator) countUnheard() {
 	var silent []cluster.NodeID
 	for _, n := range l.View.State().Nodes() {
-		if l.Leader.Silent(n.ID()) {
+		if l.leader.Silent(n.ID()) {
 			silent = append(silent, n.ID())
 		}
 	}
@@ -142,12 +142,12 @@ func (l *Locator) correct(ctx context.Context) {
 		}
 		at, err := node.At(address)
 		if err == nil {
-			err = l.Leader.Propose(ctx, meta.Command{Join: &at})
+			err = l.leader.Propose(ctx, meta.Command{Join: &at})
 		}
 		if err != nil {
-			l.LogError("change the address of node "+id.String(), err)
+			l.Observer.TaskFailed("change the address of node "+id.String(), err)
 			continue
 		}
-		l.Relocated(node, address)
+		l.Observer.NodeRelocated(node, address)
 	}
 }

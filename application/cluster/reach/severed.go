@@ -64,7 +64,7 @@ func (l *Locator) askShards(ctx context.Context, nodes []cluster.NodeID) (all []
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		calls.Go(func() {
-			if list, err := l.Peers.At(node).Shards(ctx); err == nil {
+			if list, err := l.peers.At(node).Shards(ctx); err == nil {
 				results[i] = list
 			}
 		})

@@ -13,10 +13,10 @@ const unsetRetry = 10 * time.Second
 
 // Ahead refuses samples that are further ahead of the cluster's time than most, with Unprocessable (timestamp_in_future); 0 means that
 // there is no limit. Such a sample would stay the newest of its series, and no retention would ever reach it. Only the gateway of a write
-// checks it: what is in a log is applied whenever it is replayed. A node that knows no time yet refuses nothing. While unset reports
+// checks it: what is in a log is applied whenever it is replayed. A node that knows no time yet refuses nothing. While witness reports
 // that the clocks may not be set yet, as on a machine that starts without a battery for its clock, the error is Unavailable
 // (clock_unset), so that agents try again.
-func Ahead(most time.Duration, unset func() bool) Check {
+func Ahead(most time.Duration, witness outbound.ClockWitness) Check {
 	return func(times outbound.Times) Rule {
 		now, known := times.Latest()
 		if !known || most == 0 {
@@ -32,7 +32,7 @@ func Ahead(most time.Duration, unset func() bool) Check {
 				err := fault.Newf(fault.Unprocessable, "timestamp_in_future",
 					"%d of %d samples are more than %v ahead of the cluster's clock, which shows %s (sample %d of %s at %s); check the sender's clock and the unit of its timestamps",
 					len(r.Indexes), len(r.Observations), most, now, first.Index, first.Metric, first.Timestamp).WithDetail("samples", samples)
-				if !unset() {
+				if !witness.IsClockUnset() {
 					return err
 				}
 				return fault.Wrap(err, fault.Unavailable, "clock_unset",

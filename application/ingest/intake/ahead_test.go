@@ -20,8 +20,8 @@ import (
 func TestSamplesFarAheadAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
-		n, unset := &node{}, false
-		recorder := n.filter(next, intake.Ahead(24*time.Hour, func() bool { return unset }))
+		n := &node{}
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, n))
 		now := n.Times().Cluster
 		ahead := func(d time.Duration) metric.Observation {
 			return observation(t, "cpu", new(now+metric.Timestamp(d.Microseconds())))
@@ -41,7 +41,7 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 		if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "timestamp_in_future" || f.Message() != want {
 			t.Errorf("%s %q, want %q", f.Code(), f.Message(), want)
 		}
-		unset = true
+		n.unset = true
 		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: &inbound.Rejections{}})
 		if f := fault.From(err); f.Kind() != fault.Unavailable || f.Code() != "clock_unset" {
 			t.Errorf("with clocks that may not be set: %v", err)
@@ -57,7 +57,7 @@ func TestOthersAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n := &node{policy: parse(t, "2d")}
-		recorder := n.filter(next, intake.Ahead(24*time.Hour, func() bool { return false }), intake.Expired(n.retention))
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, n), intake.Expired(n))
 		now := n.Times().Cluster
 		at := func(hours int) metric.Observation {
 			return observation(t, "cpu", new(now+metric.Timestamp(hours)*3600e6))

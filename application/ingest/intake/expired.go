@@ -13,12 +13,18 @@ func isExpired(err error) bool { return err != nil && fault.From(err).Code() == 
 
 func (r rejection) isExpired() bool { return isExpired(r.why) }
 
+// PolicySource has the retention policy: meta.View.
+type PolicySource interface {
+	// Retention returns, at once, the newest policy that this node knows.
+	Retention() metric.RetentionPolicy
+}
+
 // Expired refuses samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again by their own
-// cut-offs, and a node that knows no time yet leaves it to them. policy returns what this node knows, at once.
-func Expired(policy func() metric.RetentionPolicy) Check {
+// cut-offs, and a node that knows no time yet leaves it to them.
+func Expired(source PolicySource) Check {
 	return func(times outbound.Times) Rule {
 		now, known := times.Earliest()
-		policy := policy()
+		policy := source.Retention()
 		if !known || policy.IsZero() {
 			return Rule{}
 		}

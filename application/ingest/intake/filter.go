@@ -8,7 +8,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -67,17 +66,11 @@ type Config struct {
 	Next inbound.Recorder
 	// Checks are asked in this order. Without Refusals, the first one that refuses samples of a write says why.
 	Checks []Check
-	// View has the format level, which decides about extended series. Nil allows them.
-	View *meta.View
-	// Times returns what this node knows of the time.
-	Times func() outbound.Times
-	// Look is called with the observations of every write, and the time at which it arrives. It must not block.
-	Look func([]metric.Observation, outbound.Times)
-	// Refresh makes policy and time as new as the cluster's, or says within a while why it could not.
-	Refresh func(ctx context.Context) error
-	// Expired is called with the number of samples that were refused as too old. It must not block. The number is 1 if a shard
-	// refused the write, because shards do not count them.
-	Expired func(samples int)
+	// Features decides about extended series. Nil allows them.
+	Features  outbound.Features
+	Heartbeat outbound.Heartbeat
+	// Witness sees every write, and the samples that were rejected as too old. It may be nil.
+	Witness outbound.ClockWitness
 }
 
 // Filter refuses writes with samples that a check refuses, before any of them is stored. It passes all other writes on.
@@ -99,14 +92,16 @@ type rejection struct {
 // Record implements inbound.Recorder. In addition to the errors of Next it returns those of the checks, and then stores nothing,
 // unless the request has Refusals. A retry under an Idempotency-Key gets its first answer, however old its samples are by then.
 func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	now := f.config.Times()
-	f.config.Look(req.Observations, now)
+	now := f.config.Heartbeat.Times()
+	if f.config.Witness != nil {
+		f.config.Witness.Look(req.Observations, now)
+	}
 	rejections := f.check(req.Observations, now)
 	if slices.ContainsFunc(rejections, rejection.isExpired) {
 		// The policy known here may be a second old, and samples be kept longer since. Where that cannot be found out
 		// what is known decides.
-		_ = f.config.Refresh(ctx)
-		rejections = f.check(req.Observations, f.config.Times())
+		_ = f.config.Heartbeat.Refresh(ctx)
+		rejections = f.check(req.Observations, f.config.Heartbeat.Times())
 	}
 	for _, r := range rejections {
 		if req.Rejections == nil || fault.KindOf(r.why) == fault.Unavailable {
@@ -119,16 +114,22 @@ func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 		req.Rejections.Note(r.why, r.indexes...)
 		rejected = append(rejected, r.indexes...)
 		if r.isExpired() {
-			f.config.Expired(len(r.indexes))
+			f.countExpired(len(r.indexes))
 			counted = true
 		}
 	}
 	slices.Sort(rejected)
 	reply, err := RecordOthers(ctx, f.config.Next, req, rejected)
 	if !counted && isExpired(err) {
-		f.config.Expired(1)
+		f.countExpired(1)
 	}
 	return reply, err
+}
+
+func (f *Filter) countExpired(samples int) {
+	if f.config.Witness != nil {
+		f.config.Witness.Rejected(samples)
+	}
 }
 
 // check returns what the checks refuse, in their order. Each observation is refused once, by the first of them.
@@ -175,7 +176,7 @@ func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r reject
 		if reply, known, err := f.answerAgain(ctx, req); known {
 			return reply, err
 		}
-		f.config.Expired(len(r.indexes))
+		f.countExpired(len(r.indexes))
 	}
 	return inbound.RecordReply{}, r.why
 }

@@ -23,6 +23,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node is what a node knows: the policy, and the time of the bubble.
 type node struct {
+	outbound.Heartbeat // the filter calls no other methods than those below
+	outbound.ClockWitness
+	unset   bool // the clock
 	policy  metric.RetentionPolicy
 	unknown bool // the time
 	expired int  // samples that were refused as too old
@@ -39,20 +42,21 @@ func (n *node) Times() outbound.Times {
 
 // filter returns a filter before next.
 func (n *node) filter(next inbound.Recorder, checks ...intake.Check) *intake.Filter {
-	return intake.New(intake.Config{
-		Next: next, Times: n.Times, Checks: checks,
-		Look: func(o []metric.Observation, _ outbound.Times) { n.looked += len(o) },
-		Refresh: func(context.Context) error {
-			if n.refresh != nil {
-				n.refresh()
-			}
-			return nil
-		},
-		Expired: func(samples int) { n.expired += samples },
-	})
+	return intake.New(intake.Config{Next: next, Heartbeat: n, Witness: n, Checks: checks})
 }
 
-func (n *node) retention() metric.RetentionPolicy { return n.policy }
+func (n *node) Refresh(context.Context) error {
+	if n.refresh != nil {
+		n.refresh()
+	}
+	return nil
+}
+
+func (n *node) Look(o []metric.Observation, _ outbound.Times) { n.looked += len(o) }
+func (n *node) Rejected(samples int)                          { n.expired += samples }
+func (n *node) IsClockUnset() bool                            { return n.unset }
+
+func (n *node) Retention() metric.RetentionPolicy { return n.policy }
 
 func parse(t *testing.T, text string) metric.RetentionPolicy {
 	t.Helper()
@@ -85,7 +89,7 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n := &node{policy: parse(t, "2d,debug_*=1h,keep_*=0")}
-		recorder := n.filter(next, intake.Expired(n.retention))
+		recorder := n.filter(next, intake.Expired(n))
 		now := n.Times().Cluster
 		ago := func(d time.Duration) *metric.Timestamp { return new(now - metric.Timestamp(d.Microseconds())) }
 		takes := func(observations ...metric.Observation) {
@@ -141,7 +145,7 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 func TestARetryGetsItsAnswerHoweverOld(t *testing.T) {
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
 	n := &node{policy: parse(t, "2d")}
-	recorder := n.filter(next, intake.Expired(n.retention))
+	recorder := n.filter(next, intake.Expired(n))
 	now := n.Times().Cluster
 	req := inbound.RecordRequest{
 		Observations: []metric.Observation{observation(t, "cpu", new(now-metric.Timestamp((49*time.Hour).Microseconds())))},
@@ -172,7 +176,7 @@ func TestAnyRuleIsACheck(t *testing.T) {
 		}
 	}
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
-	recorder := n.filter(next, intake.Ahead(time.Hour, func() bool { return false }), untagged)
+	recorder := n.filter(next, intake.Ahead(time.Hour, n), untagged)
 	far := n.Times().Cluster + metric.Timestamp((2 * time.Hour).Microseconds())
 	batch := []metric.Observation{
 		observation(t, "cpu", nil), observation(t, `cpu{host="a"}`, nil),

@@ -6,13 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -42,8 +40,7 @@ func TestSeriesChecks(t *testing.T) {
 		}
 		next := &sink{}
 		filter := intake.New(intake.Config{
-			Next: next, View: meta.NewView(state), Checks: checks, Times: (&node{}).Times,
-			Look: func([]metric.Observation, outbound.Times) {},
+			Next: next, Features: state, Checks: checks, Heartbeat: &node{},
 		})
 		req := inbound.RecordRequest{Rejections: &inbound.Rejections{}}
 		for _, key := range keys {

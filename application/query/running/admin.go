@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/route"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -21,13 +20,13 @@ var errUnknown = fault.New(fault.NotFound, "query_not_found", "no query of a req
 // Admin shows and ends the queries that clients asked any node of the cluster.
 type Admin struct {
 	journal *Journal
-	nodes   func() []cluster.NodeID
+	view    outbound.ClusterView
 	peers   outbound.Peers
 }
 
-// NewAdmin returns the use case of a node with its journal. nodes returns all nodes of the cluster, at once.
-func NewAdmin(journal *Journal, nodes func() []cluster.NodeID, peers outbound.Peers) *Admin {
-	return &Admin{journal: journal, nodes: nodes, peers: peers}
+// NewAdmin returns the use case of a node with its journal.
+func NewAdmin(journal *Journal, view outbound.ClusterView, peers outbound.Peers) *Admin {
+	return &Admin{journal: journal, view: view, peers: peers}
 }
 
 // Watch implements inbound.Running.
@@ -37,7 +36,7 @@ func (a *Admin) Watch(ctx context.Context, timeout time.Duration, q running.Quer
 
 // Queries implements inbound.Running.
 func (a *Admin) Queries(ctx context.Context) inbound.QueryOverview {
-	reports, missing := route.AskAll(ctx, a.peers, a.nodes(), func(ctx context.Context, n outbound.Node) (running.Report, error) { return n.Queries(ctx) })
+	reports, missing := route.AskAll(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (running.Report, error) { return n.Queries(ctx) })
 	return inbound.QueryOverview{Report: running.Merge(reports...), Missing: missing}
 }
 
@@ -46,7 +45,7 @@ func (a *Admin) EndQuery(ctx context.Context, id string) error {
 	if a.journal.End(id) > 0 { // without waiting for nodes that are down
 		return nil
 	}
-	ended, missing := route.AskAll(ctx, a.peers, a.nodes(), func(ctx context.Context, n outbound.Node) (int, error) { return n.EndQuery(ctx, id) })
+	ended, missing := route.AskAll(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (int, error) { return n.EndQuery(ctx, id) })
 	switch {
 	case slices.Max(append(ended, 0)) > 0:
 		return nil

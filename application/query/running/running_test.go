@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	domain "github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // wall is the clock of the bubble.
@@ -93,23 +94,11 @@ func (silent) Queries(context.Context) (domain.Report, error) { return domain.Re
 
 func (silent) EndQuery(context.Context, string) (int, error) { return 0, errSilent }
 
-func ids(t *testing.T, names ...string) (list []cluster.NodeID) {
-	t.Helper()
-	for _, name := range names {
-		id, err := cluster.NewNodeID(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, id)
-	}
-	return list
-}
-
 // TestAdminReachesEveryNode ends a query of another node while a third one is silent.
 func TestAdminReachesEveryNode(t *testing.T) {
 	a, b := newJournal("a"), newJournal("b")
-	nodes := ids(t, "a", "b", "c")
-	admin := running.NewAdmin(a, func() []cluster.NodeID { return nodes }, others{"a": a, "b": b})
+	state := states.New(t, "a", "b", "c")
+	admin := running.NewAdmin(a, states.View(func() *cluster.State { return state }), others{"a": a, "b": b})
 	_, own := a.Watch(t.Context(), time.Hour, query("1"))
 	ctx, done := b.Watch(t.Context(), time.Hour, query("2"))
 	got := admin.Queries(t.Context())
@@ -126,7 +115,7 @@ func TestAdminReachesEveryNode(t *testing.T) {
 	if err := admin.EndQuery(t.Context(), "3"); fault.From(err).Code() != "query_unseen" {
 		t.Errorf("EndQuery of an unknown id with a silent node=%v, want query_unseen", err)
 	}
-	nodes = nodes[:2]
+	state = states.New(t, "a", "b")
 	if err := admin.EndQuery(t.Context(), "3"); fault.From(err).Code() != "query_not_found" {
 		t.Errorf("EndQuery of an unknown id=%v, want query_not_found", err)
 	}

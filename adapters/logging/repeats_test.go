@@ -1,4 +1,4 @@
-package bootstrap
+package logging
 
 import (
 	"bytes"
@@ -33,7 +33,7 @@ func (w *written) take() string {
 func TestRepeatedLinesAreWrittenOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out written
-		repeats := newLogRepeats(&out)
+		repeats := NewRepeatFilter(&out)
 		log := zerolog.New(repeats)
 		check := func(step string, want ...string) {
 			t.Helper()
@@ -73,7 +73,7 @@ func TestRepeatedLinesAreWrittenOnceAMinute(t *testing.T) {
 func TestManyDifferentLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		repeats := newLogRepeats(&out)
+		repeats := NewRepeatFilter(&out)
 		defer repeats.Close()
 		log := zerolog.New(repeats)
 		for i := range 2 * repeatsMax {

@@ -1,4 +1,4 @@
-package bootstrap
+package logging
 
 import (
 	"encoding/json"
@@ -20,9 +20,9 @@ const (
 	repeatsMax = 1024
 )
 
-// logRepeats is a writer of log lines that writes the repetitions of a line at most once every repeatSpan: the newest of
+// RepeatFilter is a writer of log lines that writes the repetitions of a line at most once every repeatSpan: the newest of
 // them, with their number. Lines below level info pass. It is safe for concurrent use.
-type logRepeats struct {
+type RepeatFilter struct {
 	to io.Writer
 	mu struct {
 		sync.Mutex
@@ -38,21 +38,22 @@ type repeatedLine struct {
 	newest []byte // of them
 }
 
-func newLogRepeats(to io.Writer) *logRepeats {
-	r := &logRepeats{to: to}
+// NewRepeatFilter returns a filter in front of to. Close it to write the repetitions that are pending.
+func NewRepeatFilter(to io.Writer) *RepeatFilter {
+	r := &RepeatFilter{to: to}
 	r.mu.lines = map[uint64]*repeatedLine{}
 	return r
 }
 
 // Write implements io.Writer.
-func (r *logRepeats) Write(line []byte) (int, error) {
+func (r *RepeatFilter) Write(line []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.to.Write(line)
 }
 
 // WriteLevel implements zerolog.LevelWriter.
-func (r *logRepeats) WriteLevel(level zerolog.Level, line []byte) (int, error) {
+func (r *RepeatFilter) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 	if level < zerolog.InfoLevel || level == zerolog.NoLevel {
 		return r.Write(line)
 	}
@@ -71,7 +72,7 @@ func (r *logRepeats) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 }
 
 // expire writes the repetitions of a line, if there are any. Otherwise it forgets the line.
-func (r *logRepeats) expire(id uint64) {
+func (r *RepeatFilter) expire(id uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known, ok := r.mu.lines[id]
@@ -87,7 +88,7 @@ func (r *logRepeats) expire(id uint64) {
 }
 
 // flush writes the newest repetition of a line. The caller holds the lock.
-func (r *logRepeats) flush(l *repeatedLine) {
+func (r *RepeatFilter) flush(l *repeatedLine) {
 	if end := len(l.newest) - len("}\n"); l.count > 1 && end > 0 && string(l.newest[end:]) == "}\n" {
 		l.newest = append(strconv.AppendInt(append(l.newest[:end], `,"repeated":`...), int64(l.count), 10), "}\n"...)
 	}
@@ -96,7 +97,7 @@ func (r *logRepeats) flush(l *repeatedLine) {
 }
 
 // Close writes the repetitions that wait. Later lines are written at once.
-func (r *logRepeats) Close() {
+func (r *RepeatFilter) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.closed = true
