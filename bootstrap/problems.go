@@ -133,9 +133,9 @@ func (n *Node) findImpeded() string {
 
 func (m *member) findRejection() string { return health.NotAMember(m.heartbeat.Rejection()) }
 func (m *member) findCorrupt() string {
-	return health.ReplicaCorrupt(m.replicas.Corrupt(), m.replicas.Apart())
+	return health.ReplicaCorrupt(m.replicas.Corrupt(), m.replicas.Diverged())
 }
-func (m *member) findShortened() string { return health.LogShortened(m.replicas.Shortened()) }
+func (m *member) findShortened() string { return health.LogShortened(m.replicas.TailLost()) }
 
 // isGrowing reports whether copies are missing for no other reason than that they are new: a node has come, or one goes.
 func (m *member) isGrowing() bool {

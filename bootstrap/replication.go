@@ -86,8 +86,8 @@ func (b *raftBridge) Send(id multiraft.GroupID, m *raftpb.Message, wait time.Dur
 	b.stream.Send(uint64(id), m, wait)
 }
 
-// PlaceOf implements multiraft.Transport.
-func (b *raftBridge) PlaceOf(id multiraft.GroupID, replica uint64) string {
+// NodeOf implements multiraft.Transport.
+func (b *raftBridge) NodeOf(id multiraft.GroupID, replica uint64) string {
 	node, _ := b.locate(id, replica)
 	return node.String()
 }
@@ -100,7 +100,7 @@ func (b *raftBridge) lost(group uint64, m *raftpb.Message) {
 	b.replicas.Raft().Lost(multiraft.GroupID(group), m)
 }
 
-func (b *raftBridge) together(receive func()) { b.replicas.Raft().Together(receive) }
+func (b *raftBridge) together(receive func()) { b.replicas.Raft().Batch(receive) }
 
 func (b *raftBridge) newMetaMachine(state outbound.AppliedState) (replicas.MetaMachine, error) {
 	return meta.NewMachine(state, b.view, b.node.identity, b.replicas.Raft())

@@ -48,7 +48,7 @@ type manifest struct {
 	Shards            []shardManifest `json:"shards"`
 }
 
-// document is the JSON form of a config object (cluster.Document). It omits the revision, which has no meaning in
+// document is the JSON form of a config object (cluster.ConfigObject). It omits the revision, which has no meaning in
 // another cluster.
 type document struct {
 	Kind    string `json:"kind"`
@@ -104,7 +104,7 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Chunks: m.Format > 1,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
-		b.Placement, err = b.Placement.In(max(m.ShardMapVersion, 1))
+		b.Placement, err = b.Placement.WithVersion(max(m.ShardMapVersion, 1))
 	}
 	if err != nil {
 		return b, err
@@ -113,7 +113,7 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 		return b, err
 	}
 	for _, d := range m.Documents {
-		b.Documents = append(b.Documents, cluster.Document{Kind: d.Kind, Name: d.Name, Content: d.Content})
+		b.Documents = append(b.Documents, cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Content: d.Content})
 	}
 	for i, s := range m.Shards {
 		data := outbound.BackupShard{Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes}

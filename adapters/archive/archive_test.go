@@ -25,7 +25,7 @@ func sample(t *testing.T) (b outbound.Backup, data []string) {
 	t.Helper()
 	placement, err := shard.NewMap(2, 2)
 	if err == nil {
-		placement, err = placement.In(1)
+		placement, err = placement.WithVersion(1)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +83,7 @@ func TestShardMapVersionIsStored(t *testing.T) {
 	b, _ := sample(t)
 	for version := 1; version <= shard.MapVersion; version++ {
 		var err error
-		if b.Placement, err = b.Placement.In(version); err != nil {
+		if b.Placement, err = b.Placement.WithVersion(version); err != nil {
 			t.Fatal(err)
 		}
 		content, err := encodeManifest(b)
@@ -103,7 +103,7 @@ func TestShardMapVersionIsStored(t *testing.T) {
 // release rejects before it copies any shard.
 func TestOldReleasesRejectNewerFormat(t *testing.T) {
 	b, _ := sample(t)
-	b.Chunks, b.Documents = true, []cluster.Document{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
+	b.Chunks, b.Documents = true, []cluster.ConfigObject{{Kind: "note", Name: "a", Content: []byte{0x1f, 0x8b}}}
 	content, err := encodeManifest(b)
 	if err != nil {
 		t.Fatal(err)

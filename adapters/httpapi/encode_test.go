@@ -70,7 +70,7 @@ func resultOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggrega
 	if err := search.Take(t); err != nil {
 		tb.Fatal(err)
 	}
-	response, err := search.Answer()
+	response, err := search.Result()
 	if err != nil {
 		tb.Fatal(err)
 	}

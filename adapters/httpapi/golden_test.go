@@ -117,7 +117,7 @@ func aggregateOver(samples []metric.Sample) func(context.Context, inbound.Aggreg
 				return aggregate.Result{}, err
 			}
 			if !more {
-				return search.Answer()
+				return search.Result()
 			}
 			table, err := tableOf(q, samples)
 			if err == nil {

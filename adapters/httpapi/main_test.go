@@ -95,7 +95,7 @@ func (m *queryMemory) Take(bytes int64) error {
 	return nil
 }
 
-func (m *queryMemory) reserve(context.Context) (aggregate.Allowance, func(), error) {
+func (m *queryMemory) reserve(context.Context) (aggregate.MemoryBudget, func(), error) {
 	scope := outbound.NewMemoryScope(m)
 	return scope, scope.Release, nil
 }

@@ -25,7 +25,7 @@ func (s *Server) aggregateAll(ctx context.Context, requests []inbound.AggregateR
 	} else {
 		s.aggregateEach(ctx, requests, results, errs)
 	}
-	return results, fault.Decisive(errs)
+	return results, fault.MostRelevant(errs)
 }
 
 // aggregateEach runs the requests with bounded concurrency. A permanent error cancels only the requests after it, so
@@ -38,7 +38,7 @@ func (s *Server) aggregateEach(ctx context.Context, requests []inbound.Aggregate
 		cancels[i] = cancel
 		work[i] = func() {
 			results[i], errs[i] = s.ports.Queries.Aggregate(own, request)
-			if errs[i] == nil || !fault.KindOf(errs[i]).Lasting() {
+			if errs[i] == nil || !fault.KindOf(errs[i]).IsPermanent() {
 				return
 			}
 			for _, cancel := range cancels[i+1:] {

@@ -57,7 +57,7 @@ func (s *Server) getQueries(x *response.Exchange, r *http.Request, _ map[string]
 	}
 	o := s.ports.Running.Queries(r.Context())
 	if !x.Caller.May(access.Admin) {
-		o.Report = o.SeenBy(x.Caller.Name())
+		o.Report = o.RedactedFor(x.Caller.Name())
 	}
 	return x.SendValue(r, http.StatusOK, queriesJSONOf(o))
 }

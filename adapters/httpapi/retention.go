@@ -31,19 +31,19 @@ type (
 )
 
 func retentionJSONOf(p metric.RetentionPolicy) retentionJSON {
-	response := retentionJSON{Default: metric.FormatKeep(p.Default), Rules: []retentionRuleJSON{}}
+	response := retentionJSON{Default: metric.FormatRetention(p.Default), Rules: []retentionRuleJSON{}}
 	for _, r := range p.Rules {
-		response.Rules = append(response.Rules, retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatKeep(r.Keep)})
+		response.Rules = append(response.Rules, retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatRetention(r.Keep)})
 	}
 	return response
 }
 
 func (j retentionJSON) policy() (p metric.RetentionPolicy, err error) {
-	if p.Default, err = metric.ParseKeep("default", j.Default); err != nil {
+	if p.Default, err = metric.ParseRetention("default", j.Default); err != nil {
 		return p, err
 	}
 	for i, r := range j.Rules {
-		keep, err := metric.ParseKeep(fmt.Sprintf("rules[%d].keep", i), r.Keep)
+		keep, err := metric.ParseRetention(fmt.Sprintf("rules[%d].keep", i), r.Keep)
 		if err != nil {
 			return p, err
 		}
@@ -104,7 +104,7 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 		}
 		response.Samples += s.Samples
 		response.Spans = append(response.Spans, backlogSpanJSON{
-			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatKeep(s.Keep), From: s.From.String(), To: s.To.String(), Samples: s.Samples,
+			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatRetention(s.Keep), From: s.From.String(), To: s.To.String(), Samples: s.Samples,
 			Metrics: metrics,
 		})
 	}

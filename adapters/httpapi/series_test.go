@@ -91,7 +91,7 @@ func TestGoldenDelete(t *testing.T) {
 	var failure error
 	rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-			return inbound.DeleteReply{Samples: 17, Counted: req.Range == aggregate.Everything()}, failure
+			return inbound.DeleteReply{Samples: 17, Counted: req.Range == aggregate.AllTime()}, failure
 		})
 	f := func(target string, err error) {
 		failure = err

@@ -54,7 +54,7 @@ type outcome struct {
 }
 
 // run evaluates the whole query: at once if it fits into memory, and otherwise in time slices.
-func (x *execution) run(ctx context.Context, memory aggregate.Allowance) (outcome, error) {
+func (x *execution) run(ctx context.Context, memory aggregate.MemoryBudget) (outcome, error) {
 	all := target{start: x.query.Start, end: x.query.End, step: x.query.Step}
 	if all.steps() == 1 {
 		return x.evaluate(ctx, all, memory)
@@ -95,7 +95,7 @@ func (x *execution) evaluateSlices(ctx context.Context, t target, s *slicer) (pr
 }
 
 // evaluate evaluates a target at once.
-func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Allowance) (outcome, error) {
+func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.MemoryBudget) (outcome, error) {
 	from := x.engine.newQueryable(x.query, memory)
 	query, statement, err := x.parse(ctx, t, from)
 	if err != nil {
@@ -173,7 +173,7 @@ func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *p
 
 // joinedMatrix joins the results of consecutive slices.
 type joinedMatrix struct {
-	memory aggregate.Allowance
+	memory aggregate.MemoryBudget
 	matrix promql.Matrix
 	index  map[string]int // by labels
 	key    []byte

@@ -77,7 +77,7 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 		if err != nil {
 			return nil, nil //nolint:nilnil // the engine reports the error
 		}
-		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.Within(memory), Requirement: q.requirement})
+		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.WithMemoryBudget(memory), Requirement: q.requirement})
 		if err != nil {
 			return nil, err
 		}
@@ -101,7 +101,7 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 		if b == nil { // no metric matches
 			continue
 		}
-		if set, ok := f.result(f.found[i], b.Answer()[0]); ok {
+		if set, ok := f.result(f.found[i], b.Result()[0]); ok {
 			results[*f.found[i].at] = set
 		}
 	}

@@ -40,7 +40,7 @@ type queryable struct {
 	samplesRead int64                   // locally and by Pushdown
 }
 
-func (e *Engine) newQueryable(q Query, memory aggregate.Allowance) *queryable {
+func (e *Engine) newQueryable(q Query, memory aggregate.MemoryBudget) *queryable {
 	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
 	const batchDivisor, batchSamplesMax = 16, 1 << 21
 	return &queryable{

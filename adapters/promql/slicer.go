@@ -15,7 +15,7 @@ const splitFactor = 4
 
 // slicer chooses how many steps of a range are evaluated at once.
 type slicer struct {
-	query aggregate.Allowance
+	query aggregate.MemoryBudget
 	// budget bounds the memory of a slice, to leave some for other queries. It is 0 once a single step has needed more.
 	budget  int64
 	left    int64 // steps
@@ -23,13 +23,13 @@ type slicer struct {
 	sizeMax int64 // larger slices have failed
 }
 
-func (x *execution) newSlicer(t target, memory aggregate.Allowance) *slicer {
+func (x *execution) newSlicer(t target, memory aggregate.MemoryBudget) *slicer {
 	size := min(t.steps(), rangefunc.StepsMax)
 	return &slicer{query: memory, budget: x.engine.options.MemoryBytesMax / 2, left: t.steps(), size: size, sizeMax: size}
 }
 
 // memory returns the memory for the next slice.
-func (s *slicer) memory() aggregate.Allowance {
+func (s *slicer) memory() aggregate.MemoryBudget {
 	return outbound.NewLimitedMemoryScope(s.query, s.budget)
 }
 

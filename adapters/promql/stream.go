@@ -52,7 +52,7 @@ type request struct {
 
 // read returns the series of each request, deferring those beyond inlineMax samples. It reads histograms a second time
 // if their source has to be widened.
-func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (rawdata.Result, error) {
+func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget) (rawdata.Result, error) {
 	result, err := q.readOnce(ctx, requests, inlineMax, memory)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (q *querier) read(ctx context.Context, requests []request, inlineMax int, m
 }
 
 // readOnce executes requests, in groups of at most rawdata.SelectorsMax.
-func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.Allowance) (result rawdata.Result, err error) {
+func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget) (result rawdata.Result, err error) {
 	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
 		selectors := make([]rawdata.Selector, len(some))
 		for i, r := range some {
@@ -88,7 +88,7 @@ func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax in
 		if err != nil {
 			return nil, err
 		}
-		query = query.Deferring(inlineMax).Within(memory)
+		query = query.Deferring(inlineMax).WithMemoryBudget(memory)
 		found, release, err := q.queries.Samples(ctx, inbound.SamplesRequest{Query: query, Requirement: q.requirement})
 		if err != nil {
 			return nil, err
@@ -136,7 +136,7 @@ func (s *series) open() (columns []rawdata.Column, pages []span, err error) {
 }
 
 // nextBatch drops the previous batch and returns the memory for the next batch or page of a set.
-func (q *querier) nextBatch(of *seriesSet) aggregate.Allowance {
+func (q *querier) nextBatch(of *seriesSet) aggregate.MemoryBudget {
 	if of.readsAtOnce {
 		return q.memory
 	}

@@ -198,7 +198,7 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 			return aggregate.Table{}, fmt.Errorf("decode table: columns: %w", errMessage)
 		}
 	}
-	if err := q.TakeTable(groups, total); err != nil {
+	if err := q.ReserveTable(groups, total); err != nil {
 		return aggregate.Table{}, err
 	}
 	t := aggregate.Table{

@@ -46,9 +46,9 @@ func (c *Client) Pushdown(ctx context.Context, read consistency.Read, q rangefun
 // pushdownUnknown is Pushdown for a query with a function that the node does not know. The node still computes the other parts.
 func (c *Client) pushdownUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (response rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
-		memory := outbound.NewMemoryScope(q.Allowance())
+		memory := outbound.NewMemoryScope(q.MemoryBudget())
 		defer memory.Release()
-		samples, err := c.Samples(ctx, read, q.Samples().Within(memory))
+		samples, err := c.Samples(ctx, read, q.Samples().WithMemoryBudget(memory))
 		if err != nil {
 			return nil, err
 		}
@@ -170,7 +170,7 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 		if groups*q.Steps() > pushdownCellsMax {
 			return nil, errMessage
 		}
-		if err := q.TakeGroups(i, groups); err != nil {
+		if err := q.ReserveGroups(i, groups); err != nil {
 			return nil, err
 		}
 		for _, m := range table.GetGroups() {

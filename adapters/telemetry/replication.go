@@ -43,8 +43,8 @@ func (r *Replication) EntriesApplied(entries, _ int, took time.Duration) {
 	r.apply.Observe(took.Seconds())
 }
 
-// ProposalAnswered measures a proposal that succeeded.
-func (r *Replication) ProposalAnswered(took time.Duration, err error) {
+// ProposalFinished measures a proposal that succeeded.
+func (r *Replication) ProposalFinished(took time.Duration, err error) {
 	if err == nil {
 		r.commit.Observe(took.Seconds())
 	}

@@ -26,7 +26,7 @@ func deletion(t *testing.T, name string) outbound.Deletion {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outbound.Deletion{Metric: n, Range: aggregate.Everything()}
+	return outbound.Deletion{Metric: n, Range: aggregate.AllTime()}
 }
 
 func remove(h command.Header, d outbound.Deletion) []byte {

@@ -25,7 +25,7 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 	kept := 0
 	for i, key := range columns.Series {
 		at, value := columns.Timestamps[i], columns.Values[i]
-		if stored, ok := taken[key]; ok && slot.Stamps(metric.Timestamp(at)) && !slot.Ends(stored.At, metric.Timestamp(at), value) {
+		if stored, ok := taken[key]; ok && slot.IsScrapeTime(metric.Timestamp(at)) && !slot.AcceptsStale(stored.At, metric.Timestamp(at), value) {
 			if !slot.Replaces(stored.Series.Name(), stored.Value, value) {
 				continue
 			}

@@ -115,7 +115,7 @@ func (q *Queries) ListSeries(ctx context.Context, req inbound.ListRequest) (none
 		return q.Queries.ListSeries(ctx, req)
 	case listing.IsRanking():
 		return none, errRestricted
-	case listing.Metric().IsZero() && part.ChoosesNames() && !q.features.Enabled(cluster.ListedNames):
+	case listing.Metric().IsZero() && part.RestrictsNames() && !q.features.Enabled(cluster.ListedNames):
 		return none, errNameFilter
 	}
 	if req.Listing, err = listing.Within(part, listing.Metric()); err != nil {

@@ -72,7 +72,7 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		b.Shards = append(b.Shards, s)
 	}
 	state = m.c.View.State() // The cluster may have been upgraded meanwhile.
-	b.Retention, b.Documents, b.Chunks = state.Retention(), state.Documents(), state.Enabled(cluster.Chunks)
+	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)
 	return archive.Finish(b)
 }
 

@@ -110,7 +110,7 @@ func TestANodeThatNeverReportedGetsNothing(t *testing.T) {
 	}
 	w.nodes[worker3].alive = false
 	w.turns(10)
-	if n := w.newest().Holding(mustID(t, "worker-3")); n != 0 {
+	if n := w.newest().ReplicaCount(mustID(t, "worker-3")); n != 0 {
 		t.Fatalf("the node that never came up is to hold %d replicas", n)
 	}
 }

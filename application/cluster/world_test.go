@@ -264,7 +264,7 @@ func (w *world) isQuiet(s *cluster.State) bool {
 		}
 	}
 	dead := func(id cluster.NodeID) bool { return !w.byID(id).alive }
-	return len(s.Plan(cluster.Liveness{Lost: dead, Silent: dead}, 10)) == 0
+	return len(s.Plan(cluster.Liveness{Lost: dead, Unreachable: dead}, 10)) == 0
 }
 
 // holder returns the living node that holds replica id of the group.

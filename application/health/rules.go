@@ -179,9 +179,9 @@ func ClockJumped(now metric.Timestamp, behind time.Duration) string {
 	switch {
 	case behind > clockJumpMost:
 		return fmt.Sprintf("samples are deleted as if it were %s earlier than the cluster's clocks show (%v): these have jumped, or the cluster stood still; "+
-			"that ends by itself when clients send timestamps that agree with the clocks for a while%s", metric.FormatKeep(behind.Round(time.Hour)), now, remedy)
+			"that ends by itself when clients send timestamps that agree with the clocks for a while%s", metric.FormatRetention(behind.Round(time.Hour)), now, remedy)
 	case behind < -clockJumpMost:
-		return fmt.Sprintf("the cluster's clocks (%v) were set back by %s%s", now, metric.FormatKeep(-behind.Round(time.Hour)), remedy)
+		return fmt.Sprintf("the cluster's clocks (%v) were set back by %s%s", now, metric.FormatRetention(-behind.Round(time.Hour)), remedy)
 	}
 	return ""
 }

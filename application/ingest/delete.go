@@ -22,7 +22,7 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 		return reply, fault.Field("metric_name", "is empty", "a metric name")
 	}
 	if req.Range == (aggregate.TimeRange{}) {
-		req.Range = aggregate.Everything()
+		req.Range = aggregate.AllTime()
 	}
 	if err := r.enter(); err != nil {
 		return reply, err

@@ -44,7 +44,7 @@ func TestDeleteAsksEveryShardOfTheMetricOnce(t *testing.T) {
 	if _, err := n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name}); err != nil {
 		t.Fatal(err)
 	}
-	want := outbound.Deletion{Metric: name, Range: aggregate.Everything()}
+	want := outbound.Deletion{Metric: name, Range: aggregate.AllTime()}
 	for _, id := range n.shards.All() {
 		switch got := n.mu.deletes[id]; {
 		case slices.Contains(ids, id) && (len(got) != 1 || got[0] != want):

@@ -37,12 +37,12 @@ func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *R
 // Partials implements outbound.ShardQuerier. In addition to its errors and those of storage it returns Timeout
 // (query_timeout) and Canceled (query_canceled).
 func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (table aggregate.Table, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
 	if err != nil {
 		return table, err
 	}
 	defer release()
-	q = q.Within(memory)
+	q = q.WithMemoryBudget(memory)
 	err = l.run(ctx, read, func() (err error) {
 		table, err = l.store.Partials(ctx, read.Shards, q)
 		return err
@@ -52,12 +52,12 @@ func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate
 
 // Samples implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (result rawdata.Result, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	q = q.Within(memory)
+	q = q.WithMemoryBudget(memory)
 	err = l.run(ctx, read, func() (err error) {
 		result, err = l.store.ReadSamples(ctx, read.Shards, q)
 		return err
@@ -67,12 +67,12 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 
 // Pushdown implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.Allowance())
+	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	q = q.Within(memory)
+	q = q.WithMemoryBudget(memory)
 	err = l.run(ctx, read, func() (err error) {
 		result, err = l.store.Pushdown(ctx, read.Shards, q)
 		return err

@@ -122,7 +122,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 		to := from + metric.Timestamp(unit.Draw(rt, "span")*rapid.Int64Range(0, 40).Draw(rt, "units"))
 		span, err := aggregate.NewTimeRange(&from, &to)
 		if rapid.Bool().Draw(rt, "everything") {
-			span = aggregate.Everything()
+			span = aggregate.AllTime()
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -177,7 +177,7 @@ func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 		}
 		s.append(t, key, times, make([]float64, samples))
 	}
-	req := inbound.PageRequest{Selector: rawdata.Selector{Metric: cpu(t), Range: aggregate.Everything()}, Limit: limit, Requirement: linearizable}
+	req := inbound.PageRequest{Selector: rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}, Limit: limit, Requirement: linearizable}
 	for range 5 {
 		s.read = 0
 		found, page := s.page(t, req)

@@ -89,7 +89,7 @@ func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 // answer computes an answer; memory accounts for what it takes.
 func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
 	query := req.Request
-	query.Query = query.Query.Within(memory)
+	query.Query = query.Query.WithMemoryBudget(memory)
 	// Nodes of release 03c388b know neither lead steps nor calendars, so all nodes omit the steps while one of them may run.
 	query.WithoutLead = !s.features.Enabled(cluster.LeadSteps)
 	if query.WithoutLead {
@@ -104,7 +104,7 @@ func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memo
 	if !search.Known() {
 		return aggregate.Result{}, NotFound(req.Query.Metric(), metric.Matchers{})
 	}
-	return search.Answer()
+	return search.Result()
 }
 
 // search runs the rounds of a search. It stops after the first if the metric has no series.
@@ -135,11 +135,11 @@ func (s *Service) search(ctx context.Context, search *aggregate.Search, memory *
 func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
 	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
-		var memory aggregate.Allowance
-		if memory, release, err = s.pool.allowance(ctx, req.Query.Allowance()); err != nil {
+		var memory aggregate.MemoryBudget
+		if memory, release, err = s.pool.allowance(ctx, req.Query.MemoryBudget()); err != nil {
 			return err
 		}
-		if result, err = s.shards.Samples(ctx, read, req.Query.Within(memory)); err != nil {
+		if result, err = s.shards.Samples(ctx, read, req.Query.WithMemoryBudget(memory)); err != nil {
 			release()
 		}
 		return err
@@ -161,7 +161,7 @@ func (s *Service) Pushdown(ctx context.Context, req inbound.PushdownRequest) (re
 }
 
 // Reserve implements inbound.Queries.
-func (s *Service) Reserve(ctx context.Context) (memory aggregate.Allowance, release func(), err error) {
+func (s *Service) Reserve(ctx context.Context) (memory aggregate.MemoryBudget, release func(), err error) {
 	return s.pool.allowance(ctx, nil)
 }
 
@@ -184,7 +184,7 @@ func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (list
 		each = listedSeriesBytes
 	}
 	err = s.run(ctx, func(running context.Context) error {
-		list := func(memory aggregate.Allowance) (err error) {
+		list := func(memory aggregate.MemoryBudget) (err error) {
 			if listed.Items, err = s.shards.ListSeries(running, read, req.Listing); err != nil {
 				return err
 			}

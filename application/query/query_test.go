@@ -121,7 +121,7 @@ func only(t *testing.T, result aggregate.Result) []aggregate.Value {
 
 // asks matches q, wherever it takes its memory from.
 func asks(q aggregate.Query) gomock.Matcher {
-	return gomock.Cond(func(got aggregate.Query) bool { return reflect.DeepEqual(got.Within(nil), q) })
+	return gomock.Cond(func(got aggregate.Query) bool { return reflect.DeepEqual(got.WithMemoryBudget(nil), q) })
 }
 
 func wantFault(t *testing.T, err error, kind fault.Kind, code string) {
@@ -252,7 +252,7 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 		if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(shards))), slices.Sorted(slices.Values(shards))) || len(shards) < len(r.shards) {
 			t.Errorf("shards=%v, want those of both metrics, each once", shards)
 		}
-		return want, q.Allowance().Take(poolBytes * 3 / 4)
+		return want, q.MemoryBudget().Take(poolBytes * 3 / 4)
 	}
 	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).Times(3).DoAndReturn(read)
 	request := inbound.SamplesRequest{Query: q, Requirement: none}
@@ -279,7 +279,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 	}
 	r.store.EXPECT().ReadSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, _ []shard.ID, q rawdata.Query) (rawdata.Result, error) {
-			return rawdata.Result{nil}, q.Allowance().Take(poolBytes * 3 / 4)
+			return rawdata.Result{nil}, q.MemoryBudget().Take(poolBytes * 3 / 4)
 		})
 	memory, release, err := r.Reserve(t.Context())
 	if err != nil {
@@ -287,7 +287,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 	}
 	defer release()
 	stage := outbound.NewMemoryScope(memory)
-	own, other := inbound.SamplesRequest{Query: q.Within(stage), Requirement: none}, inbound.SamplesRequest{Query: q, Requirement: none}
+	own, other := inbound.SamplesRequest{Query: q.WithMemoryBudget(stage), Requirement: none}, inbound.SamplesRequest{Query: q, Requirement: none}
 	if _, _, err := r.Samples(t.Context(), own); err != nil {
 		t.Fatal(err)
 	}
@@ -304,7 +304,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 // TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
 func TestTooLargeNextToOtherQueries(t *testing.T) {
 	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20), cluster.LeadSteps.Level())
-	var memory aggregate.Allowance
+	var memory aggregate.MemoryBudget
 	for range 2 {
 		account, release, err := service.Reserve(t.Context())
 		if err != nil {
@@ -336,7 +336,7 @@ func TestPushdownWaitsForWrites(t *testing.T) {
 		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 			column := rawdata.NewRegularColumn(0, 1, []float64{1, 7})
 			result, err := rangefunc.Compute(q, rawdata.Result{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
-			return result, errors.Join(err, q.Allowance().Take(poolBytes*3/4))
+			return result, errors.Join(err, q.MemoryBudget().Take(poolBytes*3/4))
 		})
 	for range 2 {
 		result, err := r.Pushdown(t.Context(), inbound.PushdownRequest{Query: q, Requirement: linearizable})

@@ -54,10 +54,10 @@ type reservation struct {
 	used int64
 }
 
-var _ aggregate.Allowance = (*reservation)(nil)
+var _ aggregate.MemoryBudget = (*reservation)(nil)
 
 // allowance returns where a query takes memory from: given, or else a new reservation, which release closes.
-func (r *ResultMemory) allowance(ctx context.Context, given aggregate.Allowance) (_ aggregate.Allowance, release func(), err error) {
+func (r *ResultMemory) allowance(ctx context.Context, given aggregate.MemoryBudget) (_ aggregate.MemoryBudget, release func(), err error) {
 	if given != nil {
 		return given, func() {}, nil
 	}
@@ -112,7 +112,7 @@ func (s *reservation) grow(bytes int64) (wait <-chan struct{}) {
 	return mu.freed
 }
 
-// Take implements aggregate.Allowance. It does not wait, because the caller may hold memory that others wait for.
+// Take implements aggregate.MemoryBudget. It does not wait, because the caller may hold memory that others wait for.
 func (s *reservation) Take(bytes int64) error {
 	mu := &s.pool.mu
 	mu.Lock()

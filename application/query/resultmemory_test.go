@@ -98,7 +98,7 @@ func TestQueriesLargerThanTheRoomAreRejected(t *testing.T) {
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-			return tableOf(1), q.Allowance().Take(poolBytes + 1)
+			return tableOf(1), q.MemoryBudget().Take(poolBytes + 1)
 		})
 	_, err := r.aggregate(t.Context(), none)
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
@@ -115,7 +115,7 @@ func TestQueriesWaitALittleForMemory(t *testing.T) {
 		release := make(chan struct{})
 		first := r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).DoAndReturn(
 			func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-				err := q.Allowance().Take(poolBytes)
+				err := q.MemoryBudget().Take(poolBytes)
 				<-release
 				return tableOf(1), err
 			})

@@ -80,7 +80,7 @@ func (q *Querier) Pushdown(ctx context.Context, read consistency.Read, query ran
 	for _, result := range results {
 		b.Merge(result)
 	}
-	return b.Answer(), nil
+	return b.Result(), nil
 }
 
 // found is one node's newest sample, if it has one.

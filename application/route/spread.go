@@ -143,7 +143,7 @@ func final[T any](ctx context.Context, replies []reply[T]) error {
 			errs = append(errs, r.err)
 		}
 	}
-	return fault.Decisive(errs)
+	return fault.MostRelevant(errs)
 }
 
 // elsewhere reports that another node may be able to answer what this one could not. A node that canceled a read

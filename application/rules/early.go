@@ -28,7 +28,7 @@ func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 				continue // its labels cannot be stored, see evaluation.apply
 			}
 			for i, value := range state.Values {
-				if o, err := metric.NewReadingAt(state.Series, metric.Timestamp(at.UnixMicro()+int64(i)), value); err == nil {
+				if o, err := metric.NewRawObservationAt(state.Series, metric.Timestamp(at.UnixMicro()+int64(i)), value); err == nil {
 					batch = append(batch, o)
 				}
 			}

@@ -84,7 +84,7 @@ func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound
 		return inbound.Listed{}, nil
 	case req.Listing.Key() == target.JobTag:
 		return inbound.Listed{Items: []string{"j"}}, c.of.listing
-	case c.of.lost.has(time.Since(c.of.start)) && !req.Listing.Holds(lostSince):
+	case c.of.lost.has(time.Since(c.of.start)) && !req.Listing.MatchesSince(lostSince):
 		return inbound.Listed{Items: []string{"b"}}, nil
 	default:
 		return inbound.Listed{Items: []string{"a", "b"}}, nil

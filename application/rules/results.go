@@ -92,7 +92,7 @@ func (v *evaluation) add(i int, r rule.Sample, at time.Time) {
 
 func (v *evaluation) observe(i int, r rule.Sample, at time.Time) {
 	for k, value := range r.Values {
-		o, err := metric.NewReadingAt(r.Series, metric.Timestamp(at.UnixMicro()+int64(k)), value)
+		o, err := metric.NewRawObservationAt(r.Series, metric.Timestamp(at.UnixMicro()+int64(k)), value)
 		if err != nil {
 			v.rules[i].Error = err.Error()
 			return

@@ -78,7 +78,7 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 	}
 	var batch []metric.Observation
 	for _, series := range p.series {
-		o, err := metric.NewReadingAt(series, metric.Timestamp(p.end.UnixMicro()), metric.StaleMarker)
+		o, err := metric.NewRawObservationAt(series, metric.Timestamp(p.end.UnixMicro()), metric.StaleMarker)
 		if err != nil {
 			return err
 		}

@@ -228,7 +228,7 @@ func (c Config) Placement() (shard.Map, error) {
 	if err != nil || c.ShardMap == 0 {
 		return m, err
 	}
-	return m.In(c.ShardMap)
+	return m.WithVersion(c.ShardMap)
 }
 
 func checkSeries(c *Config) error {

@@ -53,7 +53,7 @@ var writeLimits = []limit{
 	{"a metric name and its tags together", ByteSize(metric.SeriesKeyBytesMax), errArgument},
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
-	{"rule files and other documents of the cluster, packed", ByteSize(cluster.DocumentsBytesMax), cluster.ErrDocumentsFull},
+	{"rule files and other documents of the cluster, packed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
 	{"series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},

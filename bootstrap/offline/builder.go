@@ -46,7 +46,7 @@ const scratchFolder = "scratch"
 // inherited is what a new cluster takes over from the state of the one whose shards it gets.
 type inherited struct {
 	retention metric.RetentionPolicy
-	documents []cluster.Document
+	documents []cluster.ConfigObject
 }
 
 // createNode founds a single node with these settings, in their DataDir, which must be empty. Its shards come from the
@@ -81,7 +81,7 @@ func (b *nodeBuilder) found(kept inherited) error {
 	}
 	for _, d := range kept.documents {
 		d.Revision = cluster.AnyRevision
-		if err := b.state.PutDocument(d); err != nil {
+		if err := b.state.PutConfigObject(d); err != nil {
 			return err
 		}
 	}

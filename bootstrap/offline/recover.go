@@ -83,7 +83,7 @@ func fillNode(ctx context.Context, s Settings, from *remains, call cli.Call) err
 	blueprint := from.State().Blueprint()
 	s.Shards, s.MetricSpread, s.ReplicationFactor = blueprint.Shards.Count(), blueprint.Shards.Spread(), blueprint.ReplicationFactor
 	s.ShardMap = blueprint.Shards.Version()
-	to, err := createNode(s, blueprint.ClusterID, inherited{from.State().Retention(), from.State().Documents()}, from.retained)
+	to, err := createNode(s, blueprint.ClusterID, inherited{from.State().Retention(), from.State().ConfigObjects()}, from.retained)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (e *earlier) next() (q Query, more bool, err error) {
 		if q, more, err = e.search.Next(); more || err != nil {
 			return q, more, err
 		}
-		result, err := e.search.Answer()
+		result, err := e.search.Result()
 		if err != nil {
 			return Query{}, false, err
 		}

@@ -38,7 +38,7 @@ func ExampleSearch() {
 			return
 		}
 	}
-	result, err := search.Answer()
+	result, err := search.Result()
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -52,7 +52,7 @@ func (b *Builder) Fold(series metric.Series) (*Fold, error) {
 // FoldTags is Fold for queries that need only the tags of a series (see Query.NeedsSeries), so that storage does not
 // have to build one. It retains the strings of tags.
 func (b *Builder) FoldTags(tags metric.Tags) (*Fold, error) {
-	if b.query.NamesSeries() {
+	if b.query.NeedsSeries() {
 		panic("aggregate: FoldTags called for a query that needs the series")
 	}
 	return b.beginFold(tags)

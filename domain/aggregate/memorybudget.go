@@ -2,7 +2,7 @@ package aggregate
 
 // MemoryBudget limits the memory that a query may use for its tables and quantile searches. It is safe for concurrent
 // use.
-type Allowance interface {
+type MemoryBudget interface {
 	// Take reserves more bytes, or returns an error if they are not available. A negative number releases bytes.
 	Take(bytes int64) error
 }
@@ -23,16 +23,16 @@ const (
 const reserveStepMax = 1 << 20
 
 // WithMemoryBudget returns q with its memory charged to a; nil means unlimited.
-func (q Query) Within(a Allowance) Query {
+func (q Query) WithMemoryBudget(a MemoryBudget) Query {
 	q.memory = a
 	return q
 }
 
 // MemoryBudget returns the budget that q's memory is charged to; nil means unlimited.
-func (q Query) Allowance() Allowance { return q.memory }
+func (q Query) MemoryBudget() MemoryBudget { return q.memory }
 
 // ReserveTable reserves the memory for a table that was built elsewhere.
-func (q Query) TakeTable(groups, cells int) error { return q.reserve(q.tableBytes(groups, cells)) }
+func (q Query) ReserveTable(groups, cells int) error { return q.reserve(q.tableBytes(groups, cells)) }
 
 func (q Query) reserve(bytes int64) error {
 	if q.memory == nil {

@@ -26,7 +26,7 @@ var errInvalidTime = errors.New("no form of a time matches")
 //   - now, or a duration before it, such as -1h and now-7d
 //
 // Ambiguous input is rejected. The error names the field and the possible interpretations.
-func ParseMoment(field, text string, now time.Time, latest bool) (metric.Timestamp, error) {
+func ParseTime(field, text string, now time.Time, latest bool) (metric.Timestamp, error) {
 	if at, ok := parseCommonTime(text); ok {
 		return at, nil
 	}
@@ -47,8 +47,8 @@ func ParseMoment(field, text string, now time.Time, latest bool) (metric.Timesta
 }
 
 // ParseTimeIn is like ParseTime, but interprets dates and times without an offset in the given time zone.
-func ParseMomentIn(field, text string, now time.Time, latest bool, zone Zone) (metric.Timestamp, error) {
-	at, err := ParseMoment(field, text, now, latest)
+func ParseTimeIn(field, text string, now time.Time, latest bool, zone Zone) (metric.Timestamp, error) {
+	at, err := ParseTime(field, text, now, latest)
 	if err != nil || len(zone.shifts) == 0 || !isLocalTime(strings.TrimSpace(text)) {
 		return at, err
 	}

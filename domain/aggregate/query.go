@@ -35,7 +35,7 @@ type TimeRange struct {
 
 // NewTimeRange builds a range; nil ends are open; from must not be after to.
 func NewTimeRange(from, to *metric.Timestamp) (TimeRange, error) {
-	r := Everything()
+	r := AllTime()
 	if from != nil {
 		r.from = *from
 	}
@@ -49,7 +49,7 @@ func NewTimeRange(from, to *metric.Timestamp) (TimeRange, error) {
 }
 
 // AllTime returns the range that is open at both ends.
-func Everything() TimeRange {
+func AllTime() TimeRange {
 	return TimeRange{from: metric.TimestampMin, to: metric.TimestampMax, given: true}
 }
 
@@ -75,7 +75,7 @@ type Query struct {
 
 	manyGroups bool
 	narrowing  Narrowing
-	memory     Allowance
+	memory     MemoryBudget
 }
 
 // QuerySpec holds the parameters of NewQuery.
@@ -99,7 +99,7 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		return Query{}, fault.Field("metric", "is missing", "a metric name")
 	}
 	if !spec.Range.given {
-		spec.Range = Everything()
+		spec.Range = AllTime()
 	}
 	seen := make(map[string]bool, len(spec.GroupBy))
 	for _, key := range spec.GroupBy {
@@ -210,7 +210,7 @@ func (q Query) withDetail(detail Detail) Query {
 }
 
 // WithoutWindows returns q without windows and with detail, which must not be DetailNarrow.
-func (q Query) Whole(detail Detail) Query {
+func (q Query) WithoutWindows(detail Detail) Query {
 	q.window, q.detail, q.narrowing = Window{}, detail, Narrowing{}
 	return q
 }
@@ -219,7 +219,7 @@ func (q Query) Whole(detail Detail) Query {
 func (q Query) Ordered() bool { return q.detail&ordered != 0 }
 
 // NeedsLead reports whether folds need the newest sample of each series before the range; see Fold.Lead.
-func (q Query) Leads() bool { return q.detail&DetailLead != 0 && q.span.from > metric.TimestampMin }
+func (q Query) NeedsLead() bool { return q.detail&DetailLead != 0 && q.span.from > metric.TimestampMin }
 
 // OnlyNewest reports whether only the newest sample of each series counts.
 func (q Query) OnlyNewest() bool { return q.detail&DetailNewest != 0 }
@@ -232,7 +232,7 @@ func (q Query) Earlier() Query {
 }
 
 // NeedsSeries reports whether partials record series keys, so that a fold needs the whole series and not only its tags.
-func (q Query) NamesSeries() bool { return q.detail&DetailEnds != 0 }
+func (q Query) NeedsSeries() bool { return q.detail&DetailEnds != 0 }
 
 // GroupTags returns the values of the GroupBy keys in tags, "" for a key that is not set.
 func (q Query) GroupTags(tags metric.Tags) []string {

@@ -60,7 +60,7 @@ func TestQueryKeepsTheInstantZero(t *testing.T) {
 	if r := mustQuery(t, aggregate.QuerySpec{Range: mustRange(t, 0, 0)}).Range(); r.From() != 0 || r.To() != 0 {
 		t.Errorf("range of the instant 0 became %v", r)
 	}
-	if r := mustQuery(t, aggregate.QuerySpec{}).Range(); r != aggregate.Everything() {
+	if r := mustQuery(t, aggregate.QuerySpec{}).Range(); r != aggregate.AllTime() {
 		t.Errorf("no range became %v, want everything", r)
 	}
 }

@@ -54,7 +54,7 @@ func TestTopOfManyGroups(t *testing.T) {
 				break
 			}
 		}
-		result, err := search.Answer()
+		result, err := search.Result()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -70,7 +70,7 @@ func (s *Search) Next() (q Query, more bool, err error) {
 		case stageFirst:
 			return s.request.first(), true, nil
 		case stageWhole:
-			return s.request.Query.Whole(0), true, nil
+			return s.request.Query.WithoutWindows(0), true, nil
 		case stageSettled:
 			if s.stage = stageDone; s.needsLookback() {
 				s.stage = stageBefore
@@ -133,7 +133,7 @@ func (s *Search) Take(t Table) (err error) {
 		s.all, s.kept = t, t.Groups
 		return s.choose()
 	case stageWhole:
-		s.stage, s.base = stageRank, s.request.Query.Whole(0)
+		s.stage, s.base = stageRank, s.request.Query.WithoutWindows(0)
 		s.exact, err = newQuantiles(s.base, t, s.request.Aggregations[:1])
 		return err
 	case stageRank, stageNarrow:
@@ -167,7 +167,7 @@ func (s *Search) choose() error {
 		s.stage = stageRank
 		return nil
 	}
-	values, query := make([]Value, len(s.kept)), s.request.Query.Whole(0)
+	values, query := make([]Value, len(s.kept)), s.request.Query.WithoutWindows(0)
 	for i, g := range s.kept {
 		var err error
 		if values[i], err = evaluate(&query, first, &Cell{Partial: mergeWindows(g)}); err != nil {
@@ -225,7 +225,7 @@ var errSearch = fault.New(fault.Internal, "search_order", "internal error: searc
 
 // Result returns the result once Next has returned more = false. It returns ErrOverflow for a sum or avg out of range,
 // and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.
-func (s *Search) Answer() (Result, error) {
+func (s *Search) Result() (Result, error) {
 	if s.stage != stageDone {
 		return Result{}, errSearch
 	}

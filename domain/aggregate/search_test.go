@@ -234,7 +234,7 @@ func execute(r *rapid.T, query aggregate.Request, all *[]trace, between func()) 
 			return aggregate.Result{}, rounds, err
 		}
 		if !more {
-			a, err := s.Answer()
+			a, err := s.Result()
 			return a, rounds, err
 		}
 		if err := s.Take(fold(r, q, *all)); err != nil {
@@ -368,7 +368,7 @@ func naiveGroups(query aggregate.Request, all []trace) (names []string) {
 	if len(q.GroupBy()) == 0 {
 		return []string{""}
 	}
-	flat := cellsOf(q.Whole(0), all)
+	flat := cellsOf(q.WithoutWindows(0), all)
 	for name := range flat {
 		names = append(names, name)
 	}

@@ -106,7 +106,7 @@ func resultOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups i
 	if err := search.Take(t); err != nil {
 		b.Fatal(err)
 	}
-	result, err := search.Answer()
+	result, err := search.Result()
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -135,7 +135,7 @@ func (w Window) Width() int64 { return w.width }
 
 // IsAligned reports whether each epoch-aligned interval of the given width (an hour, minute or second) between from and
 // to lies within one bucket.
-func (w Window) Whole(width int64, from, to metric.Timestamp) bool {
+func (w Window) IsAligned(width int64, from, to metric.Timestamp) bool {
 	if w.calendar != nil {
 		return w.calendar.isAligned(width, int64(from), int64(to))
 	}

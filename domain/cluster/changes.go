@@ -24,7 +24,7 @@ func (s *State) AddNode(n Node) error {
 
 // CanChangeRole reports whether a member may take another role: a single node may become the first node of a larger
 // cluster, and the last node of a cluster may become a single node.
-func (s *State) CanTurn(n Node, role Role) bool {
+func (s *State) CanChangeRole(n Node, role Role) bool {
 	return roleNames[role] != "" && n.role != role && (n.role == Embedded || len(s.nodes) == 1)
 }
 
@@ -38,7 +38,7 @@ func (s *State) Readmit(n Node) error {
 		return errUnknownNode(n.id)
 	}
 	old := s.nodes[i]
-	if old.role != n.role && !s.CanTurn(old, n.role) {
+	if old.role != n.role && !s.CanChangeRole(old, n.role) {
 		return fault.Newf(fault.Conflict, "role_changed", "node %s is known as %s and cannot return as %s", n.id, old.role, n.role)
 	}
 	if old.incarnation == n.incarnation && !old.key.IsZero() {
@@ -85,7 +85,7 @@ func (s *State) SetDraining(id NodeID, draining bool) error {
 }
 
 // ReplicaCount counts the replicas on a node, including the departing ones.
-func (s *State) Holding(id NodeID) int {
+func (s *State) ReplicaCount(id NodeID) int {
 	count := s.meta.replicaCount(id)
 	for _, p := range s.shards {
 		count += p.replicaCount(id)
@@ -111,7 +111,7 @@ func (s *State) RemoveNode(id NodeID) error {
 	if !ok {
 		return errUnknownNode(id)
 	}
-	if n := s.Holding(id); n > 0 {
+	if n := s.ReplicaCount(id); n > 0 {
 		return fault.Newf(fault.Conflict, "node_not_empty", "node %s still holds %d replicas; drain it first", id, n)
 	}
 	s.nodes = slices.Delete(s.nodes, i, i+1)

@@ -18,20 +18,20 @@ const (
 	// ConfigObjectBytesMax bounds the stored, compressed content of a config object.
 	ConfigObjectBytesMax = 256 << 10
 	// ConfigObjectsBytesMax bounds the stored content of all config objects.
-	DocumentsBytesMax = 1 << 20
+	ConfigObjectsBytesMax = 1 << 20
 	// ConfigObjectsMax bounds the number of config objects.
 	ConfigObjectsMax = 1000
 )
 
 // ErrConfigObjectsFull is returned when the config objects would exceed their total limits.
-var ErrDocumentsFull = fault.Newf(fault.Exhausted, "documents_full",
-	"the cluster stores at most %d config objects, such as rule files, with a total of %d KiB after gzip; remove some", ConfigObjectsMax, DocumentsBytesMax>>10)
+var ErrConfigObjectsFull = fault.Newf(fault.Exhausted, "documents_full",
+	"the cluster stores at most %d config objects, such as rule files, with a total of %d KiB after gzip; remove some", ConfigObjectsMax, ConfigObjectsBytesMax>>10)
 
 // AnyRevision matches any revision of a config object, including its absence.
 const AnyRevision = ^uint64(0)
 
 // ConfigObject is a small piece of configuration, such as a rule file, that the cluster state stores for a component.
-type Document struct {
+type ConfigObject struct {
 	Kind     string // the component that it belongs to
 	Name     string // unique in its kind
 	Revision uint64 // the epoch of the state in which it was last changed
@@ -39,28 +39,28 @@ type Document struct {
 }
 
 // ConfigObjects returns all config objects, sorted by kind and name. Callers must not change them.
-func (s *State) Documents() []Document { return s.objects }
+func (s *State) ConfigObjects() []ConfigObject { return s.objects }
 
 // ConfigObject returns the config object with this kind and name.
-func (s *State) Document(kind, name string) (Document, bool) {
+func (s *State) ConfigObject(kind, name string) (ConfigObject, bool) {
 	i, found := s.findConfigObject(kind, name)
 	if !found {
-		return Document{}, false
+		return ConfigObject{}, false
 	}
 	return s.objects[i], true
 }
 
 func (s *State) findConfigObject(kind, name string) (int, bool) {
-	return slices.BinarySearchFunc(s.objects, Document{Kind: kind, Name: name}, compareConfigObjects)
+	return slices.BinarySearchFunc(s.objects, ConfigObject{Kind: kind, Name: name}, compareConfigObjects)
 }
 
-func compareConfigObjects(a, b Document) int {
+func compareConfigObjects(a, b ConfigObject) int {
 	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 }
 
 // PutConfigObject adds a config object or replaces its content. d.Revision must be the stored one, 0 if there is none,
 // or AnyRevision. Storing the same content again changes nothing, so the call is idempotent.
-func (s *State) PutDocument(d Document) error {
+func (s *State) PutConfigObject(d ConfigObject) error {
 	i, found := s.findConfigObject(d.Kind, d.Name)
 	if found && slices.Equal(s.objects[i].Content, d.Content) {
 		return nil
@@ -84,10 +84,10 @@ func (s *State) PutDocument(d Document) error {
 }
 
 // DeleteConfigObject removes a config object if it has this revision, which may be AnyRevision.
-func (s *State) DeleteDocument(kind, name string, revision uint64) error {
+func (s *State) DeleteConfigObject(kind, name string, revision uint64) error {
 	i, found := s.findConfigObject(kind, name)
 	if !found {
-		return ErrNoDocument(kind, name)
+		return ErrNoConfigObject(kind, name)
 	}
 	if err := s.checkRevision(kind, name, revision); err != nil {
 		return err
@@ -98,21 +98,21 @@ func (s *State) DeleteDocument(kind, name string, revision uint64) error {
 }
 
 // ErrNoConfigObject returns the error for a config object that does not exist.
-func ErrNoDocument(kind, name string) error {
+func ErrNoConfigObject(kind, name string) error {
 	return fault.Newf(fault.NotFound, "document_unknown", "there is no %s named %q", kind, name)
 }
 
 func (s *State) checkRevision(kind, name string, revision uint64) error {
-	if stored, _ := s.Document(kind, name); revision != AnyRevision && revision != stored.Revision {
+	if stored, _ := s.ConfigObject(kind, name); revision != AnyRevision && revision != stored.Revision {
 		return fault.Newf(fault.Conflict, "document_changed", "the %s named %q was changed concurrently; read it again", kind, name)
 	}
 	return nil
 }
 
 // checkConfigObjects returns an error for config objects that exceed a limit or whose names cannot be stored.
-func checkConfigObjects(objects []Document) error {
+func checkConfigObjects(objects []ConfigObject) error {
 	if len(objects) > ConfigObjectsMax {
-		return ErrDocumentsFull
+		return ErrConfigObjectsFull
 	}
 	all := 0
 	for _, d := range objects {
@@ -127,8 +127,8 @@ func checkConfigObjects(objects []Document) error {
 		}
 		all += len(d.Content)
 	}
-	if all > DocumentsBytesMax {
-		return ErrDocumentsFull
+	if all > ConfigObjectsBytesMax {
+		return ErrConfigObjectsFull
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 func TestConfigObjectLimits(t *testing.T) {
 	s := mustFound(t, 1, 1, mustNode(t, "a", cluster.Worker, 1))
 	put := func(name string, size int) error {
-		return s.PutDocument(cluster.Document{Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size)})
+		return s.PutConfigObject(cluster.ConfigObject{Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size)})
 	}
 	rejected := func(err error, code string) {
 		t.Helper()
@@ -23,7 +23,7 @@ func TestConfigObjectLimits(t *testing.T) {
 			t.Errorf("got %v, want %s", err, code)
 		}
 	}
-	for i := range cluster.DocumentsBytesMax / cluster.ConfigObjectBytesMax {
+	for i := range cluster.ConfigObjectsBytesMax / cluster.ConfigObjectBytesMax {
 		if err := put(strconv.Itoa(i), cluster.ConfigObjectBytesMax); err != nil {
 			t.Fatal(err)
 		}
@@ -34,19 +34,19 @@ func TestConfigObjectLimits(t *testing.T) {
 	rejected(put("", 0), "invalid_name")
 	rejected(put("a\nb", 0), "invalid_name")
 	rejected(put(strings.Repeat("x", cluster.ConfigObjectNameBytesMax+1), 0), "invalid_name")
-	if s.Epoch() != epoch || len(s.Documents()) != 4 {
-		t.Fatalf("epoch %d after %d, %d documents", s.Epoch(), epoch, len(s.Documents()))
+	if s.Epoch() != epoch || len(s.ConfigObjects()) != 4 {
+		t.Fatalf("epoch %d after %d, %d documents", s.Epoch(), epoch, len(s.ConfigObjects()))
 	}
-	if err := s.DeleteDocument("note", "1", cluster.AnyRevision); err != nil {
+	if err := s.DeleteConfigObject("note", "1", cluster.AnyRevision); err != nil {
 		t.Fatal(err)
 	}
-	for i := len(s.Documents()); i < cluster.ConfigObjectsMax; i++ {
+	for i := len(s.ConfigObjects()); i < cluster.ConfigObjectsMax; i++ {
 		if err := put(fmt.Sprint("small", i), 0); err != nil {
 			t.Fatal(err)
 		}
 	}
 	rejected(put("too many", 0), "documents_full")
-	if len(older.Documents()) != 4 {
+	if len(older.ConfigObjects()) != 4 {
 		t.Fatal("a copy of the state has changed")
 	}
 }

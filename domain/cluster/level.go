@@ -15,7 +15,7 @@ func (s *State) FormatLevel() FormatLevel { return max(s.level, firstLevel) }
 
 // CommonFormatLevel returns the highest level supported both by this node, which reads up to own, and by all nodes with
 // the given settings.
-func LevelOfAll(own FormatLevel, others []Settings) FormatLevel {
+func CommonFormatLevel(own FormatLevel, others []Settings) FormatLevel {
 	for _, s := range others {
 		own = min(own, max(s.FormatLevel, firstLevel))
 	}

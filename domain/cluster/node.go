@@ -157,7 +157,7 @@ func (n Node) Role() Role { return n.role }
 func (n Node) Address() string { return n.address }
 
 // WithAddress returns the node with another address. It returns an error if the address is not host:port.
-func (n Node) At(address string) (Node, error) {
+func (n Node) WithAddress(address string) (Node, error) {
 	if !isHostPort(address) {
 		return Node{}, errAddress(address)
 	}

@@ -21,7 +21,7 @@ type Liveness struct {
 	Lost func(NodeID) bool
 	// Unreachable reports whether a node is currently not reporting. It keeps its replicas until it is lost, but gets
 	// no new ones.
-	Silent func(NodeID) bool
+	Unreachable func(NodeID) bool
 }
 
 // Plan returns the next moves: at most movesMax, and at most one for each Raft group. Repairs come first, then missing
@@ -69,7 +69,7 @@ func (s *State) isUsable(n Node, liveness Liveness) bool { return !n.draining &&
 
 // acceptsReplicas reports whether a node may get new replicas.
 func (s *State) acceptsReplicas(n Node, liveness Liveness) bool {
-	return s.isUsable(n, liveness) && !liveness.Silent(n.id)
+	return s.isUsable(n, liveness) && !liveness.Unreachable(n.id)
 }
 
 // planRepair moves a replica off a lost or draining node. If no other node can take it, the replica of a draining node
@@ -93,7 +93,7 @@ func (s *State) planRepair(id shard.ID, liveness Liveness, load map[NodeID]int) 
 
 // othersReachable reports whether all replicas other than r are on reachable nodes.
 func othersReachable(p Placement, r Replica, liveness Liveness) bool {
-	return !slices.ContainsFunc(p.Replicas, func(o Replica) bool { return o.ID != r.ID && liveness.Silent(o.Node) })
+	return !slices.ContainsFunc(p.Replicas, func(o Replica) bool { return o.ID != r.ID && liveness.Unreachable(o.Node) })
 }
 
 // onAllUsable reports whether every usable node has a replica already, and there is at least one.

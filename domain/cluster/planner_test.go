@@ -101,7 +101,7 @@ func (r *raft) wipe(t *testing.T, n cluster.Node, incarnation int) {
 
 func (r *raft) liveness() cluster.Liveness {
 	isLost := func(id cluster.NodeID) bool { return r.lost[id] }
-	return cluster.Liveness{Lost: isLost, Silent: isLost}
+	return cluster.Liveness{Lost: isLost, Unreachable: isLost}
 }
 
 // begin applies the next moves, which all need time, and reports whether there were any.

@@ -19,7 +19,7 @@ type Record struct {
 	Retention   metric.RetentionPolicy
 	FormatLevel FormatLevel // 0 on clusters that predate format levels
 	Keys        SharedKeys
-	Documents   []Document
+	Documents   []ConfigObject
 }
 
 // Record returns the state as plain data, which shares nothing that the state will change.

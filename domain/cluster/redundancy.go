@@ -16,7 +16,7 @@ func (s *State) UnderReplicated(unreachable func(NodeID) bool) []shard.ID {
 }
 
 // WithoutQuorum returns the shards with too few live replicas to elect a leader, ascending.
-func (s *State) WithoutMajority(unreachable func(NodeID) bool) []shard.ID {
+func (s *State) WithoutQuorum(unreachable func(NodeID) bool) []shard.ID {
 	return s.shardsWith(func(p Placement) bool {
 		return alive(p.Replicas, unreachable)+alive(p.Departing, unreachable) <= len(p.Replicas)/2
 	})

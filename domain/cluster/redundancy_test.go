@@ -20,7 +20,7 @@ func TestRedundancy(t *testing.T) {
 		if got := len(s.UnderReplicated(unreachable)) == 1; got != under {
 			t.Errorf("%s: under-replicated %v, want %v", when, got, under)
 		}
-		if got := len(s.WithoutMajority(unreachable)) == 1; got != lost {
+		if got := len(s.WithoutQuorum(unreachable)) == 1; got != lost {
 			t.Errorf("%s: without majority %v, want %v", when, got, lost)
 		}
 	}
@@ -65,7 +65,7 @@ func TestNodeStaysWhileItsReplicaDeparts(t *testing.T) {
 	if err := s.Apply(cluster.Move{Group: cluster.ShardGroup(shard.ID(0)), From: from, To: to, Epoch: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.Holding(from); got != 2 { // the departing replica and the meta group's
+	if got := s.ReplicaCount(from); got != 2 { // the departing replica and the meta group's
 		t.Errorf("holding %d, want 2", got)
 	}
 	if err := s.RemoveNode(from); fault.From(err).Code() != "node_not_empty" {

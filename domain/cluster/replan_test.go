@@ -77,7 +77,7 @@ func TestUnreachableNodeGetsNoReplicas(t *testing.T) {
 	if err := s.SetDraining(mustID(t, "a"), true); err != nil {
 		t.Fatal(err)
 	}
-	liveness := cluster.Liveness{Lost: unreachable(), Silent: unreachable("c")}
+	liveness := cluster.Liveness{Lost: unreachable(), Unreachable: unreachable("c")}
 	if moves := planned(s, liveness); len(moves) != 0 {
 		t.Fatalf("moves %+v while the only node for them is unreachable", moves)
 	}
@@ -154,7 +154,7 @@ func TestDrainedReplicaStaysWhileAnotherIsUnreachable(t *testing.T) {
 	if err := s.SetDraining(mustID(t, "a"), true); err != nil {
 		t.Fatal(err)
 	}
-	if moves := planned(s, cluster.Liveness{Lost: unreachable(), Silent: unreachable("c")}); len(moves) != 0 {
+	if moves := planned(s, cluster.Liveness{Lost: unreachable(), Unreachable: unreachable("c")}); len(moves) != 0 {
 		t.Fatalf("moves %+v while c is unreachable", moves)
 	}
 	if got := replan(t, s, lostNodes()); len(got) != 2 {

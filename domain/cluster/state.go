@@ -91,7 +91,7 @@ type State struct {
 	retention   metric.RetentionPolicy
 	level       FormatLevel // 0 on clusters that predate format levels
 	keys        SharedKeys
-	objects     []Document // ascending by kind and name
+	objects     []ConfigObject // ascending by kind and name
 }
 
 // NewState returns the state of a new cluster with its first placements. The nodes must have different ids.

@@ -54,7 +54,7 @@ func nodesOf(p cluster.Placement) []string {
 
 // lostNodes returns a Liveness in which the named nodes are lost.
 func lostNodes(lost ...string) cluster.Liveness {
-	return cluster.Liveness{Lost: unreachable(lost...), Silent: unreachable(lost...)}
+	return cluster.Liveness{Lost: unreachable(lost...), Unreachable: unreachable(lost...)}
 }
 
 // converge applies moves until there are none and returns how many there were.

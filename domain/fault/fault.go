@@ -127,7 +127,7 @@ func (e *Error) WithDetail(name string, value any) *Error {
 }
 
 // WithKindAndMessage returns a copy with another kind and message.
-func (e *Error) Restated(kind Kind, message string) *Error {
+func (e *Error) WithKindAndMessage(kind Kind, message string) *Error {
 	c := *e
 	c.kind, c.message = kind, message
 	return &c
@@ -150,7 +150,7 @@ func Field(field, problem, expected string) *Error {
 
 // WithFieldNames returns an error made by Field with its field renamed for the receiver; names maps internal field
 // names to external ones. Other errors are returned unchanged.
-func (e *Error) Renamed(names map[string]string) *Error {
+func (e *Error) WithFieldNames(names map[string]string) *Error {
 	i := slices.IndexFunc(e.details, func(d Detail) bool { return d.Name == detailField })
 	if i < 0 {
 		return e

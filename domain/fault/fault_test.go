@@ -87,7 +87,7 @@ func TestField(t *testing.T) {
 func TestWithFieldNames(t *testing.T) {
 	names := map[string]string{"keep": "RETENTION", "sample": "row"}
 	f := fault.Field("keep", "is keep: 0", "a keep: at least 1h").WithDetail("limit", 1)
-	got := f.Renamed(names)
+	got := f.WithFieldNames(names)
 	if got.Message() != "RETENTION: is keep: 0; expected a keep: at least 1h" || !errors.Is(got, f) {
 		t.Errorf("Renamed=%v, want the other name at the beginning only", got)
 	}
@@ -98,7 +98,7 @@ func TestWithFieldNames(t *testing.T) {
 		errLimit, fault.Field("value", "is 0", "more"),
 		fault.New(fault.Invalid, "invalid_sample", "in line 3, sample: is bad").WithDetail("field", "sample"),
 	} {
-		if got := f.Renamed(names); got != f {
+		if got := f.WithFieldNames(names); got != f {
 			t.Errorf("%v became %v, want it as it was", f, got)
 		}
 	}

@@ -2,7 +2,7 @@ package fault
 
 // IsPermanent reports whether a request that failed with this kind fails again on every retry, because the request is
 // at fault rather than the state of the system.
-func (k Kind) Lasting() bool {
+func (k Kind) IsPermanent() bool {
 	switch k {
 	case Invalid, Unauthenticated, Forbidden, NotFound, Conflict, TooLarge, Unsupported, Unprocessable:
 		return true
@@ -13,10 +13,10 @@ func (k Kind) Lasting() bool {
 
 // MostRelevant picks the error to report for a request from the errors of its parts. It prefers permanent errors to
 // transient ones, and ranks Canceled last; among equals the first wins. Nil errors are ignored.
-func Decisive(errs []error) error {
+func MostRelevant(errs []error) error {
 	rank := func(err error) int {
 		switch kind := KindOf(err); {
-		case kind.Lasting():
+		case kind.IsPermanent():
 			return 0
 		case kind != Canceled:
 			return 1

@@ -12,7 +12,7 @@ func TestMostRelevant(t *testing.T) {
 	gone := fault.New(fault.Canceled, "canceled", "canceled")
 	f := func(want error, errs ...error) {
 		t.Helper()
-		if got := fault.Decisive(errs); !errors.Is(got, want) {
+		if got := fault.MostRelevant(errs); !errors.Is(got, want) {
 			t.Errorf("Decisive(%v)=%v, want %v", errs, got, want)
 		}
 	}

@@ -132,7 +132,7 @@ func (l Listing) Since() Timestamp { return l.since }
 func (l Listing) Before() Timestamp { return l.before }
 
 // MatchesSince reports whether a series whose newest sample is at newest passes the Since filter.
-func (l Listing) Holds(newest Timestamp) bool { return l.since == 0 || newest >= l.since }
+func (l Listing) MatchesSince(newest Timestamp) bool { return l.since == 0 || newest >= l.since }
 
 // Limit returns the number of items requested.
 func (l Listing) Limit() int { return l.limit }

@@ -62,7 +62,7 @@ func NewPart(list []Matcher) (Part, error) {
 func (p Part) IsAll() bool { return p.about.IsZero() }
 
 // RestrictsNames reports whether p is restricted to some metrics.
-func (p Part) ChoosesNames() bool { return !p.names.IsZero() }
+func (p Part) RestrictsNames() bool { return !p.names.IsZero() }
 
 // of returns which series of a metric are in p, false if none can be.
 func (p Part) of(name Metric) (which Matchers, some bool) {

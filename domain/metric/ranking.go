@@ -47,11 +47,11 @@ func (l Listing) rank(parts [][]string) []string {
 	for name, count := range counts {
 		ranked = append(ranked, Ranked{Name: name, Count: count})
 	}
-	return TextsOf(ranked, max(RankedMax, l.limit+1))
+	return FormatRanking(ranked, max(RankedMax, l.limit+1))
 }
 
 // FormatRanking sorts items by descending count and returns up to most of them as strings.
-func TextsOf(items []Ranked, most int) []string {
+func FormatRanking(items []Ranked, most int) []string {
 	slices.SortFunc(items, func(a, b Ranked) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name)) })
 	formatted := make([]string, min(len(items), most))
 	for i := range formatted {

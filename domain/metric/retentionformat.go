@@ -12,7 +12,7 @@ import (
 const keepForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything"
 
 // ParseRetention parses a retention period such as "30d"; "0" means forever. field names it in errors.
-func ParseKeep(field, text string) (time.Duration, error) {
+func ParseRetention(field, text string) (time.Duration, error) {
 	keep, err := parseRetention(text)
 	if err != nil {
 		return 0, fault.Field(field, "is "+strconv.Quote(text), keepForm)
@@ -21,7 +21,7 @@ func ParseKeep(field, text string) (time.Duration, error) {
 }
 
 // FormatRetention formats a retention period for ParseRetention, in days if possible and otherwise in hours.
-func FormatKeep(keep time.Duration) string {
+func FormatRetention(keep time.Duration) string {
 	hours := int64(keep / time.Hour)
 	switch {
 	case hours == 0:
@@ -34,9 +34,9 @@ func FormatKeep(keep time.Duration) string {
 
 // String formats the policy for ParseRetentionPolicy, provided that no pattern contains a comma; "0" keeps everything.
 func (p RetentionPolicy) String() string {
-	parts := []string{FormatKeep(p.Default)}
+	parts := []string{FormatRetention(p.Default)}
 	for _, r := range p.Rules {
-		parts = append(parts, r.Pattern+"="+FormatKeep(r.Keep))
+		parts = append(parts, r.Pattern+"="+FormatRetention(r.Keep))
 	}
 	return strings.Join(parts, ",")
 }

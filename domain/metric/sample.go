@@ -73,7 +73,7 @@ func NewObservationAt(series Series, at Timestamp, value float64) (Observation, 
 
 // NewRawObservationAt is NewObservationAt for protocols that allow non-finite values. The bits of value are preserved;
 // Canonical determines how NaNs are stored.
-func NewReadingAt(series Series, at Timestamp, value float64) (Observation, error) {
+func NewRawObservationAt(series Series, at Timestamp, value float64) (Observation, error) {
 	if series.data != nil && at >= TimestampMin && at <= TimestampMax {
 		return Observation{sample: Sample{series: series, at: at, value: value}, timed: true}, nil
 	}

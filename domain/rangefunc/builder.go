@@ -51,7 +51,7 @@ func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error
 			}
 		}
 	}
-	return b.Answer(), nil
+	return b.Result(), nil
 }
 
 // Add adds a series of a part, with all its samples. Each series may be added once. It retains only the strings of the
@@ -88,7 +88,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	b.tags = p.appendTags(b.tags[:0], s.Tags)
 	g := b.find(t, b.tags)
 	if g == nil {
-		if err := b.query.TakeGroups(part, 1); err != nil {
+		if err := b.query.ReserveGroups(part, 1); err != nil {
 			return err
 		}
 		g = p.NewGroup(slices.Clone(b.tags), b.query.steps)
@@ -126,7 +126,7 @@ func (b *Builder) Merge(other Result) {
 }
 
 // Result returns the result. The builder must not be used afterwards.
-func (b *Builder) Answer() Result {
+func (b *Builder) Result() Result {
 	result := make(Result, len(b.tables))
 	for i := range b.tables {
 		result[i] = b.tables[i].Table
@@ -172,11 +172,11 @@ func metadataOf(tags metric.Tags) string {
 const groupBytes = 512
 
 // ReserveGroups reserves the memory for count groups of a part.
-func (q Query) TakeGroups(part, count int) error {
-	if q.Allowance() == nil {
+func (q Query) ReserveGroups(part, count int) error {
+	if q.MemoryBudget() == nil {
 		return nil
 	}
-	return q.Allowance().Take(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
+	return q.MemoryBudget().Take(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
 }
 
 func (t *table) reject() { t.Rejected, t.Groups, t.index = true, nil, nil }

@@ -72,7 +72,7 @@ func TestRollupsEqualTheirSamples(t *testing.T) {
 				t.Fatalf("Add: %v; uses rollups: %v", err, q.UsesRollups(0))
 			}
 			var bits []uint64
-			for _, v := range valuesOf(t, q, b.Answer(), 0)["[]"] {
+			for _, v := range valuesOf(t, q, b.Result(), 0)["[]"] {
 				bits = append(bits, math.Float64bits(v))
 			}
 			return bits

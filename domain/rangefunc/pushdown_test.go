@@ -152,7 +152,7 @@ func TestNodesShareAGroup(t *testing.T) {
 	b := rangefunc.NewBuilder(q)
 	b.Merge(compute(here))
 	b.Merge(compute(there))
-	merged, whole := b.Answer(), compute(slices.Concat(here, there))
+	merged, whole := b.Result(), compute(slices.Concat(here, there))
 	want := map[int]string{ // by dc
 		0: "map[[]:[1e+100 4 4] [{dc a}]:[0.30000000000000004 -1 NaN] [{dc b}]:[7 NaN 5]]",
 		2: "map[[]:[1e+100 4 4] [{dc a}]:[0.15000000000000002 -0.5 NaN] [{dc b}]:[7 NaN 5]]",
@@ -223,7 +223,7 @@ func TestLimits(t *testing.T) {
 	for i := range 10 {
 		series = append(series, seriesOf(t, fmt.Sprintf(`m{a="%d"}`, i), 1))
 	}
-	if _, err := rangefunc.Compute(q.Within(&few), rawdata.Result{series}, never); fault.KindOf(err) != fault.Exhausted {
+	if _, err := rangefunc.Compute(q.WithMemoryBudget(&few), rawdata.Result{series}, never); fault.KindOf(err) != fault.Exhausted {
 		t.Errorf("ten groups within the memory of four: %v", err)
 	}
 	ended := errors.New("ended")
@@ -256,4 +256,4 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-var _ aggregate.Allowance = (*budget)(nil)
+var _ aggregate.MemoryBudget = (*budget)(nil)

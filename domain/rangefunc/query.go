@@ -191,10 +191,10 @@ func (q Query) Steps() int { return q.steps }
 func (q Query) Samples() rawdata.Query { return q.samples }
 
 // WithMemoryBudget returns q with the memory of its samples and results charged to a; nil means unlimited.
-func (q Query) Within(a aggregate.Allowance) Query {
-	q.samples = q.samples.Within(a)
+func (q Query) WithMemoryBudget(a aggregate.MemoryBudget) Query {
+	q.samples = q.samples.WithMemoryBudget(a)
 	return q
 }
 
 // MemoryBudget returns the budget that q's memory is charged to; nil means unlimited.
-func (q Query) Allowance() aggregate.Allowance { return q.samples.Allowance() }
+func (q Query) MemoryBudget() aggregate.MemoryBudget { return q.samples.MemoryBudget() }

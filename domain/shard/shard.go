@@ -46,7 +46,7 @@ func NewMap(count, spread int) (Map, error) {
 }
 
 // WithVersion returns the map with the same shards and spread, using the given version of the placement function.
-func (m Map) In(version int) (Map, error) {
+func (m Map) WithVersion(version int) (Map, error) {
 	if version < 1 || version > MapVersion {
 		return Map{}, fault.Field("shard map version", "is "+strconv.Itoa(version), "1 to "+strconv.Itoa(MapVersion))
 	}

@@ -25,7 +25,7 @@ func mustMap(t interface{ Fatalf(string, ...any) }, count, spread int) shard.Map
 }
 
 func mustVersion(t interface{ Fatalf(string, ...any) }, m shard.Map, version int) shard.Map {
-	m, err := m.In(version)
+	m, err := m.WithVersion(version)
 	if err != nil || m.Version() != version {
 		t.Fatalf("In(%d) has version %d, %v", version, m.Version(), err)
 	}
@@ -130,7 +130,7 @@ func TestNewMapRejects(t *testing.T) {
 		}
 	}
 	for _, version := range []int{-1, 0, shard.MapVersion + 1} {
-		if _, err := mustMap(t, 8, 8).In(version); err == nil {
+		if _, err := mustMap(t, 8, 8).WithVersion(version); err == nil {
 			t.Errorf("In(%d) was built", version)
 		}
 	}

@@ -33,13 +33,13 @@ func (s Slot) IsValid() bool {
 
 // IsScrapeTime reports whether a sample's timestamp comes from the scrape. Other samples have timestamps that the
 // target exposed, and no slot.
-func (s Slot) Stamps(at metric.Timestamp) bool {
+func (s Slot) IsScrapeTime(at metric.Timestamp) bool {
 	return s.At-scrapeResolution <= at && at < s.At+scrapeResolution
 }
 
 // AcceptsStale reports whether a scraped value is a stale marker that is stored even though its series has a sample in
 // the slot, as happens after a change of the target's interval.
-func (s Slot) Ends(stored, at metric.Timestamp, value float64) bool {
+func (s Slot) AcceptsStale(stored, at metric.Timestamp, value float64) bool {
 	return s.Succeeded && metric.IsStale(value) && at > stored
 }
 

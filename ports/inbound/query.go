@@ -60,7 +60,7 @@ type ListRequest struct {
 	Listing     metric.Listing
 	Requirement consistency.Requirement
 	// Memory, unless nil, accounts for the items. See Questions.Reserve.
-	Memory aggregate.Allowance
+	Memory aggregate.MemoryBudget
 }
 
 // Listed is the answer to a ListRequest.
@@ -104,5 +104,5 @@ type Queries interface {
 	// have the account as their allowance take from it, and from no other. Its Take returns Unprocessable
 	// (question_too_large) if the query alone would exceed the memory for queries, and Exhausted (question_memory) if
 	// other queries use the rest. The caller must call release once.
-	Reserve(ctx context.Context) (memory aggregate.Allowance, release func(), err error)
+	Reserve(ctx context.Context) (memory aggregate.MemoryBudget, release func(), err error)
 }

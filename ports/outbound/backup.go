@@ -21,7 +21,7 @@ type Backup struct {
 	ReplicationFactor int
 	Retention         metric.RetentionPolicy
 	Chunks            bool // the data may have a form that release 03c388b refuses: samples in packs
-	Documents         []cluster.Document
+	Documents         []cluster.ConfigObject
 	Shards            []BackupShard // every shard, ascending
 }
 

@@ -14,7 +14,7 @@ type Document struct {
 }
 
 // Documents keeps small documents of the whole cluster: on a majority of the meta group's disks, in snapshots and in backups.
-// cluster.DocumentsBytesMax and its neighbours are the limits. It works on every node, and is safe for concurrent use.
+// cluster.ConfigObjectsBytesMax and its neighbours are the limits. It works on every node, and is safe for concurrent use.
 type Documents interface {
 	// Fence returns once Get and List have everything that was acknowledged before the call, on any node. It returns Unavailable
 	// (no_leader) if the meta group has no leader. It costs a write on its members: call it for a person's question, not in a loop.

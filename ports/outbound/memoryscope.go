@@ -7,10 +7,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// MemoryScope is an aggregate.Allowance for one stage of a query. It takes memory from the query's allowance, and Release returns all
+// MemoryScope is an aggregate.MemoryBudget for one stage of a query. It takes memory from the query's allowance, and Release returns all
 // of it at once. It is safe for concurrent use.
 type MemoryScope struct {
-	parent aggregate.Allowance
+	parent aggregate.MemoryBudget
 	taken  atomic.Int64
 	limit  int64 // 0: only that of the parent
 }
@@ -19,14 +19,14 @@ type MemoryScope struct {
 var ErrMemoryScope = fault.New(fault.Unprocessable, "query_share", "a stage of the query needs more than its share of memory")
 
 // NewMemoryScope returns an empty scope. Without a parent it has no limit.
-func NewMemoryScope(parent aggregate.Allowance) *MemoryScope { return &MemoryScope{parent: parent} }
+func NewMemoryScope(parent aggregate.MemoryBudget) *MemoryScope { return &MemoryScope{parent: parent} }
 
 // NewLimitedMemoryScope returns an empty scope that takes at most so many bytes from its parent.
-func NewLimitedMemoryScope(parent aggregate.Allowance, limit int64) *MemoryScope {
+func NewLimitedMemoryScope(parent aggregate.MemoryBudget, limit int64) *MemoryScope {
 	return &MemoryScope{parent: parent, limit: limit}
 }
 
-// Take implements aggregate.Allowance.
+// Take implements aggregate.MemoryBudget.
 func (s *MemoryScope) Take(bytes int64) error {
 	if s.parent == nil || bytes == 0 {
 		return nil

@@ -55,7 +55,7 @@ func typedTimes(t *testing.T, u *user) {
 				got, err := browser.Evaluate[string](u.page, fmt.Sprintf("zone.useZone(%q) && String(moments.readMoment(%q, %d, %t))", name, text, now.UnixMilli(), latest))
 				u.must(err)
 				want := "NaN"
-				if at, err := aggregate.ParseMomentIn("from", text, now, latest, aggregate.NewZone(location)); err == nil {
+				if at, err := aggregate.ParseTimeIn("from", text, now, latest, aggregate.NewZone(location)); err == nil {
 					want = strconv.FormatInt(at.Time().UnixMilli(), 10)
 				}
 				if got != want {

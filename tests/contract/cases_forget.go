@@ -168,7 +168,7 @@ func testDelete(t env) {
 	between := func(from, to int64) operation {
 		return operation{delete: &outbound.Deletion{Metric: m, Range: rangeOf(t, from, to)}}
 	}
-	all := operation{delete: &outbound.Deletion{Metric: m, Range: aggregate.Everything()}}
+	all := operation{delete: &outbound.Deletion{Metric: m, Range: aggregate.AllTime()}}
 	runScript(t, func(step func(operation)) {
 		t.Helper()
 		write := func(samples ...sample) { step(operation{samples: samples}) }
@@ -196,7 +196,7 @@ func testDelete(t env) {
 func testDeleteRestart(t env) {
 	s := start(t, Options{}, 1)
 	samples := ramp(t, 0, 500)
-	all := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.Everything()}
+	all := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
 	s.append(0, samples...)
 	s.cut(0, 1)
 	s.delete(0, all, true)
@@ -295,7 +295,7 @@ func testForgottenSnapshot(t env) {
 		{retain: &metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(5 * hour)}},
 		{retain: &metric.Cutoffs{Epoch: 2, Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "n", Before: metric.Timestamp(hour)}}}},
 		{samples: []sample{{a, 3, 6}, {n, hour, 4}}},
-		{delete: &outbound.Deletion{Metric: n.Name(), Range: aggregate.Everything()}},
+		{delete: &outbound.Deletion{Metric: n.Name(), Range: aggregate.AllTime()}},
 		{samples: []sample{{n, 2 * hour, 7}}},
 	} {
 		from.step(o)
@@ -315,7 +315,7 @@ func testForgottenSnapshot(t env) {
 		{retain: &metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(2 * hour)}}, // earlier than what came along
 		{retain: &metric.Cutoffs{Epoch: 3, Default: metric.TimestampMin}},
 		{samples: []sample{{n, 1, 1}}},
-		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.Everything()}},
+		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}},
 	} {
 		to.step(o)
 		to.checkAll()
@@ -364,7 +364,7 @@ func testListings(t env) {
 	s.cut(0, 1)
 	s.flush(0, 1)
 	check()
-	s.delete(0, outbound.Deletion{Metric: nameOf(t, "mem"), Range: aggregate.Everything()}, true)
+	s.delete(0, outbound.Deletion{Metric: nameOf(t, "mem"), Range: aggregate.AllTime()}, true)
 	parts[0] = slices.DeleteFunc(parts[0], func(x sample) bool { return x.series.Name() == nameOf(t, "mem") })
 	check()
 }

@@ -12,7 +12,7 @@ import (
 // testRemoveEmpty removes series that were deleted or have expired, and writes them again.
 func testRemoveEmpty(t env) {
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")
-	all := operation{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.Everything()}}
+	all := operation{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}}
 	cutoffs := func(epoch uint64, hours int64) operation {
 		return operation{retain: &metric.Cutoffs{Epoch: epoch, Default: metric.Timestamp(hours * 3600 * second)}}
 	}
@@ -45,7 +45,7 @@ func testRemoveEmpty(t env) {
 // testRemovedNumbers appends to removed series by their numbers: these are refused, and never used again.
 func testRemovedNumbers(t env) {
 	s := start(t, Options{SeriesMax: 3}, 1)
-	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.Everything()}
+	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
 	byNumber := func(number uint32) error {
 		return s.store.Append(s.ctx, 0, outbound.Columns{
 			Keys: []string{""}, Numbers: []uint32{number}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1},
@@ -86,7 +86,7 @@ func testRemovedSnapshot(t env) {
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")
 	for _, o := range []operation{
 		{samples: []sample{{a, 1, 1}, {n, 1, 1}, {b, 1, 1}}},
-		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.Everything()}},
+		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}},
 		{remove: true},
 	} {
 		from.step(o)
@@ -116,7 +116,7 @@ func testLargestMetric(t env) {
 	}
 	remove := func(name string) {
 		t.Helper()
-		if _, err := s.store.Delete(s.ctx, 0, outbound.Deletion{Metric: nameOf(t, name), Range: aggregate.Everything()}); err != nil {
+		if _, err := s.store.Delete(s.ctx, 0, outbound.Deletion{Metric: nameOf(t, name), Range: aggregate.AllTime()}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.store.RemoveEmptySeries(s.ctx, 0); err != nil {

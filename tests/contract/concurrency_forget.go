@@ -57,7 +57,7 @@ type forgetLoad struct {
 
 func (l *forgetLoad) write(ctx context.Context, cuts chan<- struct{}) error {
 	defer close(cuts)
-	everything := outbound.Deletion{Metric: l.query.Metric(), Range: aggregate.Everything()}
+	everything := outbound.Deletion{Metric: l.query.Metric(), Range: aggregate.AllTime()}
 	for round := 1; round <= forgetRounds; round++ {
 		for i := range l.samples {
 			l.samples[i].value = float64(round)

@@ -167,7 +167,7 @@ func (d *differential) appendBatch(r *rapid.T, replace bool, draw func() sample)
 
 // deleteSome deletes a range of a metric, or all of it, in every shard.
 func (d *differential) deleteSome(r *rapid.T) {
-	deletion := outbound.Deletion{Metric: nameOf(r, anyMetric.Draw(r, "metric")), Range: aggregate.Everything()}
+	deletion := outbound.Deletion{Metric: nameOf(r, anyMetric.Draw(r, "metric")), Range: aggregate.AllTime()}
 	if rapid.Bool().Draw(r, "ranged") {
 		deletion.Range = anyRange(r)
 	}

@@ -140,7 +140,7 @@ func list(l metric.Listing, samples []sample) []string {
 		}
 	}
 	for _, s := range samples {
-		if !l.Covers(s.series.Name()) || !l.Matchers().Match(s.series.Tags()) || !l.Holds(metric.Timestamp(newest[s.series.Key()])) {
+		if !l.Covers(s.series.Name()) || !l.Matchers().Match(s.series.Tags()) || !l.MatchesSince(metric.Timestamp(newest[s.series.Key()])) {
 			continue
 		}
 		if !begun[s.series.Key()] {

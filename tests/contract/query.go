@@ -27,7 +27,7 @@ func (s *subject) answer(query aggregate.Request, shards ...shard.ID) aggregate.
 			break
 		}
 	}
-	response, err := search.Answer()
+	response, err := search.Result()
 	if err != nil {
 		s.Fatalf("Answer: %v", err)
 	}

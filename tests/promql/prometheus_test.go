@@ -70,7 +70,7 @@ type limited struct {
 	batches, pages int
 }
 
-func (l *limited) Reserve(context.Context) (aggregate.Allowance, func(), error) {
+func (l *limited) Reserve(context.Context) (aggregate.MemoryBudget, func(), error) {
 	scope := outbound.NewMemoryScope(l)
 	return scope, scope.Release, nil
 }
@@ -155,7 +155,7 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 // busy is a store of whose memory other queries hold all but some bytes.
 type busy struct{ *limited }
 
-func (b busy) Reserve(context.Context) (aggregate.Allowance, func(), error) {
+func (b busy) Reserve(context.Context) (aggregate.MemoryBudget, func(), error) {
 	scope := outbound.NewMemoryScope(b)
 	return scope, scope.Release, nil
 }

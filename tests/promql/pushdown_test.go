@@ -33,7 +33,7 @@ func (s *store) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rang
 		}
 		b.Merge(response)
 	}
-	return b.Answer(), nil
+	return b.Result(), nil
 }
 
 // over returns the storage that queries over q read, and the store behind it, if it is one of this package.

@@ -34,7 +34,7 @@ const (
 )
 
 // Reserve implements inbound.Queries: there is always enough.
-func (s *store) Reserve(context.Context) (aggregate.Allowance, func(), error) {
+func (s *store) Reserve(context.Context) (aggregate.MemoryBudget, func(), error) {
 	return outbound.NewMemoryScope(nil), func() {}, nil
 }
 

@@ -27,8 +27,8 @@ func (w *world) move() {
 	quietFor := func(limit time.Duration) func(cluster.NodeID) bool {
 		return func(id cluster.NodeID) bool { return w.now-w.named(id).seen > limit }
 	}
-	see := cluster.Liveness{Lost: quietFor(lostAfter), Silent: quietFor(silentAfter)}
-	for _, m := range w.state.Plan(see, max(0, movesMax-len(w.state.Moving(see.Silent)))) {
+	see := cluster.Liveness{Lost: quietFor(lostAfter), Unreachable: quietFor(silentAfter)}
+	for _, m := range w.state.Plan(see, max(0, movesMax-len(w.state.Moving(see.Unreachable)))) {
 		if w.mutant == MovesNotReplanned && !w.state.Placement(m.Group).Settled {
 			continue
 		}

@@ -196,7 +196,7 @@ func (r *replica) step() {
 	if out.LogLost {
 		r.retire()
 	}
-	if out.Apart {
+	if out.Diverged {
 		r.failf("node %d: replica %d of shard %d has committed entries that a majority lost", r.node.id, r.id, r.shard)
 	}
 	if status := r.core.Status(); status.Leads != r.leads {

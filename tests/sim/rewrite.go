@@ -114,7 +114,7 @@ func (h *history) write(op *operation, series metric.Series, at metric.Timestamp
 func (h *history) forget(w *world) *operation {
 	op := &operation{
 		world: w, id: len(h.ops),
-		deletion: &outbound.Deletion{Metric: h.doomed[0].Name(), Range: aggregate.Everything()},
+		deletion: &outbound.Deletion{Metric: h.doomed[0].Name(), Range: aggregate.AllTime()},
 	}
 	h.ops = append(h.ops, op)
 	h.deletions = append(h.deletions, op)

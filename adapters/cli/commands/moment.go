@@ -29,5 +29,5 @@ func (s *session) moment(ctx context.Context, option string) (at metric.Timestam
 			return 0, err
 		}
 	}
-	return aggregate.ParseMoment("--"+strings.ToLower(option), text, now, option == "TO")
+	return aggregate.ParseTime("--"+strings.ToLower(option), text, now, option == "TO")
 }

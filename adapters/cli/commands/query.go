@@ -68,7 +68,7 @@ func (s *session) filter() (url.Values, error) {
 		}
 		if span := strings.TrimPrefix(since, "-"); isSpan(span) {
 			since = "-" + span
-		} else if _, err := aggregate.ParseMoment("--since", since, time.Time{}, false); err != nil {
+		} else if _, err := aggregate.ParseTime("--since", since, time.Time{}, false); err != nil {
 			return nil, fault.Field("--since", "is "+since, "a span such as 30m, 1h or 7d, or a time such as 2025-11-27")
 		}
 		query.Set("from", since)

@@ -203,7 +203,7 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, offset int) error
 		b.keyBytes += len(series.Key())
 	}
 	for i, value := range b.values {
-		o, err := metric.NewReadingAt(series, metric.Timestamp(first+int64(i)), value)
+		o, err := metric.NewRawObservationAt(series, metric.Timestamp(first+int64(i)), value)
 		if err != nil {
 			b.observations, b.owners = b.observations[:before], b.owners[:before]
 			b.Reject(kind, err)

@@ -165,7 +165,7 @@ func newPrometheusReader() *lineFormat {
 		one, err := metric.NewObservation(series, value)
 		if len(fields) == 2 && err == nil {
 			var at metric.Timestamp
-			if at, err = aggregate.ParseMoment("the time", fields[1], beforeAll, false); err == nil {
+			if at, err = aggregate.ParseTime("the time", fields[1], beforeAll, false); err == nil {
 				one, err = metric.NewObservationAt(series, at, value)
 			}
 		}

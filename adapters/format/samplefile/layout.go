@@ -280,7 +280,7 @@ func isTime(text string) bool {
 	if len(text) < len("20060102") {
 		return false
 	}
-	at, err := aggregate.ParseMoment("", text, beforeAll, false)
+	at, err := aggregate.ParseTime("", text, beforeAll, false)
 	if err != nil {
 		_, err = compactMoment(text)
 		return err == nil

@@ -288,7 +288,7 @@ func (t *timeParser) readNumber(text string) (metric.Timestamp, bool) {
 
 // readLoose parses Unix timestamps, days, months and years.
 func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) {
-	at, err := aggregate.ParseMoment(t.name, text, beforeAll, false)
+	at, err := aggregate.ParseTime(t.name, text, beforeAll, false)
 	if err == nil {
 		if len(text) <= len("20060102") && t.zone != time.UTC { // no Unix timestamp is this short
 			local, err := t.local(at.Time(), "")

@@ -68,7 +68,7 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	atomic := mustBeAtomic(req)
 	if err != nil && (atomic || options.RejectStrings) {
 		bad := fault.From(err)
-		return bad.Restated(bad.Kind(), bad.Message()+"; nothing was stored")
+		return bad.WithKindAndMessage(bad.Kind(), bad.Message()+"; nothing was stored")
 	}
 	var rejections inbound.Rejections
 	if !atomic {
@@ -112,7 +112,7 @@ func partialWrite(first *fault.Error, dropped, stored int) error {
 	if stored == 0 {
 		kind = first.Kind()
 	}
-	return first.Restated(kind, fmt.Sprintf("partial write: %s dropped=%d; %s", first.Code(), dropped, first.Message())).
+	return first.WithKindAndMessage(kind, fmt.Sprintf("partial write: %s dropped=%d; %s", first.Code(), dropped, first.Message())).
 		WithDetail("stored", stored).WithDetail("not_stored", dropped)
 }
 

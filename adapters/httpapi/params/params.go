@@ -265,7 +265,7 @@ func (p Params) timestamp(name string) (*metric.Timestamp, error) {
 	if i := strings.LastIndexByte(text, ' '); i > 0 && i+1 < len(text) && text[i+1]-'0' <= 9 && strings.ContainsAny(text[:i], ":T") {
 		text = text[:i] + "+" + text[i+1:]
 	}
-	at, err := aggregate.ParseMomentIn(name, text, p.Now, name == "to", p.Zone)
+	at, err := aggregate.ParseTimeIn(name, text, p.Now, name == "to", p.Zone)
 	if err != nil {
 		return nil, err
 	}

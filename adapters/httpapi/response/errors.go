@@ -77,7 +77,7 @@ func StatusOf(e *fault.Error) int {
 
 // SendFault responds with err. If the response has already started, it marks it as aborted instead.
 func (x *Exchange) SendFault(r *http.Request, err error) {
-	e := outbound.FaultOf(err).Renamed(parameters)
+	e := outbound.FaultOf(err).WithFieldNames(parameters)
 	x.Fault = e
 	if x.Status != 0 {
 		x.Aborted = true

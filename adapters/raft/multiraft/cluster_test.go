@@ -155,7 +155,7 @@ func (c *testCluster) do(m *member, out *Effects) (events []Event) {
 		}
 		m.retired, m.down = true, true
 	}
-	if out.Apart {
+	if out.Diverged {
 		if !c.quorumLostEntries {
 			c.t.Fatalf("member %d diverged, but the quorum lost nothing", m.id)
 		}

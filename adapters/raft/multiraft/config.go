@@ -21,7 +21,7 @@ type Transport interface {
 	// message by up to wait, to batch it with others. Pass each incoming message to Node.Receive.
 	Send(id GroupID, m *raftpb.Message, wait time.Duration)
 	// NodeOf returns the name of the node that hosts a replica. It does not block.
-	PlaceOf(id GroupID, replica uint64) string
+	NodeOf(id GroupID, replica uint64) string
 }
 
 // SnapshotStore copies snapshots between replicas. Calls of one method for one Raft group are serial. An error from

@@ -34,7 +34,7 @@ type Effects struct {
 	// Diverged is true when this replica has committed entries that the quorum has lost and continues without. Like
 	// LogLost it is the replica's last effect, but the replica's data should be kept: no other replica has those
 	// entries.
-	Apart bool
+	Diverged bool
 	// MembershipChanged is true when the members of the Raft group changed.
 	MembershipChanged bool
 	// Batches has the sizes of the entries that were proposed, for metrics.

@@ -87,7 +87,7 @@ func withDisk(b *testing.B, observer multiraft.Observer, do func(*multiraft.Node
 type writes struct{ atomic.Int64 }
 
 func (w *writes) LogWritten(int, int, int, time.Duration) { w.Add(1) }
-func (*writes) ProposalAnswered(time.Duration, error)     {}
+func (*writes) ProposalFinished(time.Duration, error)     {}
 func (*writes) BatchProposed(int, int)                    {}
 func (*writes) EntriesApplied(int, int, time.Duration)    {}
 

@@ -73,7 +73,7 @@ func (l *logWriter) run(ctx context.Context) {
 				l.node.fail(err)
 				return
 			}
-			l.node.Together(func() {
+			l.node.Batch(func() {
 				for _, i := range rest[:n] {
 					i.group.post(Appended{Append: i.append})
 				}

@@ -12,7 +12,7 @@ type Observer interface {
 	// EntriesApplied reports that the state machine applied this many entries and commands.
 	EntriesApplied(entries, commands int, took time.Duration)
 	// ProposalFinished reports the latency and the error of a call to Propose.
-	ProposalAnswered(took time.Duration, err error)
+	ProposalFinished(took time.Duration, err error)
 }
 
 // nopObserver ignores every event.
@@ -23,4 +23,4 @@ var _ Observer = nopObserver{}
 func (nopObserver) BatchProposed(int, int)                  {}
 func (nopObserver) LogWritten(int, int, int, time.Duration) {}
 func (nopObserver) EntriesApplied(int, int, time.Duration)  {}
-func (nopObserver) ProposalAnswered(time.Duration, error)   {}
+func (nopObserver) ProposalFinished(time.Duration, error)   {}

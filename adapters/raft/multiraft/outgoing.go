@@ -40,7 +40,7 @@ func (o *outgoing) add(g *group, messages []*raftpb.Message) {
 
 // Batch calls post, which passes events to Raft groups and must not block. The log writes and messages of the resulting
 // steps are released together.
-func (n *Node) Together(post func()) {
+func (n *Node) Batch(post func()) {
 	n.out.steps.Add(1)
 	defer n.finishStep()
 	post()

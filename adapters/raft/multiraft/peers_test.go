@@ -45,7 +45,7 @@ func (net *network) setCut(replica uint64, cut bool) {
 // link is the Transport of one node.
 type link struct{ net *network }
 
-func (link) PlaceOf(_ GroupID, replica uint64) string { return strconv.FormatUint(replica, 10) }
+func (link) NodeOf(_ GroupID, replica uint64) string { return strconv.FormatUint(replica, 10) }
 
 func (l link) Send(id GroupID, m *raftpb.Message, wait time.Duration) {
 	l.net.Lock()

@@ -195,7 +195,7 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		}
 	}
 	for {
-		if out.Apart = r.diverged; r.diverged {
+		if out.Diverged = r.diverged; r.diverged {
 			return nil
 		}
 		r.proposeWaiting(out)

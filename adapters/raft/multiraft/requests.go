@@ -32,7 +32,7 @@ func (n *Node) propose(ctx context.Context, id GroupID, command []byte) ([]byte,
 	since := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, since)
 	outcome, err := n.request(ctx, g, func(t Ticket) Event { return Propose{Ticket: t, Command: command, Deadline: deadline} })
-	n.cfg.Observer.ProposalAnswered(n.cfg.Clock.Monotonic()-since, err)
+	n.cfg.Observer.ProposalFinished(n.cfg.Clock.Monotonic()-since, err)
 	return outcome, err
 }
 
@@ -77,7 +77,7 @@ func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand
 	open := make(map[GroupID]int, len(commands))
 	end := func(i int, outcome []byte, err error) {
 		n.proposalEnded()
-		n.cfg.Observer.ProposalAnswered(n.cfg.Clock.Monotonic()-since, err)
+		n.cfg.Observer.ProposalFinished(n.cfg.Clock.Monotonic()-since, err)
 		done(i, outcome, err)
 	}
 	n.inFlight.Add(int64(len(commands)))

@@ -146,14 +146,14 @@ func (g *group) step(out *Effects) error {
 	// Publish before any message or result is sent: its receiver may become a voter, or read the status.
 	g.publish(ticked || out.MembershipChanged)
 	if transport := g.node.cfg.Transport; transport != nil {
-		g.sendDelay.observe(g.core, events, out, func(replica uint64) string { return transport.PlaceOf(g.id, replica) })
+		g.sendDelay.observe(g.core, events, out, func(replica uint64) string { return transport.NodeOf(g.id, replica) })
 	}
 	g.dispatch(out)
 	switch {
 	case out.LogLost:
 		g.close()
 		g.node.cfg.LogLost(g.id)
-	case out.Apart:
+	case out.Diverged:
 		g.close()
 		g.node.cfg.Diverged(g.id)
 	}

@@ -82,7 +82,7 @@ func (m *Manager) logTailLost(id multiraft.GroupID) {
 
 // TailLost returns the Raft groups whose only replica started without the tail of its log, unordered. It does not
 // block.
-func (m *Manager) Shortened() []cluster.RaftGroup { return m.tailLost.list() }
+func (m *Manager) TailLost() []cluster.RaftGroup { return m.tailLost.list() }
 
 // Corrupt returns the Raft groups whose local replica is corrupt, unordered. It does not block. They stay in the list
 // until the cluster has replaced the replica.
@@ -90,4 +90,4 @@ func (m *Manager) Corrupt() []cluster.RaftGroup { return m.corrupt.list() }
 
 // Diverged returns the Raft groups whose local replica has stopped because it holds acknowledged entries that the
 // quorum lost, unordered. It does not block. Such a replica is not replaced, so that the entries are not lost for good.
-func (m *Manager) Apart() []cluster.RaftGroup { return m.diverged.list() }
+func (m *Manager) Diverged() []cluster.RaftGroup { return m.diverged.list() }

@@ -111,9 +111,9 @@ func TestLogEndsBeforeData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r.machine.restored[0].Index != 7 || m.Replayed() != 4 || !slices.Equal(m.Shortened(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
+	if r.machine.restored[0].Index != 7 || m.Replayed() != 4 || !slices.Equal(m.TailLost(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
 		t.Errorf("shard 0 continues from %d, Replayed=%d, Shortened=%v; want 7, the 4 entries of shard 1, and shard 0",
-			r.machine.restored[0].Index, m.Replayed(), m.Shortened())
+			r.machine.restored[0].Index, m.Replayed(), m.TailLost())
 	}
 	r = newRig(t)
 	r.logged(t, 0, 3, 5)
@@ -136,16 +136,16 @@ func TestOnlyRecoverableReplicaIsReplaced(t *testing.T) {
 	}
 	m.logLost(multiraft.GroupOf(0))
 	m.markDiverged(multiraft.GroupOf(1))
-	if !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) || !slices.Equal(m.Apart(), []cluster.RaftGroup{cluster.ShardGroup(1)}) {
-		t.Errorf("Corrupt=%v, Apart=%v, want shard 0 and shard 1", m.Corrupt(), m.Apart())
+	if !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) || !slices.Equal(m.Diverged(), []cluster.RaftGroup{cluster.ShardGroup(1)}) {
+		t.Errorf("Corrupt=%v, Apart=%v, want shard 0 and shard 1", m.Corrupt(), m.Diverged())
 	}
 	for id := range shard.ID(2) {
 		if err := m.Destroy(t.Context(), cluster.ShardGroup(id)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(m.Corrupt())+len(m.Apart()) > 0 {
-		t.Errorf("Corrupt=%v, Apart=%v after both were destroyed", m.Corrupt(), m.Apart())
+	if len(m.Corrupt())+len(m.Diverged()) > 0 {
+		t.Errorf("Corrupt=%v, Apart=%v after both were destroyed", m.Corrupt(), m.Diverged())
 	}
 }
 

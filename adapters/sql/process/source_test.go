@@ -81,7 +81,7 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 	if _, _, err := search.Next(); err != nil {
 		return none, err
 	}
-	return search.Answer()
+	return search.Result()
 }
 
 func (s source) PromQL(_ context.Context, _ statement.PromQL, use outbound.ResultFunc) error {

@@ -130,7 +130,7 @@ func TestReplacedSeries(t *testing.T) {
 		c.write(1_000_000, 1, time.Unix(1_700_000_000, 0))
 		c.settle()
 		c.report(fmt.Sprint("round ", round))
-		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.Everything()})
+		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 		c.must(err)
 		c.settle()
 		c.must(c.node.Stop())

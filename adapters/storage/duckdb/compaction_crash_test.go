@@ -45,7 +45,7 @@ func compactForever(directory string, rewriteFrom int64) error {
 		return err
 	}
 	for index := state.Index + 1; ; index++ {
-		if _, err := s.Delete(ctx, 0, outbound.Deletion{Metric: name, Range: aggregate.Everything()}); err != nil {
+		if _, err := s.Delete(ctx, 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
 			return err
 		}
 		if err := s.Append(ctx, 0, compactedColumns(index)); err != nil {

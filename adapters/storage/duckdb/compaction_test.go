@@ -342,7 +342,7 @@ func TestSpaceIsReclaimed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.Everything()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 3, Term: 1})

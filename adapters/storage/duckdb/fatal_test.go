@@ -289,7 +289,7 @@ func TestFatalErrorDuringWaitingCommit(t *testing.T) {
 		fill(t, s, id, 3, 1000, 1)
 	}
 	fail.Store(true)
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.Everything()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})
@@ -340,7 +340,7 @@ func TestFatalErrorNoticedLate(t *testing.T) {
 	if err := restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.Everything()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})

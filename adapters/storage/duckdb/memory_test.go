@@ -44,7 +44,7 @@ func TestFailedAttemptsKeepNoMemory(t *testing.T) {
 	for i := range taken {
 		fail.Store(i == 1)
 		var a tally
-		if _, err := s.Partials(t.Context(), ids, grouped.Within(&a)); err != nil {
+		if _, err := s.Partials(t.Context(), ids, grouped.WithMemoryBudget(&a)); err != nil {
 			t.Fatal(err)
 		}
 		taken[i] = a.taken.Load()

@@ -21,8 +21,8 @@ const attemptsMax = 3
 
 // Partials implements outbound.ShardReader.
 func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Query) (table aggregate.Table, err error) {
-	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		table, err = s.reader.Partials(running, open, q.Within(memory), how)
+	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+		table, err = s.reader.Partials(running, open, q.WithMemoryBudget(memory), how)
 		return err
 	})
 	return table, err
@@ -30,8 +30,8 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 
 // ReadSamples implements outbound.ShardReader.
 func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (result rawdata.Result, err error) {
-	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		result, err = s.reader.Samples(running, open, q.Within(memory), how.Hold)
+	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+		result, err = s.reader.Samples(running, open, q.WithMemoryBudget(memory), how.Hold)
 		return err
 	})
 	return result, err
@@ -39,8 +39,8 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 
 // Pushdown implements outbound.ShardReader.
 func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
-	err = s.withRetries(ctx, shards, q.Allowance(), func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) (err error) {
-		result, err = s.reader.Pushdown(running, open, q.Within(memory), how.Hold)
+	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+		result, err = s.reader.Pushdown(running, open, q.WithMemoryBudget(memory), how.Hold)
 		return err
 	})
 	return result, err
@@ -49,8 +49,8 @@ func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Que
 // withRetries calls run with the open shards in ascending order, and retries if a file was replaced or rows were
 // removed in the meantime. Failed attempts release all their memory.
 func (s *Store) withRetries(
-	ctx context.Context, shards []shard.ID, memory aggregate.Allowance,
-	run func(running context.Context, open []read.Shard, memory aggregate.Allowance, how read.Attempt) error,
+	ctx context.Context, shards []shard.ID, memory aggregate.MemoryBudget,
+	run func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) error,
 ) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {

@@ -326,9 +326,9 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 
 // Pushdown implements outbound.ShardReader.
 func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
-	memory := outbound.NewMemoryScope(q.Allowance())
+	memory := outbound.NewMemoryScope(q.MemoryBudget())
 	defer memory.Release()
-	samples, err := s.ReadSamples(ctx, shards, q.Samples().Within(memory))
+	samples, err := s.ReadSamples(ctx, shards, q.Samples().WithMemoryBudget(memory))
 	if err != nil {
 		return nil, err
 	}

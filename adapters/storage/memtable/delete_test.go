@@ -114,7 +114,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	}
 	table.Remove(second)
 	latest(`m{h="a"}8 80`)
-	all := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.Everything()})
+	all := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 	if all.Unsettled() != nil || !all.Existed() {
 		t.Errorf("after a deletion of everything nothing is left to be looked up: %v", all.Unsettled())
 	}
@@ -125,7 +125,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	if _, known := v.Metric(); known || len(v.Tombstones()) != 3 {
 		t.Errorf("after all known=%v with %v", known, v.Tombstones())
 	}
-	if again := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.Everything()}); again.Existed() {
+	if again := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); again.Existed() {
 		t.Error("a metric without samples existed")
 	}
 	mustAppend(t, table, one(`m{h="c"}`, memtable.Point{At: 3, Value: 30}))

@@ -116,7 +116,7 @@ func (n newestFound) searchBack(ctx context.Context, shards []shard.ID, samples 
 		if err != nil {
 			return metric.Sample{}, false, err
 		}
-		table, err := samples.Partials(ctx, shards, q.Whole(aggregate.DetailEnds))
+		table, err := samples.Partials(ctx, shards, q.WithoutWindows(aggregate.DetailEnds))
 		if err != nil {
 			return metric.Sample{}, false, fmt.Errorf("read the last samples of ended series: %w", err)
 		}

@@ -41,7 +41,7 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 		missing = t.takeKnownLeads(v)
 		inside := *v
 		past = &inside
-	case v.query.Leads():
+	case v.query.NeedsLead():
 		if missing = t.notBefore(v.ids, int64(v.query.Range().From())); len(missing) == 0 {
 			return nil
 		}

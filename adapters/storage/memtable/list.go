@@ -43,7 +43,7 @@ func rankOf(shards []shard.ID, open func(shard.ID) (*Table, error), l metric.Lis
 		if err != nil {
 			return nil, err
 		}
-		parts = append(parts, metric.TextsOf(table.rank(l.Kind()), metric.RankedMax))
+		parts = append(parts, metric.FormatRanking(table.rank(l.Kind()), metric.RankedMax))
 	}
 	return l.Merge(parts), nil
 }

@@ -22,7 +22,7 @@ type History interface {
 func (r *lister) isListedLocked(id catalog.SeriesID) bool {
 	t, before := r.table, int64(r.listing.Before())
 	newest, _, ok := t.mu.catalog.Newest(id)
-	if !ok || !r.listing.Holds(metric.Timestamp(newest)) {
+	if !ok || !r.listing.MatchesSince(metric.Timestamp(newest)) {
 		return false
 	}
 	if before == 0 || newest < before {

@@ -163,7 +163,7 @@ func TestSeriesRemovedWhileMatching(t *testing.T) {
 	q, removed := mustQuery(t, aggregate.QuerySpec{Metric: name, Matchers: matchers}), 0
 	v, err := table.View(watched{Context: t.Context(), look: func() {
 		if removed == 0 {
-			table.Remove(table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.Everything()}))
+			table.Remove(table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()}))
 			removed = table.RemoveEmpty()
 			mustAppend(t, table, one(`cpu{host="2"}`, memtable.Point{At: 1, Value: 1}))
 		}

@@ -206,7 +206,7 @@ func (v *View) Fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 
 func (v *View) fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Parts) (*aggregate.Fold, error) {
 	switch {
-	case v.query.NamesSeries():
+	case v.query.NeedsSeries():
 		series, _ := v.list.At(id)
 		return b.Fold(series)
 	case len(v.query.GroupBy()) == 0:

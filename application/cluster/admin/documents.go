@@ -61,9 +61,9 @@ func (d *Documents) Get(kind, name string) (outbound.Document, error) {
 	if err != nil {
 		return outbound.Document{}, err
 	}
-	stored, found := state.Document(kind, name)
+	stored, found := state.ConfigObject(kind, name)
 	if !found {
-		return outbound.Document{}, cluster.ErrNoDocument(kind, name)
+		return outbound.Document{}, cluster.ErrNoConfigObject(kind, name)
 	}
 	return unpack(stored)
 }
@@ -75,7 +75,7 @@ func (d *Documents) List(kind string) ([]outbound.Document, error) {
 		return nil, err
 	}
 	var documents []outbound.Document
-	for _, stored := range state.Documents() {
+	for _, stored := range state.ConfigObjects() {
 		if stored.Kind != kind {
 			continue
 		}
@@ -115,7 +115,7 @@ func (d *Documents) Delete(ctx context.Context, kind, name string, revision uint
 	if err := d.check(); err != nil {
 		return err
 	}
-	return d.change(ctx, meta.Command{NoDocument: &cluster.Document{Kind: kind, Name: name, Revision: revision}})
+	return d.change(ctx, meta.Command{NoDocument: &cluster.ConfigObject{Kind: kind, Name: name, Revision: revision}})
 }
 
 // check returns an error while the cluster can't keep documents: a leader of an earlier release would take the command for an empty one.
@@ -127,19 +127,19 @@ func (d *Documents) check() error {
 	return err
 }
 
-func pack(d outbound.Document) (cluster.Document, error) {
+func pack(d outbound.Document) (cluster.ConfigObject, error) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	if _, err := w.Write(d.Content); err != nil {
-		return cluster.Document{}, fmt.Errorf("compress a document: %w", err)
+		return cluster.ConfigObject{}, fmt.Errorf("compress a document: %w", err)
 	}
 	if err := w.Close(); err != nil {
-		return cluster.Document{}, fmt.Errorf("compress a document: %w", err)
+		return cluster.ConfigObject{}, fmt.Errorf("compress a document: %w", err)
 	}
-	return cluster.Document{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: packed.Bytes()}, nil
+	return cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: packed.Bytes()}, nil
 }
 
-func unpack(d cluster.Document) (outbound.Document, error) {
+func unpack(d cluster.ConfigObject) (outbound.Document, error) {
 	r, err := gzip.NewReader(bytes.NewReader(d.Content))
 	var text []byte
 	if err == nil {

@@ -70,7 +70,7 @@ func (s *Service) AddNode(ctx context.Context, address string) (inbound.AddedNod
 
 // relocate changes the address of a member, which must prove that it answers there.
 func (s *Service) relocate(ctx context.Context, node cluster.Node, address string) error {
-	moved, err := node.At(address)
+	moved, err := node.WithAddress(address)
 	if err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (s *Service) drain(ctx context.Context, id cluster.NodeID) (inbound.Removal
 			return removalOf(err)
 		}
 	}
-	if replicas := state.Holding(id); replicas > 0 {
+	if replicas := state.ReplicaCount(id); replicas > 0 {
 		return inbound.Removal{Replicas: replicas}, nil
 	}
 	return removalOf(s.propose(ctx, meta.Command{Remove: id}))
@@ -214,10 +214,10 @@ func (s *Service) Rebalance(ctx context.Context) (inbound.Rebalance, error) {
 	}
 	result := inbound.Rebalance{UnderWay: state.Unsettled()}
 	liveness := cluster.Liveness{
-		Lost:   func(id cluster.NodeID) bool { return silentFor(id, s.RepairAfter) },
-		Silent: func(id cluster.NodeID) bool { return silentFor(id, lead.SilentAfter) },
+		Lost:        func(id cluster.NodeID) bool { return silentFor(id, s.RepairAfter) },
+		Unreachable: func(id cluster.NodeID) bool { return silentFor(id, lead.SilentAfter) },
 	}
-	for _, m := range state.Plan(liveness, max(0, lead.MovesMax-len(state.Moving(liveness.Silent)))) {
+	for _, m := range state.Plan(liveness, max(0, lead.MovesMax-len(state.Moving(liveness.Unreachable)))) {
 		switch err := s.propose(ctx, meta.Command{Move: &m}); {
 		case err == nil:
 			result.Moves = append(result.Moves, m)

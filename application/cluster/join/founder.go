@@ -121,10 +121,10 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 // foundedBy returns the state of a new cluster, which writes the newest formats that all its nodes read, and places series as
 // all of them do.
 func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Settings) (*cluster.State, error) {
-	level := cluster.LevelOfAll(meta.FormatLevel(), others)
+	level := cluster.CommonFormatLevel(meta.FormatLevel(), others)
 	if !level.Enabled(cluster.EvenShards) {
 		var err error
-		if plan.Shards, err = plan.Shards.In(1); err != nil {
+		if plan.Shards, err = plan.Shards.WithVersion(1); err != nil {
 			return nil, err
 		}
 	}

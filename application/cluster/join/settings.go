@@ -10,7 +10,7 @@ import (
 
 // checkVersion returns an error if a node cannot read what the cluster writes. It would be a member that never starts.
 func checkVersion(state *cluster.State, who outbound.Introduction, address string) error {
-	level := cluster.LevelOfAll(state.FormatLevel(), []cluster.Settings{who.Settings})
+	level := cluster.CommonFormatLevel(state.FormatLevel(), []cluster.Settings{who.Settings})
 	if level == state.FormatLevel() {
 		return nil
 	}

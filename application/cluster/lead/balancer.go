@@ -77,7 +77,7 @@ func (b *Balancer) Round(ctx context.Context) error {
 		return nil
 	}
 	for _, n := range state.Nodes() {
-		if n.Draining() && state.Holding(n.ID()) == 0 {
+		if n.Draining() && state.ReplicaCount(n.ID()) == 0 {
 			return b.Propose(ctx, meta.Command{Remove: n.ID()})
 		}
 	}
@@ -85,7 +85,7 @@ func (b *Balancer) Round(ctx context.Context) error {
 		return b.proposeUnlessChanged(ctx, meta.Command{KeyChanged: keys.Epoch})
 	}
 	free := b.slots.free(state, b.Silent, b.clock.Monotonic())
-	for _, m := range state.Plan(cluster.Liveness{Lost: b.isLost, Silent: b.isUnheard}, free) {
+	for _, m := range state.Plan(cluster.Liveness{Lost: b.isLost, Unreachable: b.isUnheard}, free) {
 		if err := b.proposeUnlessChanged(ctx, meta.Command{Move: &m}); err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func (b *Balancer) proposeChanges(ctx context.Context, state *cluster.State, nod
 // report decides.
 func (b *Balancer) proposeNode(ctx context.Context, state *cluster.State, node cluster.Node, r outbound.NodeReport) error {
 	changed := node
-	if state.CanTurn(node, r.Role) {
+	if state.CanChangeRole(node, r.Role) {
 		changed = changed.WithRole(r.Role)
 	}
 	if node.Key().IsZero() {
@@ -154,7 +154,7 @@ func (b *Balancer) proposeNode(ctx context.Context, state *cluster.State, node c
 	}
 	if r.Epoch >= state.Epoch() {
 		var err error
-		if changed, err = changed.At(r.Address); err != nil {
+		if changed, err = changed.WithAddress(r.Address); err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,7 @@ func (h *Heartbeat) Impeded(own []outbound.ShardStatus) []shard.ID {
 	if state == nil {
 		return nil
 	}
-	lost, cutOff, severed := state.WithoutMajority(h.Silent), h.isCutOff(), h.Locator.Severed()
+	lost, cutOff, severed := state.WithoutQuorum(h.Silent), h.isCutOff(), h.Locator.Severed()
 	var impeded []shard.ID
 	for i := range state.Blueprint().Shards.Count() {
 		id := shard.ID(i)

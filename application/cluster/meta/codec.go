@@ -108,7 +108,7 @@ func DecodeState(data []byte) (*cluster.State, error) {
 func (record stateRecord) restore() (cluster.Record, error) {
 	shards, err := shard.NewMap(record.Shards, record.MetricSpread)
 	if err == nil {
-		shards, err = shards.In(record.ShardMapVersion)
+		shards, err = shards.WithVersion(record.ShardMapVersion)
 	}
 	if err != nil {
 		return cluster.Record{}, err
@@ -126,7 +126,7 @@ func (record stateRecord) restore() (cluster.Record, error) {
 		r.Nodes = append(r.Nodes, node)
 	}
 	for _, d := range record.Documents {
-		r.Documents = append(r.Documents, cluster.Document(d))
+		r.Documents = append(r.Documents, cluster.ConfigObject(d))
 	}
 	if record.Keys != nil {
 		if r.Keys, err = record.Keys.keys(); err != nil {

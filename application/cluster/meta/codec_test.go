@@ -77,7 +77,7 @@ func TestStateKeepsItsEncoding(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"b", "a"} {
-		if err := s.PutDocument(cluster.Document{Kind: "note", Name: name, Content: []byte{0x1f, 0x8b}}); err != nil {
+		if err := s.PutConfigObject(cluster.ConfigObject{Kind: "note", Name: name, Content: []byte{0x1f, 0x8b}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -30,9 +30,9 @@ type Command struct {
 	// KeyChanged ends the change of the key that began at this epoch.
 	KeyChanged uint64
 	// Document adds a document or replaces its content.
-	Document *cluster.Document
+	Document *cluster.ConfigObject
 	// NoDocument removes the document of this kind, name and revision.
-	NoDocument *cluster.Document
+	NoDocument *cluster.ConfigObject
 }
 
 // DrainCommand starts or stops draining a node.
@@ -95,7 +95,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	c := Command{
 		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged, FormatLevel: r.FormatLevel,
-		Document: (*cluster.Document)(r.Document), NoDocument: (*cluster.Document)(r.NoDocument),
+		Document: (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
 	}
 	if r.Join != nil {
 		n, err := r.Join.node()
@@ -141,9 +141,9 @@ func (c Command) apply(s *cluster.State) error {
 	case (c.Document != nil || c.NoDocument != nil) && !s.Enabled(cluster.Documents):
 		return ErrNoDocumentsYet
 	case c.Document != nil:
-		return s.PutDocument(*c.Document)
+		return s.PutConfigObject(*c.Document)
 	case c.NoDocument != nil:
-		return s.DeleteDocument(c.NoDocument.Kind, c.NoDocument.Name, c.NoDocument.Revision)
+		return s.DeleteConfigObject(c.NoDocument.Kind, c.NoDocument.Name, c.NoDocument.Revision)
 	}
 	return fault.New(fault.Invalid, "empty_command", "the meta command is empty")
 }

@@ -92,9 +92,9 @@ func TestDocumentsWaitForTheUpgrade(t *testing.T) {
 	truncator.EXPECT().DurableMeta(uint64(1))
 	var entry inbound.Entry
 	for _, c := range []meta.Command{
-		{Document: &cluster.Document{Kind: "note", Name: "a"}},
+		{Document: &cluster.ConfigObject{Kind: "note", Name: "a"}},
 		{FormatLevel: cluster.Documents.Level()},
-		{Document: &cluster.Document{Kind: "note", Name: "a", Content: []byte("x")}},
+		{Document: &cluster.ConfigObject{Kind: "note", Name: "a", Content: []byte("x")}},
 	} {
 		data, err := meta.EncodeCommand(c)
 		if err != nil {
@@ -108,8 +108,8 @@ func TestDocumentsWaitForTheUpgrade(t *testing.T) {
 		t.Fatalf("before the upgrade: %s, %v", outcomes, err)
 	}
 	epoch, err := meta.DecodeOutcomeEpoch(outcomes[2])
-	if err != nil || epoch != view.Epoch() || len(view.State().Documents()) != 1 {
-		t.Fatalf("after the upgrade: epoch %d, %v, documents %v", epoch, err, view.State().Documents())
+	if err != nil || epoch != view.Epoch() || len(view.State().ConfigObjects()) != 1 {
+		t.Fatalf("after the upgrade: epoch %d, %v, documents %v", epoch, err, view.State().ConfigObjects())
 	}
 }
 

@@ -51,5 +51,5 @@ func hours(n int64) (time.Duration, error) {
 	if n == 0 {
 		return 0, nil
 	}
-	return metric.ParseKeep("retention", fmt.Sprintf("%dh", n))
+	return metric.ParseRetention("retention", fmt.Sprintf("%dh", n))
 }

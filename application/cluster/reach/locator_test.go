@@ -170,7 +170,7 @@ func TestAProbeOfAnOldAddressIsIgnored(t *testing.T) {
 	r.prober.EXPECT().Probe(gomock.Any(), b, "b:2").DoAndReturn(func(context.Context, cluster.NodeID, string) error {
 		next := r.view.State().Clone()
 		node, _ := next.Node(b)
-		moved, err := node.At("b:3")
+		moved, err := node.WithAddress("b:3")
 		if err == nil {
 			err = next.Readmit(moved)
 		}

@@ -140,7 +140,7 @@ func (l *Locator) correct(ctx context.Context) {
 		if node.Address() == address {
 			continue
 		}
-		at, err := node.At(address)
+		at, err := node.WithAddress(address)
 		if err == nil {
 			err = l.leader.Propose(ctx, meta.Command{Join: &at})
 		}

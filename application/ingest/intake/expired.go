@@ -35,7 +35,7 @@ func Expired(source PolicySource) Check {
 			Why: func(r Rejected) error {
 				samples := r.show()
 				for i := range samples {
-					samples[i].Retention = metric.FormatKeep(policy.Of(r.Observations[samples[i].Index].Series().Name()))
+					samples[i].Retention = metric.FormatRetention(policy.Of(r.Observations[samples[i].Index].Series().Name()))
 				}
 				first := samples[0]
 				return fault.Newf(fault.Unprocessable, codeExpired,

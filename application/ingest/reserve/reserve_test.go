@@ -53,7 +53,7 @@ func record(t *testing.T, reason *fault.Error, value float64, keys ...string) (m
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := metric.NewReadingAt(series, slot.At, value)
+		o, err := metric.NewRawObservationAt(series, slot.At, value)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -77,7 +77,7 @@ func (s Scrapes) recordOnFullDisk(
 		}
 		essential = append(essential, i)
 		if entry := o.At(0); !isOwn && !metric.IsStale(entry.Value()) {
-			lost, err := metric.NewReadingAt(o.Series(), entry.Timestamp(), -entry.Value())
+			lost, err := metric.NewRawObservationAt(o.Series(), entry.Timestamp(), -entry.Value())
 			if err != nil {
 				return inbound.RecordReply{}, err
 			}
@@ -105,7 +105,7 @@ func logEntries(req inbound.RecordRequest) (entries []metric.Observation) {
 		if err != nil {
 			continue // Relabeling has removed job or instance, so rules could not find the target either.
 		}
-		if entry, err := metric.NewReadingAt(series, sample.Timestamp(), value); err == nil {
+		if entry, err := metric.NewRawObservationAt(series, sample.Timestamp(), value); err == nil {
 			entries = append(entries, entry)
 		}
 	}

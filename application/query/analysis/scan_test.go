@@ -75,11 +75,11 @@ func (s *store) Aggregate(_ context.Context, req inbound.AggregateRequest) (none
 	if _, _, err := search.Next(); err != nil {
 		return none, err
 	}
-	return search.Answer()
+	return search.Result()
 }
 
 func (s *store) ListSeries(_ context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
-	for _, one := range s.selected(req.Listing.Matchers(), aggregate.Everything()) {
+	for _, one := range s.selected(req.Listing.Matchers(), aggregate.AllTime()) {
 		for _, tag := range one.Series.Tags().All() {
 			if req.Listing.Kind() == metric.ListTagKeys {
 				listed.Items = append(listed.Items, tag.Key)
@@ -159,7 +159,7 @@ func TestPagesAreFull(t *testing.T) {
 			}
 			s.add(t, fmt.Sprintf(`job="j",pod="%d"`, i), times, 1)
 		}
-		_, largest, err := scanAll(t, s, aggregate.Everything())
+		_, largest, err := scanAll(t, s, aggregate.AllTime())
 		if err != nil || largest > 100 || s.reads > 2*9000/100 {
 			t.Errorf("%d series: %d pages of at most %d samples, %v, want about 90 of 100", series, s.reads, largest,
 				err)
@@ -175,7 +175,7 @@ func TestPagesAreFull(t *testing.T) {
 func TestOneInstantOfOneSeriesCannotBeSplit(t *testing.T) {
 	s := &store{samplesMax: 150}
 	s.add(t, `a="x"`, make([]int64, 151), 1)
-	if _, _, err := scanAll(t, s, aggregate.Everything()); !errors.Is(err, errTooLarge) || s.reads > 200 {
+	if _, _, err := scanAll(t, s, aggregate.AllTime()); !errors.Is(err, errTooLarge) || s.reads > 200 {
 		t.Errorf("%v after %d reads, want %v soon", err, s.reads, errTooLarge)
 	}
 }

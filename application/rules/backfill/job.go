@@ -95,7 +95,7 @@ type writer struct {
 }
 
 func (w *writer) add(series metric.Series, at metric.Timestamp, value float64) error {
-	o, err := metric.NewReadingAt(series, at, value)
+	o, err := metric.NewRawObservationAt(series, at, value)
 	if err != nil {
 		return err
 	}

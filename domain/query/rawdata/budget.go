@@ -18,7 +18,7 @@ const (
 type Budget struct {
 	taken     int64 // samples
 	inlineMax int64
-	memory    aggregate.Allowance
+	memory    aggregate.MemoryBudget
 }
 
 // Budget returns an empty budget for a result of q.

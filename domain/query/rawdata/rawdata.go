@@ -125,7 +125,7 @@ func (a Result) Merge(other Result) {
 // Query selects samples. Build it with NewQuery.
 type Query struct {
 	selectors []Selector
-	memory    aggregate.Allowance
+	memory    aggregate.MemoryBudget
 	inlineMax int
 }
 
@@ -142,7 +142,7 @@ func NewQuery(selectors ...Selector) (Query, error) {
 			return Query{}, fault.Field("metric", "is missing", "a metric name")
 		}
 		if selectors[i].Range == (aggregate.TimeRange{}) {
-			selectors[i].Range = aggregate.Everything()
+			selectors[i].Range = aggregate.AllTime()
 		}
 	}
 	return Query{selectors: selectors}, nil
@@ -169,13 +169,13 @@ func (q Query) OnlySelector(i int) Query {
 func (q Query) Selectors() []Selector { return q.selectors }
 
 // WithMemoryBudget returns q with the memory of its result charged to a; nil means unlimited.
-func (q Query) Within(a aggregate.Allowance) Query {
+func (q Query) WithMemoryBudget(a aggregate.MemoryBudget) Query {
 	q.memory = a
 	return q
 }
 
 // MemoryBudget returns the budget that q's memory is charged to; nil means unlimited.
-func (q Query) Allowance() aggregate.Allowance { return q.memory }
+func (q Query) MemoryBudget() aggregate.MemoryBudget { return q.memory }
 
 // Deferring returns q with its result limited to about this many inline samples. Further series are deferred: they have
 // a Summary instead of columns, and the caller reads them later by their Keys, so a result of any size can be streamed.

@@ -31,7 +31,7 @@ func TestBudgetCountsSeries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, count := q.Within(p).Budget(), 0
+	b, count := q.WithMemoryBudget(p).Budget(), 0
 	for ; err == nil; count++ {
 		if err = b.TakeSeries(series); err == nil {
 			err = b.Take(1)

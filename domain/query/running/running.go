@@ -75,7 +75,7 @@ func Merge(reports ...Report) (all Report) {
 
 // RedactedFor returns the report with the text, range and caller of other callers' queries removed. Their totals are
 // summed by route.
-func (r Report) SeenBy(caller string) Report {
+func (r Report) RedactedFor(caller string) Report {
 	hide := func(queries []Query) []Query {
 		seen := slices.Clone(queries)
 		for i := range seen {

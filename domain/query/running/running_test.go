@@ -64,7 +64,7 @@ func TestRedactedFor(t *testing.T) {
 			{Route: "/aggregate", Count: 2, Took: 3, Slowest: 2, SamplesRead: 3},
 		},
 	}
-	if diff := cmp.Diff(want, r.Report().SeenBy("me")); diff != "" {
+	if diff := cmp.Diff(want, r.Report().RedactedFor("me")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

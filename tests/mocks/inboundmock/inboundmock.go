@@ -720,10 +720,10 @@ func (c *MockQueriesPushdownCall) DoAndReturn(f func(context.Context, inbound.Pu
 }
 
 // Reserve mocks base method.
-func (m *MockQueries) Reserve(ctx context.Context) (aggregate.Allowance, func(), error) {
+func (m *MockQueries) Reserve(ctx context.Context) (aggregate.MemoryBudget, func(), error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Reserve", ctx)
-	ret0, _ := ret[0].(aggregate.Allowance)
+	ret0, _ := ret[0].(aggregate.MemoryBudget)
 	ret1, _ := ret[1].(func())
 	ret2, _ := ret[2].(error)
 	return ret0, ret1, ret2
@@ -742,19 +742,19 @@ type MockQueriesReserveCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockQueriesReserveCall) Return(memory aggregate.Allowance, release func(), err error) *MockQueriesReserveCall {
+func (c *MockQueriesReserveCall) Return(memory aggregate.MemoryBudget, release func(), err error) *MockQueriesReserveCall {
 	c.Call = c.Call.Return(memory, release, err)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockQueriesReserveCall) Do(f func(context.Context) (aggregate.Allowance, func(), error)) *MockQueriesReserveCall {
+func (c *MockQueriesReserveCall) Do(f func(context.Context) (aggregate.MemoryBudget, func(), error)) *MockQueriesReserveCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockQueriesReserveCall) DoAndReturn(f func(context.Context) (aggregate.Allowance, func(), error)) *MockQueriesReserveCall {
+func (c *MockQueriesReserveCall) DoAndReturn(f func(context.Context) (aggregate.MemoryBudget, func(), error)) *MockQueriesReserveCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

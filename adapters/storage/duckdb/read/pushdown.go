@@ -16,7 +16,7 @@ func (s *Reader) Pushdown(ctx context.Context, shards []Shard, q rangefunc.Query
 	if err := s.readInto(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
 	}
-	return to.builder.Answer(), nil
+	return to.builder.Result(), nil
 }
 
 // pushdownReceiver adds series to a rangefunc.Builder.
@@ -71,5 +71,5 @@ func (w *pushdownReceiver) scan(ctx context.Context, c *sampleCollector, p *sele
 
 func (w *pushdownReceiver) fork() (_ receiver, join func()) {
 	other := newPushdownReceiver(w.query)
-	return other, func() { w.builder.Merge(other.builder.Answer()) }
+	return other, func() { w.builder.Merge(other.builder.Result()) }
 }

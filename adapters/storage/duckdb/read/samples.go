@@ -53,7 +53,7 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 		if err != nil {
 			return err
 		}
-		part.selector, part.windows, part.memory = i, selector.Windows, q.Allowance()
+		part.selector, part.windows, part.memory = i, selector.Windows, q.MemoryBudget()
 		group, series = append(group, part), series+part.seriesCount()
 		if series < groupSeriesMax && i < len(q.Selectors())-1 {
 			continue
@@ -195,11 +195,11 @@ func (a *resultReceiver) fork() (_ receiver, join func()) {
 type samplesPart struct {
 	selector int
 	windows  rawdata.Windows
-	memory   aggregate.Allowance // of the query
-	newest   []rawdata.Series    // where the newest sample is enough
-	others   []selection         // by shard; they may have no spans
-	samples  int64               // estimated samples of others in the files
-	isPiece  bool                // part of a long read, which is not worth caching
+	memory   aggregate.MemoryBudget // of the query
+	newest   []rawdata.Series       // where the newest sample is enough
+	others   []selection            // by shard; they may have no spans
+	samples  int64                  // estimated samples of others in the files
+	isPiece  bool                   // part of a long read, which is not worth caching
 }
 
 func (p *samplesPart) seriesCount() int {
