@@ -29,7 +29,7 @@ type shardStorage interface {
 
 // fileStorage is the part of shardStorage that only storage on disk has. Its methods return at once.
 type fileStorage interface {
-	MergeTotals() duckdb.MergeTotals
+	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
 	// Short has a value when a write waits for memory that only a cut can free.
 	Short() <-chan struct{}
@@ -79,7 +79,7 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		Refill:           true,
 		Threads:          c.Threads(),
 		Disk:             c.Disk,
-		OnlyCopy:         c.Role() == cluster.Embedded,
+		OnlyReplica:      c.Role() == cluster.Embedded,
 		Shrunk:           system.ReleaseForeignBytes,
 		OnCorrupt:        corrupt,
 		Features:         view,
@@ -107,9 +107,9 @@ func (s *storage) showMetrics(t *telemetry.Telemetry) {
 	if !ok {
 		return
 	}
-	t.WatchTotal(telemetry.StorageMergedRows, func() float64 { return float64(files.MergeTotals().RowsMerged) })
-	t.WatchTotal(telemetry.StorageGoneRows, func() float64 { return float64(files.MergeTotals().RowsGone) })
-	t.WatchTotal(telemetry.StorageFreedBytes, func() float64 { return float64(files.MergeTotals().BytesFreed) })
+	t.WatchTotal(telemetry.StorageMergedRows, func() float64 { return float64(files.CompactionTotals().RowsCompacted) })
+	t.WatchTotal(telemetry.StorageGoneRows, func() float64 { return float64(files.CompactionTotals().RowsExpired) })
+	t.WatchTotal(telemetry.StorageFreedBytes, func() float64 { return float64(files.CompactionTotals().BytesFreed) })
 	t.WatchTotal(telemetry.CacheHits, func() float64 { hits, _, _ := files.CacheUse(); return float64(hits) })
 	t.WatchTotal(telemetry.CacheMisses, func() float64 { _, misses, _ := files.CacheUse(); return float64(misses) })
 	t.Watch(telemetry.CacheBytes, func() float64 { _, _, bytes := files.CacheUse(); return float64(bytes) })

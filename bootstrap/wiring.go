@@ -54,7 +54,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
-		Unfenced: func(missing []string) {
+		SandboxIncomplete: func(missing []string) {
 			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the fence around statements in SQL; DuckDB's own limits hold")
 		},
 	})

@@ -79,7 +79,7 @@ var queryLimits = []limit{
 	{"tags of a metric that is such a table, or is asked for as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
 	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
-	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(process.ResidentShares * statementMemoryMax), statement.ErrTooLarge},
+	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(process.ResidentFactor * statementMemoryMax), statement.ErrTooLarge},
 	{"states of all patterns of a PromQL query", promql.StatesMax, promql.ErrTooManyStates},
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	formNDJSON  = samplefile.FormJSON
+	formNDJSON  = samplefile.FormatJSON
 	formParquet = "parquet"
 	formArrow   = "arrow"
 )
@@ -40,7 +40,7 @@ func (c connector) importing() cli.Command {
 			cli.Option{Name: "DRY_RUN", Flag: true, Switch: true, Help: "show the first samples as understood, and store nothing"},
 			cli.Option{
 				Name: "FORMAT", Flag: true, Help: "`form` of the file: csv, ndjson (any JSON), influx or prometheus; default: by its content",
-				Complete: cli.Values(samplefile.FormTable, samplefile.FormJSON, samplefile.FormInflux, samplefile.FormPrometheus),
+				Complete: cli.Values(samplefile.FormatTable, samplefile.FormatJSON, samplefile.FormatInflux, samplefile.FormatPrometheus),
 			},
 			cli.Option{Name: "METRIC", Flag: true, Help: "`name` of the metric in a table; default: its column metric_name, or the names of the columns with values"},
 			cli.Option{Name: "TIME", Flag: true, Repeated: true, Help: "`column` of a table with the time; twice for date and time of day"},
@@ -87,7 +87,7 @@ func (c connector) runImport(ctx context.Context, s *session) (err error) {
 // fileOptions returns what the user has said about the file.
 func (c connector) fileOptions(ctx context.Context, s *session) (o samplefile.Options, err error) {
 	o = samplefile.Options{
-		Name: s.Arguments[0], Form: s.Flags["FORMAT"], Metric: s.Flags["METRIC"], Times: s.Lists["TIME"], Values: s.Lists["VALUE"], Tags: s.Lists["TAG"],
+		Name: s.Arguments[0], Format: s.Flags["FORMAT"], Metric: s.Flags["METRIC"], Times: s.Lists["TIME"], Values: s.Lists["VALUE"], Tags: s.Lists["TAG"],
 		TimeFormat: s.Flags["TIME_FORMAT"],
 		TagsOf:     func(name string) ([]string, bool) { return s.tagsOf(ctx, name) },
 	}

@@ -49,7 +49,7 @@ func (s *session) storeFile(ctx context.Context, in *input) (err error) {
 		}
 	}
 	out, first := &sender{session: s, form: jsonForm()}, &comparison{}
-	replacing := in.Form == samplefile.FormInflux || s.Flags["REPLACE"] != ""
+	replacing := in.Format == samplefile.FormatInflux || s.Flags["REPLACE"] != ""
 	if replacing {
 		out.form = replacingForm(in.influx)
 	}

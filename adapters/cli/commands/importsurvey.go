@@ -128,11 +128,11 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 	if s.expired > 0 {
 		left = append(left, plural(s.expired, "sample")+" older than they are kept")
 	}
-	if notes.Texts > 0 {
-		left = append(left, plural(notes.Texts, "text field"))
+	if notes.Strings > 0 {
+		left = append(left, plural(notes.Strings, "text field"))
 	}
-	if len(notes.Left) > 0 {
-		left = append(left, "the columns "+few(notes.Left)+" (--value or --tag takes them)")
+	if len(notes.Ignored) > 0 {
+		left = append(left, "the columns "+few(notes.Ignored)+" (--value or --tag takes them)")
 	}
 	if len(left) > 0 {
 		parts = append(parts, "left out: "+strings.Join(left, ", "))
@@ -140,7 +140,7 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 	if notes.Zone != "" {
 		parts = append(parts, "times taken as "+notes.Zone)
 	}
-	if notes.Western {
+	if notes.Windows1252 {
 		parts = append(parts, "text read as Windows-1252")
 	}
 	return show.Plain(strings.Join(parts, "; "))

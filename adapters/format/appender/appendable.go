@@ -50,7 +50,7 @@ type Appendable struct {
 // NewAppendable returns an Appendable that writes to recorder. Its series references use up to refBytesMax of memory; 0
 // means no limit.
 func NewAppendable(recorder inbound.Recorder, refBytesMax int64) (*Appendable, error) {
-	known, err := NewKnown()
+	known, err := NewCache()
 	a := &Appendable{recorder: recorder, refs: refs{byKey: map[string]storage.SeriesRef{}, bytesMax: refBytesMax}}
 	a.batches.New = func() any { return NewBatch(known) }
 	return a, err

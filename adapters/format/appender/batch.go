@@ -48,7 +48,7 @@ const (
 // Batch collects items and records them, in several writes if there are many. It is not safe for concurrent use, and
 // can be reused after Reset.
 type Batch struct {
-	known  *Known
+	known  *Cache
 	record func(inbound.RecordRequest) (inbound.RecordReply, error)
 	now    time.Time
 	part   metric.Part // what the caller may write to
@@ -81,7 +81,7 @@ type exemplarCursor struct {
 }
 
 // NewBatch returns an empty batch. Batches share known.
-func NewBatch(known *Known) *Batch { return &Batch{known: known} }
+func NewBatch(known *Cache) *Batch { return &Batch{known: known} }
 
 // Begin prepares the batch for a request received at now, from a caller that may write to part. record stores the
 // items.
@@ -124,7 +124,7 @@ func (b *Batch) Rejected() (Counts, error) { return b.rejected, b.rejection }
 func (b *Batch) SetUnit(unit int32) { b.unit = unit }
 
 // RejectedUnits returns how many units had a float or a histogram rejected.
-func (b *Batch) Lost() int { return len(b.rejectedByUnit) }
+func (b *Batch) RejectedUnits() int { return len(b.rejectedByUnit) }
 
 // Reject counts an item that can never be stored.
 func (b *Batch) Reject(kind Kind, reason error) { b.reject(kind, b.unit, reason) }

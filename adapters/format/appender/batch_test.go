@@ -25,7 +25,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	known, err := appender.NewKnown()
+	known, err := appender.NewCache()
 	if err != nil {
 		t.Fatal(err)
 	}

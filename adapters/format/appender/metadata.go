@@ -57,7 +57,7 @@ func (b *Batch) Metadata(m prompb.MetricMetadata) error {
 }
 
 // markStored caches the metadata that was stored for the hour containing now.
-func (k *Known) markStored(keys map[string]struct{}, now time.Time) {
+func (k *Cache) markStored(keys map[string]struct{}, now time.Time) {
 	for text := range keys {
 		k.metadata.Replace([]byte(text), now.Truncate(metadataStep).Unix())
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // Cache holds series and metadata between requests. It is safe for concurrent use.
-type Known struct {
+type Cache struct {
 	series   *seriescache.Cache              // by labels
 	encoded  *seriescache.Of[*encodedSeries] // by digest of the encoded labels; see Batch.CacheSeries
 	tags     *seriescache.Of[metric.Tags]    // by labels without the name, which many series share
@@ -26,7 +26,7 @@ type Known struct {
 const tagsKnownMax = 1 << 15
 
 // NewCache returns an empty cache.
-func NewKnown() (*Known, error) {
+func NewCache() (*Cache, error) {
 	series, err := seriescache.New(seriescache.Config{})
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func NewKnown() (*Known, error) {
 		return nil, err
 	}
 	metadata, err := seriescache.NewOf(seriescache.Config{EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax}, func(int64) int { return 0 })
-	return &Known{series: series, encoded: encoded, tags: tags, metadata: metadata}, err
+	return &Cache{series: series, encoded: encoded, tags: tags, metadata: metadata}, err
 }
 
 // AppendLabel appends a label to labels, for Batch.Series.
@@ -109,7 +109,7 @@ func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
 }
 
 // tagsOf converts labels to tags.
-func (k *Known) tagsOf(labels []byte) (metric.Tags, error) {
+func (k *Cache) tagsOf(labels []byte) (metric.Tags, error) {
 	if set, ok := k.tags.Get(labels); ok {
 		return set, nil
 	}

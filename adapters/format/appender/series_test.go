@@ -8,7 +8,7 @@ import (
 
 // TestCachedSeriesInAnyOrder looks up encoded labels in varying orders, through a cache that evicts some of them.
 func TestCachedSeriesInAnyOrder(t *testing.T) {
-	known, err := NewKnown()
+	known, err := NewCache()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,7 +56,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	known, err := appender.NewKnown()
+	known, err := appender.NewCache()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,8 +86,8 @@ func TestMetricsAreTranslated(t *testing.T) {
 	fx := newFixture(t)
 	err := fx.decode([]byte(exported), true)
 	rejected, reason := fx.batch.Rejected()
-	if err != nil || fx.batch.Lost() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(reason), "cumulative") {
-		t.Fatalf("%v; lost %d, rejected %v: %v", err, fx.batch.Lost(), rejected, reason)
+	if err != nil || fx.batch.RejectedUnits() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(reason), "cumulative") {
+		t.Fatalf("%v; lost %d, rejected %v: %v", err, fx.batch.RejectedUnits(), rejected, reason)
 	}
 	const of = `instance="i-1",job="eu/shop"`
 	want := map[string]float64{
@@ -162,8 +162,8 @@ func TestPointsAreCounted(t *testing.T) {
 	 "scopeMetrics":[{"metrics":[{"name":"latency","histogram":{"aggregationTemporality":2,"dataPoints":[` + fmt.Sprintf(point, "") + "," +
 		fmt.Sprintf(point, `,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) +
 		`]}}]}]}]}`
-	if err := fx.decode([]byte(body), true); err != nil || fx.batch.Lost() != 1 {
-		t.Errorf("%v: %d of 2 data points are lost, want 1", err, fx.batch.Lost())
+	if err := fx.decode([]byte(body), true); err != nil || fx.batch.RejectedUnits() != 1 {
+		t.Errorf("%v: %d of 2 data points are lost, want 1", err, fx.batch.RejectedUnits())
 	}
 	if fx.numbers[`latency_count{job="shop"} 7200`] != 6 {
 		t.Errorf("%v, want the count at the time of the request", fx.numbers)
@@ -218,13 +218,13 @@ func TestResponse(t *testing.T) {
 	var result struct {
 		PartialSuccess struct{ RejectedDataPoints, ErrorMessage string }
 	}
-	if err := json.Unmarshal(otlp.Answer(3, `a "b"`, true), &result); err != nil || result.PartialSuccess.RejectedDataPoints != "3" || result.PartialSuccess.ErrorMessage != `a "b"` {
+	if err := json.Unmarshal(otlp.Response(3, `a "b"`, true), &result); err != nil || result.PartialSuccess.RejectedDataPoints != "3" || result.PartialSuccess.ErrorMessage != `a "b"` {
 		t.Errorf("%v, %v", result, err)
 	}
-	if got := otlp.Answer(3, "ab", false); string(got) != "\n\x06\x08\x03\x12\x02ab" {
+	if got := otlp.Response(3, "ab", false); string(got) != "\n\x06\x08\x03\x12\x02ab" {
 		t.Errorf("%q", got)
 	}
-	if len(otlp.Answer(0, "", false)) != 0 || string(otlp.Answer(0, "", true)) != "{}" {
+	if len(otlp.Response(0, "", false)) != 0 || string(otlp.Response(0, "", true)) != "{}" {
 		t.Error("the response for a full success is not empty")
 	}
 }

@@ -160,7 +160,7 @@ func isID(id string) bool { return strings.Trim(id, "0") != "" }
 
 // Response returns an encoded ExportMetricsServiceResponse, which reports how many data points were rejected, if any,
 // and why.
-func Answer(rejected int, reason string, asJSON bool) []byte {
+func Response(rejected int, reason string, asJSON bool) []byte {
 	if asJSON {
 		if reason == "" {
 			return []byte("{}")

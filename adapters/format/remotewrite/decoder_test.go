@@ -26,7 +26,7 @@ type fixture struct {
 
 func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
-	known, err := appender.NewKnown()
+	known, err := appender.NewCache()
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -14,10 +14,10 @@ import (
 
 // The names of the file formats.
 const (
-	FormTable      = "csv"
-	FormJSON       = "ndjson"
-	FormInflux     = "influx"
-	FormPrometheus = "prometheus"
+	FormatTable      = "csv"
+	FormatJSON       = "ndjson"
+	FormatInflux     = "influx"
+	FormatPrometheus = "prometheus"
 )
 
 // Decoder decodes the samples of a line or an object, as the server does. skipped is the number of string fields that
@@ -35,7 +35,7 @@ var (
 func detectFormat(name, head string) string {
 	switch strings.ToLower(filepath.Ext(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst"))) {
 	case ".csv", ".tsv", ".tab":
-		return FormTable
+		return FormatTable
 	}
 	for line := range strings.Lines(head) {
 		line = strings.TrimSpace(line)
@@ -43,21 +43,21 @@ func detectFormat(name, head string) string {
 		word, _, _ := strings.Cut(comment, " ")
 		switch {
 		case commented && (word == "HELP" || word == "TYPE" || word == "UNIT" || word == "EOF"):
-			return FormPrometheus
+			return FormatPrometheus
 		case commented && (word == "DDL" || word == "DML" || word == "CONTEXT-DATABASE:"):
-			return FormInflux
+			return FormatInflux
 		case line == "" || line[0] == '#':
 		case prometheusLine.MatchString(line):
-			return FormPrometheus
+			return FormatPrometheus
 		case line[0] == '{' || line[0] == '[':
-			return FormJSON
+			return FormatJSON
 		case influxLine.MatchString(line):
-			return FormInflux
+			return FormatInflux
 		default:
-			return FormTable
+			return FormatTable
 		}
 	}
-	return FormJSON // empty file
+	return FormatJSON // empty file
 }
 
 // lineFormat reads formats in which each line is self-contained.
@@ -121,7 +121,7 @@ func newInfluxReader(decode Decoder) *lineFormat {
 			line += "\n" + more
 		}
 		samples, skipped, err := decode([]byte(line))
-		l.found.Texts += skipped
+		l.found.Strings += skipped
 		return samples, err
 	}
 	return l

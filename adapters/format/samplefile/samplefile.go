@@ -22,7 +22,7 @@ import (
 // Options hold what the user knows about a file. Zero fields are inferred from the file.
 type Options struct {
 	Name                string         // of the file
-	Form                string         // one of the format names
+	Format              string         // one of the format names
 	Metric              string         // the metric name
 	Times, Values, Tags []string       // names of columns
 	Decimal             byte           // the decimal mark
@@ -46,12 +46,12 @@ type Sample struct {
 
 // Notes tell the user how a file was interpreted.
 type Notes struct {
-	Gaps    int      // rows or cells without a value
-	Texts   int      // skipped string values
-	Untimed int      // rows without a time, such as totals
-	Left    []string // ignored columns
-	Zone    string   // of times without an offset, "" if there were none
-	Western bool     // whether the file was decoded as Windows-1252
+	Gaps        int      // rows or cells without a value
+	Strings     int      // skipped string values
+	Untimed     int      // rows without a time, such as totals
+	Ignored     []string // ignored columns
+	Zone        string   // of times without an offset, "" if there were none
+	Windows1252 bool     // whether the file was decoded as Windows-1252
 }
 
 // reader reads the samples of one format, in one or more passes.
@@ -65,7 +65,7 @@ type reader interface {
 // File is a file with samples.
 type File struct {
 	reader
-	Form     string // the detected or given format
+	Format   string // the detected or given format
 	open     func() (io.ReadCloser, error)
 	opened   io.ReadCloser
 	encoding textEncoding
@@ -89,13 +89,13 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Form == "" {
-		o.Form = detectFormat(o.Name, head)
+	if o.Format == "" {
+		o.Format = detectFormat(o.Name, head)
 	}
-	switch f.Form = o.Form; o.Form {
-	case FormTable:
+	switch f.Format = o.Format; o.Format {
+	case FormatTable:
 		f.reader, err = newTable(head, f.text, o)
-	case FormJSON:
+	case FormatJSON:
 		if !areRecords(head) {
 			var t *timeParser
 			if t, err = newTimeParser("timestamp", "", o.Zone); err == nil {
@@ -107,12 +107,12 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		if l, err = recordsLayout(f.text, o); err == nil {
 			f.reader, err = tableOf(l, f.text, o)
 		}
-	case FormInflux:
+	case FormatInflux:
 		f.reader = newInfluxReader(o.Influx)
-	case FormPrometheus:
+	case FormatPrometheus:
 		f.reader = newPrometheusReader()
 	default:
-		err = fault.Field("--format", "is "+quote(o.Form), "ndjson, csv, influx or prometheus")
+		err = fault.Field("--format", "is "+quote(o.Format), "ndjson, csv, influx or prometheus")
 	}
 	return f, err
 }
@@ -193,7 +193,7 @@ func (f *File) Restart() error {
 // Notes returns what the current pass has found so far.
 func (f *File) Notes() Notes {
 	n := f.notes()
-	n.Western = f.encoding.windows1252
+	n.Windows1252 = f.encoding.windows1252
 	return n
 }
 

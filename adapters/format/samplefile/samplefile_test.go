@@ -320,8 +320,8 @@ func TestFiles(t *testing.T) {
 	f("states", states, `2025-11-27T10:30 m{entity_id="sensor.a"} 20.5`)
 	f("states", states, `2025-11-27T10:30 m{entity_id="sensor.a"} 20.5`, declared(func(o *samplefile.Options) { o.Values = []string{"state"} }))
 	f("states", states+"|sensor.a,warm,2025-11-27T10:31:00.000Z", `…line 5: state: is "warm"; expected a number`)
-	if _, notes := read(strings.ReplaceAll(states, "|", "\n"), options(t)); notes.Texts != 2 {
-		t.Errorf("skipped %d strings, want 2", notes.Texts)
+	if _, notes := read(strings.ReplaceAll(states, "|", "\n"), options(t)); notes.Strings != 2 {
+		t.Errorf("skipped %d strings, want 2", notes.Strings)
 	}
 	f("a table before", "PRM;Type;Debut;Fin;Unite;Pas|123;Courbe de charge;01/01/2024;01/02/2024;W;|Horodate;Valeur|2024-01-01T00:30:00+01:00;120|2024-01-01T01:00:00+01:00;130",
 		"2023-12-31T23:30 m 120|2024-01-01T00:00 m 130")

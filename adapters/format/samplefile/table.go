@@ -316,7 +316,7 @@ func (t *table) read(cells []string) error {
 	t.pending = t.pending[:0]
 	for _, at := range t.columns.stringColumns {
 		if cells[at] != "" {
-			t.found.Texts++
+			t.found.Strings++
 		}
 	}
 	for i, v := range t.values {
@@ -326,7 +326,7 @@ func (t *table) read(cells []string) error {
 			continue
 		}
 		if t.stringSeries[string(t.key)] && isWord(cell) {
-			t.found.Texts++
+			t.found.Strings++
 			continue
 		}
 		if v.isBool {
@@ -429,6 +429,6 @@ func stripFormula(cell string) string {
 // notes implements reader.
 func (t *table) notes() Notes {
 	t.found.Zone = t.times.assumedZone()
-	t.found.Left = t.ignored
+	t.found.Ignored = t.ignored
 	return t.found
 }

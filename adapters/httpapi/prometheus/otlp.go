@@ -53,9 +53,9 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 	}
 	rejected, message := 0, ""
 	if rejection := rejectionOf(w.batch); rejection != nil {
-		rejected, message = w.batch.Lost(), rejection.Message()
+		rejected, message = w.batch.RejectedUnits(), rejection.Message()
 	}
-	x.Send(r, http.StatusOK, contentType, otlp.Answer(rejected, message, asJSON))
+	x.Send(r, http.StatusOK, contentType, otlp.Response(rejected, message, asJSON))
 	return nil
 }
 

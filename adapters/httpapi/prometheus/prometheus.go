@@ -48,7 +48,7 @@ type API struct {
 
 // New returns an API without ports.
 func New(config Config) (*API, error) {
-	known, err := appender.NewKnown()
+	known, err := appender.NewCache()
 	if err != nil {
 		return nil, err
 	}

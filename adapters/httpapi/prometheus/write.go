@@ -27,7 +27,7 @@ type write struct {
 	plain   []byte
 }
 
-func newWrite(known *appender.Known) *write {
+func newWrite(known *appender.Cache) *write {
 	batch := appender.NewBatch(known)
 	return &write{batch: batch, decoder: remotewrite.NewDecoder(batch), otlp: otlp.NewDecoder(batch)}
 }

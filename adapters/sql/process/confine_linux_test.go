@@ -123,7 +123,7 @@ func runAsOld() int {
 	}
 	e := process.New(process.Options{
 		MemoryBytesMax: 128 << 20, Threads: 1, Failed: func(err error) { fmt.Println(err) },
-		Unfenced: func(missing []string) { fmt.Println("missing", strings.Join(missing, ", ")) },
+		SandboxIncomplete: func(missing []string) { fmt.Println("missing", strings.Join(missing, ", ")) },
 	})
 	for range 2 {
 		s, err := statement.New("SELECT 42 AS answer", statement.CSV)

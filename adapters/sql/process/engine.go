@@ -46,7 +46,7 @@ type Options struct {
 	// Failed is called with the cause when a process exits without reporting an outcome.
 	Failed func(error)
 	// SandboxIncomplete is called once if the kernel does not support every part of the sandbox.
-	Unfenced func(missing []string)
+	SandboxIncomplete func(missing []string)
 }
 
 // Engine starts the processes. It is safe for concurrent use.
@@ -187,7 +187,7 @@ func (e *Engine) RunStatement(
 		return err
 	}
 	if len(outcome.SandboxMissing) > 0 {
-		e.warn.Do(func() { e.options.Unfenced(outcome.SandboxMissing) })
+		e.warn.Do(func() { e.options.SandboxIncomplete(outcome.SandboxMissing) })
 	}
 	if outcome.Failed {
 		return failure(outcome)

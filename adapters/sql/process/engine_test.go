@@ -41,8 +41,8 @@ func newEngine(t *testing.T) *process.Engine {
 	t.Helper()
 	return process.New(process.Options{
 		MemoryBytesMax: 128 << 20, Threads: 2,
-		Failed:   func(err error) { t.Log(err) },
-		Unfenced: func(missing []string) { t.Logf("this kernel has no %v", missing) },
+		Failed:            func(err error) { t.Log(err) },
+		SandboxIncomplete: func(missing []string) { t.Logf("this kernel has no %v", missing) },
 	})
 }
 
@@ -185,7 +185,7 @@ func BenchmarkSmallStatement(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) { b.Error(err) }, Unfenced: func(missing []string) { b.Log(missing) }})
+	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) { b.Error(err) }, SandboxIncomplete: func(missing []string) { b.Log(missing) }})
 	for b.Loop() {
 		if err := e.RunStatement(b.Context(), s, source{}, io.Discard); err != nil {
 			b.Fatal(err)

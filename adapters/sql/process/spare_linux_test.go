@@ -15,7 +15,7 @@ import (
 func TestSpareRunsOneStatement(t *testing.T) {
 	e := New(Options{
 		MemoryBytesMax: 128 << 20, Threads: 1, Failed: func(err error) { t.Error(err) },
-		Unfenced: func([]string) {},
+		SandboxIncomplete: func([]string) {},
 	})
 	run := func() {
 		t.Helper()

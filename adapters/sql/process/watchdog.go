@@ -9,7 +9,7 @@ import (
 
 const (
 	// ResidentFactor bounds the total memory of all running statements, as a multiple of Options.MemoryBytesMax.
-	ResidentShares = 3
+	ResidentFactor = 3
 	// watchInterval is short enough that a process grows by only a few megabytes in it.
 	watchInterval = 10 * time.Millisecond
 )
@@ -20,7 +20,7 @@ const (
 // DuckDB does not account for all of its memory, such as the values that median() keeps. The limit that the kernel
 // enforces on a process includes address space that is never used, so it is too high to protect a small container.
 func (e *Engine) watchMemory(ctx context.Context, pid int) error {
-	limit := ResidentShares * e.options.MemoryBytesMax
+	limit := ResidentFactor * e.options.MemoryBytesMax
 	var own int64
 	defer func() { e.resident.Add(-own) }()
 	ticker := time.NewTicker(watchInterval)

@@ -24,7 +24,7 @@ func TestWatchdogEndsLargestStatement(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			own := float64(residentBytes(os.Getpid()))
-			e := New(Options{MemoryBytesMax: int64(c.limit * own / ResidentShares)})
+			e := New(Options{MemoryBytesMax: int64(c.limit * own / ResidentFactor)})
 			others := e.resident.Add(int64(c.others * own))
 			ctx, cancel := context.WithTimeout(t.Context(), 5*watchInterval+time.Millisecond)
 			defer cancel()

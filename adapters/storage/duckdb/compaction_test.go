@@ -158,7 +158,7 @@ func TestCompactionIntoNewFiles(t *testing.T) {
 	if runs, rows := runsOf(t, s); runs != 1 || rows != flushes*samples {
 		t.Errorf("%d runs with %d samples", runs, rows)
 	}
-	if done := s.MergeTotals(); done.Rewrites < flushes/2 || done.Compactions != flushes-1 {
+	if done := s.CompactionTotals(); done.Rewrites < flushes/2 || done.Compactions != flushes-1 {
 		t.Errorf("%+v: want a compaction for each flush but the first, most of them into new files", done)
 	}
 	checkRollups(t, s, 0)
@@ -371,8 +371,8 @@ func TestSpaceIsReclaimed(t *testing.T) {
 	compactFully(t, s, false)
 	close(ended)
 	<-queried
-	if after := sizeOfFiles(t, n); after > before/4 || s.MergeTotals().Rewrites != 1 || s.MergeTotals().BytesFreed == 0 {
-		t.Errorf("%d bytes before, %d after, %+v", before, after, s.MergeTotals())
+	if after := sizeOfFiles(t, n); after > before/4 || s.CompactionTotals().Rewrites != 1 || s.CompactionTotals().BytesFreed == 0 {
+		t.Errorf("%d bytes before, %d after, %+v", before, after, s.CompactionTotals())
 	}
 	checkRollups(t, s, 0)
 	checkNoneHeld(t, n)
@@ -428,7 +428,7 @@ func TestNewFilesKeepTheOrder(t *testing.T) {
 	for index := uint64(2); index < 2+flushes; index++ {
 		write(index, day+int64(index)*hour, small)
 	}
-	if compactFully(t, s, true); s.MergeTotals().Rewrites == 0 {
+	if compactFully(t, s, true); s.CompactionTotals().Rewrites == 0 {
 		t.Fatal("nothing was compacted into a new file")
 	}
 	text := "SELECT count(*) FROM (SELECT value, lag(value) OVER (PARTITION BY series_id, since, gen ORDER BY place) AS before FROM file.samples()) WHERE value < before"

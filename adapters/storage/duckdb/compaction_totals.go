@@ -3,18 +3,18 @@ package duckdb
 import "sync/atomic"
 
 // CompactionTotals counts the compaction work on all shards since startup.
-type MergeTotals struct {
-	Compactions uint64 // runs written by compaction
-	RowsMerged  uint64 // samples in them
-	RowsGone    uint64 // samples dropped because of retention
-	Rewrites    uint64 // files rewritten
-	BytesFreed  uint64 // disk space released by rewriting files
+type CompactionTotals struct {
+	Compactions   uint64 // runs written by compaction
+	RowsCompacted uint64 // samples in them
+	RowsExpired   uint64 // samples dropped because of retention
+	Rewrites      uint64 // files rewritten
+	BytesFreed    uint64 // disk space released by rewriting files
 }
 
 // CompactionTotals returns the counts. It does not block.
-func (s *Store) MergeTotals() MergeTotals {
-	return MergeTotals{
-		Compactions: s.totals.compactions.Load(), RowsMerged: s.totals.rows.Load(), RowsGone: s.totals.expired.Load(),
+func (s *Store) CompactionTotals() CompactionTotals {
+	return CompactionTotals{
+		Compactions: s.totals.compactions.Load(), RowsCompacted: s.totals.rows.Load(), RowsExpired: s.totals.expired.Load(),
 		Rewrites: s.totals.rewrites.Load(), BytesFreed: s.totals.freed.Load(),
 	}
 }

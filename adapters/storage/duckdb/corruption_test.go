@@ -206,7 +206,7 @@ func TestCrashLoopWhileOpening(t *testing.T) {
 		onlyCopy bool
 		corrupt  bool
 	}{{"4", false, false}, {"5", false, true}, {"5", true, false}} {
-		n := newNode(t, duckdb.Options{OnlyCopy: c.onlyCopy})
+		n := newNode(t, duckdb.Options{OnlyReplica: c.onlyCopy})
 		open(t, start(t, n), 0)
 		stop(t, n)
 		if err := os.WriteFile(shardFile(n, 0, "opening"), []byte(c.openings), 0o600); err != nil {

@@ -211,7 +211,7 @@ func TestEndedStreamsHoldNoFile(t *testing.T) {
 	}
 	endEarly()
 	compactFully(t, s, true)
-	if s.MergeTotals().Rewrites == 0 {
+	if s.CompactionTotals().Rewrites == 0 {
 		t.Fatal("the file was not replaced")
 	}
 	checkNoneHeld(t, n)

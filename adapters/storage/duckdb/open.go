@@ -159,7 +159,7 @@ func (s *Store) attach(ctx context.Context, c *engine.Conn, r *replica, f folder
 	}
 	switch err := f.MarkOpening(); {
 	case errors.Is(err, folder.ErrOpenings):
-		if !s.options.OnlyCopy {
+		if !s.options.OnlyReplica {
 			return none, corrupt(r.id, err)
 		}
 	case err != nil:

@@ -84,7 +84,7 @@ type Options struct {
 	DiskFreeBytesMin int64
 	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the process
 	// has died while opening it, since the file may be intact and the process may have run out of memory.
-	OnlyCopy bool
+	OnlyReplica bool
 	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to shardfile.FormatChunks. nil: none.
 	Features outbound.Features
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
