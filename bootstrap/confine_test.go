@@ -231,7 +231,7 @@ func operations(t *testing.T, n *Node) (list []string) {
 	return list
 }
 
-// TestEveryPortIsConfined finds ports that the API calls without package confine.
+// TestEveryPortIsConfined finds ports that the API calls without package authz.
 func TestEveryPortIsConfined(t *testing.T) {
 	free := map[string]string{
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
@@ -244,7 +244,7 @@ func TestEveryPortIsConfined(t *testing.T) {
 		for i := range ports.NumField() {
 			name := reflect.TypeFor[httpapi.Ports]().Field(i).Name
 			of := reflect.ValueOf(ports.Field(i).Interface()).Type()
-			if confined := strings.HasPrefix(of.String(), "*confine."); confined == (free[name] != "") {
+			if confined := strings.HasPrefix(of.String(), "*authz."); confined == (free[name] != "") {
 				t.Errorf("the port %s is a %s; confined=%v, and the reason for another is %q", name, of, confined, free[name])
 			}
 		}

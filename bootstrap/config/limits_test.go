@@ -14,6 +14,10 @@ import (
 
 // unlisted are errors of the kinds that limits have, but not of a fixed limit on a write or query, with what they are of.
 var unlisted = map[string]string{
+	"rule_slow":               "the interval of the rule's group",
+	"rule_labels":             "a mistake in a rule",
+	"rule_anchored":           "a rule that cannot be backfilled",
+	"rule_expression":         "a mistake in a rule",
 	"overflow":                "a sum that no number can hold",
 	"idempotency_key_reused":  "another body under the same key",
 	"idempotency_window_full": "what other clients left behind",

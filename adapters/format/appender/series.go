@@ -128,9 +128,12 @@ func (k *Cache) tagsOf(labels []byte) (metric.Tags, error) {
 	return set, err
 }
 
-// digest replaces the encoded labels of a series, which would otherwise be the largest part of a cache entry. It
-// consists of two hashes whose seeds never leave this process. The probability of a collision among ten million label
-// sets is 1 in 10^25.
+// digest replaces the encoded labels of a series, which would otherwise be the largest part of a cache entry.
+//
+// Risk: a digest is never verified against the labels, so after a collision this gateway would silently store the
+// samples of one series in another. That is accepted because the digest is two 64-bit hashes whose random seeds never
+// leave this process: a client cannot construct a collision, and the probability of one among ten million label sets
+// is 1 in 10^25.
 type digest [16]byte
 
 var digestSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}

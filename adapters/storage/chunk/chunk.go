@@ -126,13 +126,13 @@ func Cut(list []byte) (data, rest []byte) {
 
 // HeadOf returns the head of a chunk.
 func HeadOf(data []byte) (Head, error) {
-	r := reader{rest: data}
+	r := newReader(data)
 	h, _ := r.head()
-	return h, r.err
+	return h, r.err()
 }
 
 func (r *reader) head() (h Head, times sequence) {
-	count := r.uvarint()
+	count := r.Uvarint()
 	if count == 0 || count > SamplesMax {
 		r.fail()
 		return Head{}, sequence{}

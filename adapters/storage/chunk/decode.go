@@ -15,14 +15,14 @@ func (s *Samples) Decode(data []byte) error {
 // AppendChunk appends the samples of a chunk, skipping groups that lie between windows. Values are delta-encoded, so a
 // skipped group still has to be summed if a later group is needed.
 func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
-	r := reader{rest: data}
+	r := newReader(data)
 	h, times := r.head()
-	digits, number := r.byte(), r.varint()
+	digits, number := r.Byte(), r.Varint()
 	var values sequence
 	if h.Count > 1 {
-		values = sequence{step: r.varint(), factor: r.varint()}
+		values = sequence{step: r.Varint(), factor: r.Varint()}
 	}
-	if r.err != nil || digits > digitsMax && digits != asBits {
+	if r.err() != nil || digits > digitsMax && digits != asBits {
 		return ErrMalformed
 	}
 	n := s.Len()
@@ -60,7 +60,7 @@ func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 	if at != h.Last {
 		r.fail()
 	}
-	return r.err
+	return r.err()
 }
 
 // placement says where the samples of a chunk were appended.

@@ -108,8 +108,8 @@ func (n *numbers) appendExceptions(b []byte, values []float64, from, to int) []b
 
 // exceptions sets those values of a chunk of count samples that are exceptions.
 func (r *reader) exceptions(values []float64, count int, placed *placement) {
-	for value := uint64(0); len(r.rest) > 0; {
-		place := r.uvarint()
+	for value := uint64(0); len(r.Rest) > 0; {
+		place := r.Uvarint()
 		if place%2 == 0 {
 			value = binary.LittleEndian.Uint64(r.bytes(8))
 		}

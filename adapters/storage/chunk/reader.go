@@ -1,46 +1,39 @@
 package chunk
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
+)
 
 // reader consumes the fields of a chunk. After an error it returns zeros.
-type reader struct {
-	rest []byte
-	err  error
+type reader struct{ decbuf.Reader }
+
+func newReader(data []byte) reader { return reader{decbuf.Reader{Rest: data}} }
+
+func (r *reader) fail() { r.Fail(ErrMalformed) }
+
+// err returns ErrMalformed after any failure.
+func (r *reader) err() error {
+	if r.Err() != nil {
+		return ErrMalformed
+	}
+	return nil
 }
 
-func (r *reader) fail() { r.rest, r.err = nil, ErrMalformed }
-
+// bytes returns the next n bytes, or n zeros after a failure.
 func (r *reader) bytes(n int) []byte {
-	if n > len(r.rest) {
+	if n > len(r.Rest) {
 		r.fail()
 		return make([]byte, n)
 	}
-	taken := r.rest[:n]
-	r.rest = r.rest[n:]
-	return taken
-}
-
-func (r *reader) byte() byte { return r.bytes(1)[0] }
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-func (r *reader) varint() int64 {
-	v := r.uvarint()
-	return int64(v>>1) ^ -int64(v&1)
+	return r.Take(n)
 }
 
 var thousands = [4]int64{1, 1e3, 1e6, 1e9}
 
 func (r *reader) duration() int64 {
-	v := r.varint()
+	v := r.Varint()
 	return v >> 2 * thousands[v&3]
 }
 

@@ -136,8 +136,8 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 		return last
 	}
 	// The common case is a single loop, in which the CPU decodes the next number while it divides the previous one.
-	base, width := r.layout(r.byte())
-	data, mask, at := r.rest, uint64(1)<<width-1, uint(0)
+	base, width := r.layout(r.Byte())
+	data, mask, at := r.Rest, uint64(1)<<width-1, uint(0)
 	step, scale := s.step+s.factor*base, tens[digits]
 	for i := range values {
 		last += step + s.factor*int64(binary.LittleEndian.Uint64(data[at/8:at/8+8])>>(at%8)&mask)
@@ -154,11 +154,11 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 
 // hasFastGroup reports whether the next group has no mask and is followed by enough bytes to be read 8 at a time.
 func (r *reader) hasFastGroup() bool {
-	if len(r.rest) == 0 {
+	if len(r.Rest) == 0 {
 		return false
 	}
-	width := int(r.rest[0] &^ hasBase) // more than widthMax with a mask
-	return width <= widthMax && len(r.rest) >= 1+binary.MaxVarintLen64+width*groupSize/8+8
+	width := int(r.Rest[0] &^ hasBase) // more than widthMax with a mask
+	return width <= widthMax && len(r.Rest) >= 1+binary.MaxVarintLen64+width*groupSize/8+8
 }
 
 // advance is read for a group whose numbers are not needed. It overwrites scratch, which has the size of the group.
@@ -178,7 +178,7 @@ func (s sequence) skip(r *reader, size int) {
 	if s.factor == 0 {
 		return
 	}
-	form := r.byte()
+	form := r.Byte()
 	if form&hasMask != 0 {
 		size = bits.OnesCount32(binary.LittleEndian.Uint32(r.bytes(4)))
 	}
@@ -188,7 +188,7 @@ func (s sequence) skip(r *reader, size int) {
 
 // group decodes the residuals of a group.
 func (r *reader) group(residuals []int64) {
-	form := r.byte()
+	form := r.Byte()
 	if form&hasMask == 0 {
 		r.bits(form, residuals)
 		return
@@ -209,7 +209,7 @@ func (r *reader) group(residuals []int64) {
 // layout returns the base and the width of a group's stored residuals.
 func (r *reader) layout(form byte) (base int64, width uint) {
 	if form&hasBase != 0 {
-		base = r.varint()
+		base = r.Varint()
 	}
 	width = uint(form &^ (hasBase | hasMask))
 	if width > widthMax {
@@ -221,8 +221,8 @@ func (r *reader) layout(form byte) (base int64, width uint) {
 // bits decodes a group's stored residuals.
 func (r *reader) bits(form byte, residuals []int64) {
 	base, width := r.layout(form)
-	data := r.rest
-	if own := r.bytes((len(residuals)*int(width) + 7) / 8); len(r.rest) < 8 { // Reading takes 8 bytes at a time.
+	data := r.Rest
+	if own := r.bytes((len(residuals)*int(width) + 7) / 8); len(r.Rest) < 8 { // Reading takes 8 bytes at a time.
 		var padded [8*groupSize + 8]byte
 		copy(padded[:], own)
 		data = padded[:]
