@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 )
 
 // TestRulesOverTheAPI sets a rule file on a node that has none, waits until the rule has recorded something, and finds the file
@@ -75,30 +73,16 @@ func TestStoredRulesThatDoNotLoad(t *testing.T) {
 	if err := during(t, n, func() {
 		log.await(t, "a rule file of the cluster cannot be read")
 		m := n.member.Load()
-		if problem := m.findFailures(); !strings.Contains(problem, "api/a") {
+		if problem := m.monitoring.inspector.ConfigurationFails(); !strings.Contains(problem, "api/a") {
 			t.Errorf("the problem is %q, want one that names the file", problem)
 		}
 		if err := m.delivering(t.Context()); err == nil || !strings.Contains(err.Error(), "ENABLE_FEATURE") {
 			t.Errorf("the heartbeat stops for %v, want the error of the file", err)
 		}
-		if m.removedGroups(m.monitoring.book) != nil {
+		if m.removedGroups(n.registry) != nil {
 			t.Error("the groups of the file count as removed")
 		}
 	}); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestExperimentalRulesNeedTheUpgrade(t *testing.T) {
-	p := ruleFileParser{promconfig.Features{ExperimentalFunctions: true}}
-	err := p.checkAtLevel(3, "a", []byte(experimentalRules))
-	if err == nil || !strings.Contains(err.Error(), "/cluster/upgrade") {
-		t.Errorf("at level 3: %v, want an error that names the upgrade", err)
-	}
-	if err := p.checkAtLevel(4, "a", []byte(experimentalRules)); err != nil {
-		t.Errorf("at level 4: %v", err)
-	}
-	if err := p.checkAtLevel(3, "a", []byte("groups: [{name: g, rules: [{alert: A, expr: up}]}]")); err != nil {
-		t.Errorf("without experimental functions: %v", err)
 	}
 }

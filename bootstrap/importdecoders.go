@@ -9,6 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -17,7 +19,9 @@ func importDecoders() commands.Decoders {
 	return commands.Decoders{
 		Rules: func(file string, text []byte) (groups, rules int, err error) {
 			// Only the server knows which features it has enabled.
-			parser := ruleFileParser{promconfig.Features{ExperimentalFunctions: true}}
+			parser := rulefile.Parser{
+				Enabled: promconfig.Features{ExperimentalFunctions: true}, Cluster: cluster.ExperimentalRules.Level(),
+			}
 			if err := parser.Check(file, text); err != nil {
 				return 0, 0, err
 			}

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
-	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -35,6 +33,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -80,17 +79,15 @@ type member struct {
 	recruiter   *join.Recruiter
 	admin       *admin.Service
 	documents   *admin.Documents
-	ruleFiles   ruleFiles
+	ruleFiles   *rulefiles.Service
 	retention   *retention.Admin
 	verifier    *lead.Verifier
 	backup      *backup.Maker
 	schedule    *backup.Schedule // nil without BACKUP_DIR
 	queryAdmin  *running.Admin
-	monitoring  *monitoring
+	monitoring  *monitor
 	monitors    *rules.Overview
 	silences    *notify.Silences
-	targets     *promconfig.Source // of the scraper
-	scraper     *scrape.Scraper
 
 	flushFailures, mergeFailures health.Failures
 }
@@ -123,7 +120,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	m.buildCluster()
 	m.buildAdministration()
 	m.buildBackup()
-	if err := errors.Join(m.buildMonitoring(), m.buildScraper()); err != nil {
+	if err := m.buildMonitoring(); err != nil {
 		return nil, err
 	}
 	if err := m.startReplicas(ctx); err != nil {
@@ -155,8 +152,6 @@ func (m *member) showMetrics() {
 	m.showCluster()
 	m.showLimits()
 	m.showMonitoring()
-	m.showOwnership()
-	m.showFailures()
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.retentionBehind().Seconds() })
 	m.storage.showMetrics(t)
@@ -215,7 +210,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"heartbeat", m.heartbeat.Run},
 		{"balancer", m.balancer.Run},
 		{"locator", m.locator.Run},
-		{"ownership", m.owners.Run},
+		{"ownership", m.runOwnership},
 		{"retention", m.keeper.Run},
 		{"retention patterns", m.retention.WatchPatterns},
 		{"series", m.cleaner.Run},
@@ -226,7 +221,8 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		tasks = append(tasks, startTask(ctx, t.name, t.run, fail))
 	}
 	serving()
-	tasks = append(tasks, m.watchRules(ctx, fail)...)
+	tasks = append(tasks, m.startMonitoring(ctx, fail)...)
+	<-ctx.Done()
 	var failure error
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		failure = cause

@@ -2,148 +2,154 @@ package bootstrap
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"net/url"
-	"strconv"
-	"strings"
-	"sync/atomic"
-	"time"
 
-	"github.com/prometheus/prometheus/model/histogram"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
-	prom "github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/template"
+	"github.com/rs/zerolog"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
+	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
-	"github.com/raftmetrics/raftmetrics/domain/query/running"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// monitoring is what a node does of the work of a Prometheus server besides storing and answering.
-type monitoring struct {
-	book      *rules.Registry
-	evaluator *rules.Evaluator
-	notifying *notifying
-	// unloaded is why rule files that were set over the API are missing from book, or nil.
-	unloaded atomic.Pointer[error]
+// monitor holds the parts that do the work of a Prometheus server: scraping, rules and notifications.
+type monitor struct {
+	scraper    *scrape.Scraper
+	loader     *rulefiles.Loader
+	evaluator  *rules.Evaluator
+	backfiller *backfill.Backfiller
+	notifying  *notifying
+	supervisor *monitoring.Supervisor
+	inspector  *monitoring.Inspector
 }
 
-// buildMonitoring builds what evaluates rules. It begins when there are any.
-func (m *member) buildMonitoring() error {
-	mon := &monitoring{book: m.node.ruleBook}
+// slogger returns the logger for Prometheus' packages.
+func (n *Node) slogger() *slog.Logger { return promconfig.NewLogger(zerolog.NewSlogHandler(n.logger)) }
+
+// watchPrometheus loads PROMETHEUS_CONFIG, and reloads it when it or a file that it names changes. An invalid file
+// changes nothing, and is a problem in /health.
+func (n *Node) watchPrometheus() {
+	if n.config.PrometheusConfig == "" {
+		return
+	}
+	n.setup = promconfig.NewSource(n.config.PrometheusConfig, n.slogger())
+	logger := n.logger.With().Str("options", monitoring.OptionPrometheus).Logger()
+	files := &config.Files{
+		Options: []string{monitoring.OptionPrometheus}, Paths: []string{n.config.PrometheusConfig}, More: n.setup.Named,
+	}
+	files.Use = func(contents [][]byte) error {
+		if err := n.setup.Use(contents[0], files.Named(), contents[1:]); err != nil {
+			return err
+		}
+		setup := n.setup.Current()
+		for _, part := range setup.LeftOut {
+			logger.Warn().Msg(part)
+		}
+		previous, _ := n.registry.Groups()
+		groups, err := rulefile.ParseSetup(setup, n.config.Features, previous)
+		n.registry.Set("files", groups)
+		return errors.Join(setup.Err, err)
+	}
+	n.setupFiles = files
+	if err := n.reloader.Watch(files); err != nil {
+		logger.Error().Err(err).Msg("a file cannot be used; the node starts without it")
+	}
+}
+
+// buildMonitoring builds scraping, rules and notifications. startMonitoring runs them.
+func (m *member) buildMonitoring() (err error) {
+	n, mon := m.node, &monitor{}
 	m.monitoring = mon
-	var err error
-	if mon.notifying, err = m.buildNotifying(mon.book); err != nil {
+	setup := n.setup
+	if setup == nil {
+		setup = promconfig.NewSource("", n.slogger()) // has only the job by which the cluster scrapes itself
+	}
+	memory := config.NewMonitoringMemory()
+	mon.loader = rulefiles.NewLoader(m.ruleFiles, n.registry, n.events)
+	if mon.scraper, err = m.newScraper(setup, memory); err != nil {
 		return err
 	}
+	if mon.notifying, err = m.buildNotifying(n.registry); err != nil {
+		return err
+	}
+	externalURL, _ := url.Parse(n.externalURL()) // Templates do without one that does not parse.
 	engine := ruleengine.New(ruleengine.Config{
-		Query: m.queriesOfRules(promql.New(m.queries, m.node.config.PromQLOptions())),
-		Range: promql.New(m.queries, m.node.config.PromQLOptions()).Matrix,
-		Histogram: func(values []float64, h *histogram.FloatHistogram) ([]float64, error) {
-			of := writev2.FromFloatHistogram(0, 0, h)
-			return payload.AppendHistogram(values, &of)
-		},
-		TemplateEnv: m.surroundings, TextBytesMax: int(config.MemoryBytes() / alertTextsDivisor),
+		Querier:     ruleengine.NewQuerier(promql.New(m.queries, n.config.PromQLOptions()), m.queryAdmin),
+		ExternalURL: externalURL, Labels: setup, TextBytesMax: memory.AlertTexts,
 	})
 	mon.evaluator = rules.New(rules.Config{
-		Node: m.node.self().ID().String(), Registry: mon.book, Engine: engine, Shards: m.view.State().Blueprint().Shards, Ownership: m.owners,
-		Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.notifying.notifier, Clock: m.clock, Timer: m.node.clock,
-		Timed: func() bool { _, known := m.heartbeat.ClusterTime(); return known }, Report: m.problem,
-		Evaluated: m.countEvaluation,
+		Node: n.self().ID().String(), Registry: n.registry, Engine: engine, Shards: m.view.State().Blueprint().Shards,
+		Ownership: m.owners, Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.notifying.notifier,
+		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events),
 	})
-	m.buildHistorian(engine)
+	mon.backfiller = backfill.New(backfill.Config{
+		Files: m.ruleFiles, Registry: n.registry, Engine: engine, Recorder: m.ownRecorder(), Queries: m.queries,
+		View: m.view, Clock: m.clock, Timer: n.clock,
+	})
+	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{
+		Loader: mon.loader, Registry: n.registry, View: m.view, Scraper: mon.scraper,
+		HasPrometheusConfig: n.setup != nil, HasReceivers: n.config.AlertWebhook != "" || n.config.AlertHeartbeat != "",
+	})
+	sources := []outbound.FailureSource{mon.loader}
+	if n.setup != nil {
+		sources = append(sources, rejectedFiles{n.setupFiles}, &mon.notifying.managers, n.setup, mon.scraper)
+	}
+	mon.inspector = &monitoring.Inspector{
+		Self: n.self().ID(), Evaluator: mon.evaluator, Scraper: mon.scraper, Sources: sources,
+		Owners: m.owners, Leader: m.balancer,
+	}
 	return nil
 }
 
-// alertTextsDivisor: long labels and annotations of alerts may take this fraction of the memory.
-const alertTextsDivisor = 32
-
-// ruleQueryMax bounds the time of a query. The evaluator bounds that of a rule, which is shorter.
-const ruleQueryMax = 30 * time.Second
-
-// queriesOfRules returns what evaluates the expressions of rules. They are listed with the queries of clients, and can be ended like those.
-func (m *member) queriesOfRules(engine *promql.Engine) template.QueryFunc {
-	var last atomic.Int64
-	return func(ctx context.Context, text string, at time.Time) (prom.Vector, error) {
-		shown := text[:min(len(text), running.TextBytesMax)]
-		ctx, done := m.node.journal.Watch(ctx, ruleQueryMax, running.Query{
-			ID: "rule-" + strconv.FormatInt(last.Add(1), 10), Route: "rule", Text: strings.ToValidUTF8(shown, ""), Span: at.Format(time.RFC3339),
-		})
-		found, samplesRead, err := engine.Vector(ctx, text, at)
-		return found, done(samplesRead, err)
-	}
-}
-
-// surroundings returns what templates of rules know of the cluster.
-func (m *member) surroundings() (s ruleengine.TemplateEnv) {
-	if address, err := url.Parse(m.node.externalURL()); err == nil {
-		s.ExternalURL = address
-	}
-	if m.node.setup != nil {
-		s.ExternalLabels = m.node.setup.Current().Config.GlobalConfig.ExternalLabels.Map()
-	}
-	return s
-}
-
-// watchRules reads the rule files that are set over the API whenever they change. It starts to evaluate rules and to scrape targets once
-// there are any, and returns these tasks when ctx ends.
-func (m *member) watchRules(ctx context.Context, fail context.CancelCauseFunc) (started []*task) {
-	files := m.ruleFiles.Reader()
-	evaluating, scraping := false, false
-	for {
-		changed := m.documents.Changed()
-		m.loadStoredRules(files)
-		all, more := m.monitoring.book.Groups()
-		if m.chooseTargets(all) && !scraping {
-			scraping = true
-			started = append(started, startTask(ctx, "scraping", m.scraper.Run, fail))
-		}
-		configured := m.node.setup != nil || m.node.webhook != nil || m.monitoring.notifying.pulse != nil
-		if !evaluating && (len(all) > 0 || configured) {
-			evaluating = true
-			started = append(started,
-				startTask(ctx, "alertmanagers", m.runManagers, fail),
-				startTask(ctx, "notifications", m.monitoring.notifying.notifier.Run, fail),
-				startTask(ctx, "alert heartbeat", m.runPulse, fail),
-				startTask(ctx, "rules", m.monitoring.evaluator.Run, fail),
-			)
-		}
-		select {
-		case <-ctx.Done():
-			return started
-		case <-changed:
-		case <-more:
-		}
-	}
-}
-
-// loadStoredRules puts the rule files that were set over the API into the book. unloaded is set before groups leave the
-// book and cleared after they are back, so that they do not count as removed in between.
-func (m *member) loadStoredRules(files *rulefiles.Reader) {
-	groups, changed, err := files.Read()
+func (m *member) newScraper(setup *promconfig.Source, memory config.MonitoringMemory) (*scrape.Scraper, error) {
+	n := m.node
+	storage, err := appender.NewAppendable(m.scrapeRecorder(), memory.Refs)
 	if err != nil {
-		previous := m.monitoring.unloaded.Swap(&err)
-		if changed || previous == nil {
-			m.node.logger.Error().Err(err).Msg("a rule file of the cluster cannot be read")
-		}
+		return nil, err
 	}
-	if changed {
-		m.monitoring.book.Set("api", groups)
-	}
-	if err == nil {
-		m.monitoring.unloaded.Store(nil)
+	bodies := admission.NewBodies(memory.Bodies)
+	return scrape.New(scrape.Config{
+		Node: n.self().ID().String(), Setup: setup, Ownership: m.owners, Cluster: m.view, Clock: m.clock,
+		Storage: storage, History: scrape.NewHistory(m.queries, n.registry),
+		Nodes: scrape.ClusterNodes{
+			Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view,
+			Embedded: n.config.Role() == cluster.Embedded,
+		},
+		SeriesBytesMax: memory.Series, Logger: n.slogger(),
+		Room: func(cut func()) (scrape.Share, bool) { return bodies.Admit(0, cut) },
+	}), nil
+}
+
+// startMonitoring starts the tasks of monitoring, which wait until they have work. Stop them in reverse order.
+func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFunc) []*task {
+	mon, s := m.monitoring, m.monitoring.supervisor
+	return []*task{
+		startTask(ctx, "scraping", s.WhenScraping(mon.scraper.Run), fail),
+		startTask(ctx, "alertmanagers", s.WhenAlerting(m.runManagers), fail),
+		startTask(ctx, "notifications", s.WhenAlerting(mon.notifying.notifier.Run), fail),
+		startTask(ctx, "alert heartbeat", s.WhenAlerting(m.runPulse), fail),
+		startTask(ctx, "rules", s.WhenAlerting(mon.evaluator.Run), fail),
+		startTask(ctx, "monitoring supervisor", s.Run, fail),
 	}
 }
 
-// ownRecorder returns what stores samples that the cluster makes itself. They say nothing about whether its clocks are right, so nobody
-// looks at their times.
+// ownRecorder returns the recorder for samples that the cluster produces itself. Their timestamps are no evidence that
+// its clocks are right, so the clock witness does not see them.
 func (m *member) ownRecorder() *intake.Filter {
 	return m.ownFilter(reserve.Series{Recorder: m.writer, OwnJob: promconfig.OwnJob})
 }

@@ -57,7 +57,7 @@ type Node struct {
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
 	setupFiles     *config.Files      // likewise
-	ruleBook       *rules.Registry
+	registry       *rules.Registry
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
 	logFailed      chan error             // gets the error after which the node must end
@@ -73,7 +73,7 @@ type Node struct {
 // the data, which may take long. An error of kind Invalid is an error in the configuration.
 func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *Node, err error) {
 	n := &Node{
-		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()), ruleBook: rules.NewRegistry(),
+		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()), registry: rules.NewRegistry(),
 		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
 		logFailed: make(chan error, 1), dismissed: make(chan struct{}, 1),
 	}

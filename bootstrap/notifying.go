@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -55,12 +56,12 @@ func (n *Node) buildWebhook() (err error) {
 		return err
 	}
 	failed := n.reloader.Watch(&config.Files{
-		Options: []string{optionTemplate}, Paths: []string{template},
+		Options: []string{monitoring.OptionTemplate}, Paths: []string{template},
 		Use: func(contents [][]byte) error {
 			if err := n.webhook.UseTemplate(string(contents[0])); err != nil {
 				return err
 			}
-			n.templateDigest.Store(new(digestOf(string(contents[0]))))
+			n.templateDigest.Store(new(monitoring.Digest(string(contents[0]))))
 			return nil
 		},
 	})
@@ -113,10 +114,10 @@ func (m *member) buildNotifying(book *rules.Registry) (*notifying, error) {
 
 // delivering returns why some alert would not be raised or delivered, or nil.
 func (m *member) delivering(ctx context.Context) error {
-	if unassigned := m.findUnassigned(); unassigned != "" {
+	if unassigned := m.monitoring.inspector.Unassigned(); unassigned != "" {
 		return errors.New(unassigned)
 	}
-	if failure, found := target.Uncovered(m.failures()); found {
+	if failure, found := target.Uncovered(m.monitoring.inspector.ClusterFailures()); found {
 		return errors.New("a part of the monitoring configuration fails: " + failure.String())
 	}
 	return m.monitoring.notifying.notifier.Delivering(ctx)
@@ -138,7 +139,7 @@ func graphPath(expression string) string {
 // removedGroups returns what knows whether a group of alerting rules was removed from all nodes, or nil while this
 // node may not know all of its own groups.
 func (m *member) removedGroups(book *rules.Registry) func(rule.Key) bool {
-	if len(m.node.reloader.RejectedFiles()) > 0 || m.monitoring.unloaded.Load() != nil {
+	if len(m.node.reloader.RejectedFiles()) > 0 || m.monitoring.loader.Err() != nil {
 		return nil
 	}
 	groups, _ := book.Groups()

@@ -27,7 +27,7 @@ func TestNothingWaitsForAlertmanagersThatNobodyNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &member{node: &Node{}, monitoring: &monitoring{notifying: &notifying{}}}
+	m := &member{node: &Node{}, monitoring: &monitor{notifying: &notifying{}}}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	if err := m.runManagers(ctx); err != nil {

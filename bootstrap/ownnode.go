@@ -120,10 +120,10 @@ func (o ownNode) TestAlert(ctx context.Context) ([]notification.Response, error)
 func (o ownNode) Targets(context.Context) (target.Report, error) { return o.member.ownTargets(), nil }
 
 func (m *member) ownTargets() target.Report {
-	if m.scraper == nil { // the node starts
+	if m.monitoring == nil { // the node starts
 		return target.Report{}
 	}
-	return m.scraper.Targets()
+	return m.monitoring.scraper.Targets()
 }
 
 // Metrics implements outbound.Node.

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -47,7 +48,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "under_replicated", After: clusterAfter, Find: n.ofMember((*member).findUnderReplicated)},
 		{Code: "copies_made", Notification: true, After: clusterAfter, Find: n.ofMember((*member).findCopying)},
 		{Code: "nodes_silent", After: clusterAfter, Find: n.ofMember((*member).findSilent)},
-		{Code: "link_down", After: clusterAfter, Find: n.ofMember((*member).findLinksDown)},
+		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
 		{Code: "clock_offset", After: clusterAfter, Find: n.ofMember((*member).findClockOffset)},
 		{Code: "samples_ahead", Notification: true, Find: n.findAhead()},
 		{Code: "clock_jumped", After: clusterAfter, Find: n.ofMember((*member).findClockJump)},
@@ -57,22 +58,22 @@ func (n *Node) checks() []health.Check {
 		{Code: "idempotency_window_full", Find: n.ofMember((*member).findKeysFull)},
 		{Code: "certificate_expires", Find: n.findCertificateExpiry},
 		{Code: "file_refused", Find: n.findRejectedFile},
-		{Code: "prometheus_failing", After: clusterAfter, Find: n.ofMember((*member).findFailures)},
-		{Code: "jobs_without_targets", After: downAfter, Notification: true, Find: n.ofMember((*member).findEmptyJobs)},
-		{Code: "prometheus_left_out", Notification: true, Find: n.findLeftOut},
+		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
+		{Code: "jobs_without_targets", After: downAfter, Notification: true, Find: n.inspect((*monitoring.Inspector).EmptyJobs)},
+		{Code: "prometheus_left_out", Notification: true, Find: n.findIgnoredConfig},
 		{Code: "secrets_exposed", Find: n.findExposedFile},
 		{Code: "development_token_exposed", Find: n.findExposedToken},
 		{Code: "token_ends", Find: n.findTokenEnd},
 		{Code: "flush_failed", Find: n.ofMember((*member).findFlushFailed)},
 		{Code: "merge_failed", Find: n.ofMember((*member).findMergeFailed)},
 		{Code: "backup_failed", Find: n.ofMember((*member).findBackupFailed)},
-		{Code: "rules_behind", After: behindAfter, Find: n.ofMember((*member).findRulesBehind)},
-		{Code: "rules_failing", After: clusterAfter, Find: n.ofMember((*member).findRulesFailing)},
-		{Code: "targets_down", After: downAfter, Notification: true, Find: n.ofMember((*member).findTargetsDown)},
-		{Code: "prometheus_differs", After: setupAfter, Find: n.ofMember((*member).findSetupsDiffer)},
-		{Code: "receivers_differ", After: setupAfter, Find: n.ofMember((*member).findReceiversDiffer)},
-		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.ofMember((*member).findUnassigned)},
-		{Code: "notifications_rerouted", After: notifyAfter, Notification: true, Find: n.ofMember((*member).findRerouted)},
+		{Code: "rules_behind", After: behindAfter, Find: n.inspect((*monitoring.Inspector).RulesBehind)},
+		{Code: "rules_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).RulesFailing)},
+		{Code: "targets_down", After: downAfter, Notification: true, Find: n.inspect((*monitoring.Inspector).TargetsDown)},
+		{Code: "prometheus_differs", After: setupAfter, Find: n.inspect((*monitoring.Inspector).PrometheusDiffers)},
+		{Code: "receivers_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).ReceiversDiffer)},
+		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).Unassigned)},
+		{Code: "notifications_rerouted", After: notifyAfter, Notification: true, Find: n.inspect((*monitoring.Inspector).Rerouted)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: n.ofMember((*member).findMixedVersions)},

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
 )
 
 // TestPrometheusFileIsReadAgain starts a node with a wrong file, and mends it. Then rule files appear, one of which gets a mistake.
@@ -47,7 +49,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	evaluated := func(rejected int, want ...string) {
 		t.Helper()
 		var names []string
-		groups, _ := n.ruleBook.Groups()
+		groups, _ := n.registry.Groups()
 		for _, g := range groups {
 			names = append(names, g.Key().String())
 		}
@@ -57,7 +59,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
 	look(0)
-	if found := n.findLeftOut(); found != "parts of PROMETHEUS_CONFIG are left out: line 2: storage has no effect here; "+
+	if found := n.findIgnoredConfig(); found != "parts of PROMETHEUS_CONFIG are left out: line 2: storage has no effect here; "+
 		"no file matches rule*.yml" {
 		t.Errorf("found %q", found)
 	}
@@ -101,14 +103,14 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 	put("jobs/a.yml", "scrape_configs: [{job_name: a, bearer_token_file: token}]")
 	put("rules.yml", "groups: [{name: g}]")
 	dangle("rules-lock.yml")
-	n := newNode(t, map[string]string{"STORAGE": "memory", optionPrometheus: filepath.Join(folder, "prometheus.yml")})
+	n := newNode(t, map[string]string{"STORAGE": "memory", monitoring.OptionPrometheus: filepath.Join(folder, "prometheus.yml")})
 	defer func() { check(n.close.run()) }()
 	expect := func(reason string) {
 		t.Helper()
 		n.reloader.PollFiles()
 		n.reloader.PollFiles()
 		jobs := n.setup.Current().Config.ScrapeConfigs
-		groups, _ := n.ruleBook.Groups()
+		groups, _ := n.registry.Groups()
 		if found := n.findRejectedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
 			t.Fatalf("%d jobs, %d groups, problem %q, want 1, 1 and %s", len(jobs), len(groups), found, reason)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/discovery"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -264,7 +265,7 @@ func TestEveryPrometheusOption(t *testing.T) {
 				checkOption(t, scope, name, file)
 				for value, want := range option.dangling {
 					t.Log(file(value))
-					awaitEffect(t, map[string]string{optionPrometheus: writeAlone(t, file(value))}, want)
+					awaitEffect(t, map[string]string{monitoring.OptionPrometheus: writeAlone(t, file(value))}, want)
 				}
 			})
 		}
@@ -282,10 +283,10 @@ func TestEveryMonitoringOption(t *testing.T) {
 		dangling string
 		effect   effect
 	}{
-		optionPrometheus: {gone, fileFails},
-		optionWebhook:    {dead.URL, deliveryFails},
-		optionTemplate:   {gone, deliveryFails},
-		optionHeartbeat:  {dead.URL, beatFails},
+		monitoring.OptionPrometheus: {gone, fileFails},
+		monitoring.OptionWebhook:    {dead.URL, deliveryFails},
+		monitoring.OptionTemplate:   {gone, deliveryFails},
+		monitoring.OptionHeartbeat:  {dead.URL, beatFails},
 	}
 	for _, option := range config.Options() {
 		row, known := table[option.Name]
@@ -301,8 +302,8 @@ func TestEveryMonitoringOption(t *testing.T) {
 				t.Error("a wrong URL is accepted")
 			}
 			environment := map[string]string{option.Name: row.dangling}
-			if option.Name == optionTemplate {
-				environment[optionWebhook] = dead.URL
+			if option.Name == monitoring.OptionTemplate {
+				environment[monitoring.OptionWebhook] = dead.URL
 			}
 			awaitEffect(t, environment, row.effect)
 		})
@@ -392,8 +393,8 @@ func observeEffect(t *testing.T, n *Node) effect {
 	if m == nil {
 		return works
 	}
-	if _, stopsHeartbeat := target.Uncovered(m.failures()); stopsHeartbeat && m.findFailures() != "" {
-		return effectOf(m.ownFailures(), nil)
+	if _, stopsHeartbeat := target.Uncovered(m.monitoring.inspector.ClusterFailures()); stopsHeartbeat && m.monitoring.inspector.ConfigurationFails() != "" {
+		return effectOf(m.monitoring.inspector.Failures(), nil)
 	}
 	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || sending.pulse != nil || n.webhook != nil {
 		ask(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")

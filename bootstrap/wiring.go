@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -26,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -73,7 +75,7 @@ func (m *member) buildCluster() {
 	self := n.self()
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, n.events)
 	m.owners = owners.New(owners.Config{
-		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication, Local: localMonitoring{m},
+		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication,
 		Clock: n.clock, Timer: n.clock.Beat(),
 	})
 	m.leadership = clustermember.NewLeadership(m.view, m.replication, m.owners, n.clock.Beat(), n.events)
@@ -102,10 +104,10 @@ func (m *member) buildAdministration() {
 		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
-	m.ruleFiles.Service = rulefiles.New(m.documents, clusterRuleParser{ruleFileParser{n.config.Features}, m.view})
+	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.view, m.members)
 	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
-	m.monitors = rules.NewOverview(m.nodes, m.members)
+	m.monitors = rules.NewOverview(m.view, m.members)
 	shards := m.view.State().Blueprint().Shards.Count()
 	m.retention = retention.NewAdmin(retention.AdminConfig{
 		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: m.writer,
@@ -144,7 +146,7 @@ func (m *member) buildBackup() {
 // ports returns the use cases of the HTTP API.
 func (m *member) ports() httpapi.Ports {
 	a := authz.NewAdministration(authz.UseCases{
-		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles},
+		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
 	})
 	return httpapi.Ports{
@@ -169,7 +171,8 @@ type clusterPort struct {
 // rulesPort implements inbound.Rules.
 type rulesPort struct {
 	*rules.Overview
-	ruleFiles
+	*rulefiles.Service
+	*backfill.Backfiller
 }
 
 // storagePort implements inbound.Storage.

@@ -83,3 +83,8 @@ func (o Observer) ProblemChanged(p inbound.Problem, over bool) {
 	}
 	o.Logger.WithLevel(level).Str("problem", p.Code).Msg(p.Message)
 }
+
+// RuleFilesFailed implements outbound.Observer.
+func (o Observer) RuleFilesFailed(err error) {
+	o.Logger.Error().Err(err).Msg("a rule file of the cluster cannot be read")
+}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // Source has the setup that is in use. It is safe for concurrent use.
@@ -50,6 +52,22 @@ func (s *Source) Current() *Setup {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.current
+}
+
+// ExternalLabels returns the external labels of the setup in use.
+func (s *Source) ExternalLabels() map[string]string {
+	return s.Current().Config.GlobalConfig.ExternalLabels.Map()
+}
+
+// Failures returns the parts of the files that are invalid and not in use.
+func (s *Source) Failures() []target.Failure { return s.Current().Failures }
+
+// JobNames returns the names of the scrape jobs in use, in the form of target.Failure.
+func (s *Source) JobNames() (names []string) {
+	for _, job := range s.Current().Config.ScrapeConfigs {
+		names = append(names, target.ErrorText(job.JobName))
+	}
+	return names
 }
 
 // Changed returns a channel that is closed when another setup is in use. Call it before Current.

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // rig is a scraper that runs until its test ends.
@@ -48,8 +49,8 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *rig {
 	}
 	r := &rig{t: t, to: newShelf()}
 	c := scrape.Config{
-		Setup: source, Appender: r.to.inSlot, History: history{}, Logger: logger,
-		Now:  func() (time.Time, bool) { return time.Now(), true },
+		Setup: source, Storage: appenders(r.to.inSlot), History: history{}, Logger: logger,
+		Clock: states.Clock{}, Cluster: testCluster{},
 		Room: func(func()) (scrape.Share, bool) { return room{}, true },
 	}
 	for _, change := range changes {
@@ -161,10 +162,10 @@ func TestDroppedSamplesShow(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			r := start(t, jobOf(t, "", exporter(t, plain, c.body)), func(config *scrape.Config) {
-				config.Alone = func() bool { return true }
-				config.Appender = func(ctx context.Context, _ target.Slot) storage.AppenderV2 {
+				config.Cluster = testCluster{alone: true}
+				config.Storage = appenders(func(ctx context.Context, _ target.Slot) storage.AppenderV2 {
 					return failingCommit{newShelf().AppenderV2(ctx), c.commit}
-				}
+				})
 			})
 			r.awaitTarget("j", target.Up, want)
 			if r.DroppedSamples() == 0 {

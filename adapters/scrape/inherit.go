@@ -155,7 +155,7 @@ func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
 	if len(gone) == 0 {
 		return
 	}
-	to := l.s.c.Appender(ctx, target.Slot{})
+	to := l.s.c.Storage.Appender(ctx, target.Slot{})
 	markEnded(to, gone, l.firstAt)
 	l.s.running.Go(func() {
 		if err := to.Commit(); err != nil && ctx.Err() == nil {

@@ -30,6 +30,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // shelf is a storage.AppendableV2 that keeps what was committed: by series its values, in order.
@@ -272,8 +273,8 @@ func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source,
 func runOurs(ctx context.Context, t *testing.T, source *promconfig.Source, to *shelf) {
 	t.Helper()
 	s := scrape.New(scrape.Config{
-		Node: "one", Setup: source, Appender: to.inSlot, Logger: slog.New(slog.DiscardHandler),
-		Now:     func() (time.Time, bool) { return time.Now(), true },
+		Node: "one", Setup: source, Storage: appenders(to.inSlot), Logger: slog.New(slog.DiscardHandler),
+		Clock: states.Clock{}, Cluster: testCluster{},
 		History: history{},
 		Room:    func(func()) (scrape.Share, bool) { return room{}, true },
 	})

@@ -122,7 +122,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 	if err == nil {
 		all.count = c.kept - c.rejected
 	}
-	if !l.s.c.Alone() {
+	if !l.s.c.Cluster.IsAlone() {
 		health = appender(err == nil)
 		all.health = health
 	}
@@ -143,15 +143,15 @@ func (l *loop) scrape(ctx, store context.Context) {
 // stamp returns the time of a scrape that began now, in milliseconds, and what returns appenders for it. While the cluster cannot
 // store slots, a scrape always has the time at which it was due, so that another one replaces it.
 func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appender func(succeeded bool) storage.AppenderV2) {
-	if !l.s.c.Features.Enabled(cluster.Slots) {
-		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Appender(store, target.Slot{}) }
+	if !l.s.c.Cluster.Enabled(cluster.Slots) {
+		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Storage.Appender(store, target.Slot{}) }
 	}
 	if now.Sub(due) < lateAfter {
 		now = due
 	}
 	exact := func(t time.Time) metric.Timestamp { return metric.Timestamp(t.Truncate(time.Millisecond).UnixMicro()) }
 	return now.UnixMilli(), func(succeeded bool) storage.AppenderV2 {
-		return l.s.c.Appender(store, target.Slot{From: exact(due), At: exact(now), Until: exact(due.Add(l.interval)), Succeeded: succeeded})
+		return l.s.c.Storage.Appender(store, target.Slot{From: exact(due), At: exact(now), Until: exact(due.Add(l.interval)), Succeeded: succeeded})
 	}
 }
 
@@ -243,7 +243,7 @@ func (l *loop) end(ctx context.Context) {
 		return
 	case <-time.After(at.Add(l.interval + l.interval/10).Sub(l.s.now())):
 	}
-	to := l.s.c.Appender(ctx, target.Slot{})
+	to := l.s.c.Storage.Appender(ctx, target.Slot{})
 	l.cache.begin()
 	gone := l.cache.ended(false)
 	for i := range l.report.series {

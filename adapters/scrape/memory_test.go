@@ -9,20 +9,22 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"pgregory.net/rapid"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // nowhere is a storage that keeps nothing.
 type nowhere struct{}
 
-func toNowhere(context.Context, target.Slot) storage.AppenderV2 { return nowhere{} }
+func (nowhere) Appender(context.Context, target.Slot) storage.AppenderV2 { return nowhere{} }
+func (nowhere) CommitAll(all []storage.AppenderV2) []error               { return make([]error, len(all)) }
 
 func (nowhere) Commit() error   { return nil }
 func (nowhere) Rollback() error { return nil }
@@ -44,8 +46,8 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	defer server.Close()
 	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &counted{}
 	s := New(Config{
-		Appender: toNowhere, Logger: slog.New(slog.DiscardHandler),
-		Now:  func() (time.Time, bool) { return time.Now(), true },
+		Storage: nowhere{}, Logger: slog.New(slog.DiscardHandler),
+		Clock: states.Clock{}, Cluster: meta.NewView(states.New(t, "a", "b")),
 		Room: func(func()) (Share, bool) { return share, true },
 	})
 	l := newLoop(s, f)

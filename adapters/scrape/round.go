@@ -87,7 +87,7 @@ func (s *Scraper) store(ctx context.Context, all []scraped) {
 		defer all[i].by.leave()
 	}
 	var whole []scraped
-	for i, err := range s.c.Commit(appenders) {
+	for i, err := range s.c.Storage.CommitAll(appenders) {
 		stored := (err == nil || ctx.Err() == nil) && all[i].by.noteStored(all[i].count, err)
 		switch {
 		case all[i].health == nil:
@@ -97,17 +97,9 @@ func (s *Scraper) store(ctx context.Context, all []scraped) {
 			appenders[len(whole)], whole = all[i].health, append(whole, all[i])
 		}
 	}
-	for i, err := range s.c.Commit(appenders[:len(whole)]) {
+	for i, err := range s.c.Storage.CommitAll(appenders[:len(whole)]) {
 		if err != nil && ctx.Err() == nil {
 			whole[i].by.noteStored(1, err)
 		}
 	}
-}
-
-// commitEach is Config.Commit that shares nothing.
-func commitEach(appenders []storage.AppenderV2) (errs []error) {
-	for _, a := range appenders {
-		errs = append(errs, a.Commit())
-	}
-	return errs
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // small is memory for a body of a few bytes.
@@ -30,8 +31,8 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 		t.Fatal(err)
 	}
 	s := scrape.New(scrape.Config{
-		Node: "one", Setup: source, Appender: newShelf().inSlot, Logger: slog.New(slog.DiscardHandler),
-		Now:     func() (time.Time, bool) { return time.Now(), true },
+		Node: "one", Setup: source, Storage: appenders(newShelf().inSlot), Logger: slog.New(slog.DiscardHandler),
+		Clock: states.Clock{}, Cluster: testCluster{},
 		History: history{},
 		Room:    func(func()) (scrape.Share, bool) { return small{}, true },
 	})

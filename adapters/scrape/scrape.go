@@ -23,7 +23,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -47,19 +46,12 @@ type Config struct {
 	Setup *promconfig.Source
 	// Ownership says which targets this node scrapes. nil: all.
 	Ownership outbound.Ownership
-	// Alone reports, at once, whether there is no other node that could take a target over. nil: there may be one.
-	Alone func() bool
-	// Now returns the cluster's time, or false while it is unknown.
-	Now func() (time.Time, bool)
+	Cluster   Cluster
+	// Clock stamps the samples. Nothing is scraped until it is synchronized.
+	Clock outbound.ClusterClock
 	// History has what was stored of the targets that this node takes over.
 	History History
-	// Appender returns what stores the samples of a scrape in a slot, which may be none. Its Commit returns a
-	// *target.RejectedError if it has stored all samples but some that can never be stored.
-	Appender func(context.Context, target.Slot) storage.AppenderV2
-	// Commit commits some of those, and returns the error of each. nil: one after the other.
-	Commit func([]storage.AppenderV2) []error
-	// Features says whether writes may name their slot. nil: they may.
-	Features outbound.Features
+	Storage Storage
 	// Nodes answers for the targets that are nodes of the cluster. nil: no target is.
 	Nodes Nodes
 	// SeriesBytesMax is the memory for the series of all targets, see budget. 0: no limit.
@@ -68,6 +60,24 @@ type Config struct {
 	Room   func(cut func()) (Share, bool)
 	Logger *slog.Logger
 }
+
+// Cluster is what the scraper needs to know of the cluster state.
+type Cluster interface {
+	outbound.Features
+	// IsAlone reports, at once, whether there is no other node that could take a target over.
+	IsAlone() bool
+}
+
+// Storage stores the samples of scrapes.
+type Storage interface {
+	// Appender returns an appender for one scrape in a slot, which may be none. Its Commit returns a
+	// *target.RejectedError if it has stored all samples except some that can never be stored.
+	Appender(ctx context.Context, slot target.Slot) storage.AppenderV2
+	// CommitAll commits appenders that were made for one context, and returns the error of each.
+	CommitAll(appenders []storage.AppenderV2) []error
+}
+
+var _ outbound.Scraper = (*Scraper)(nil)
 
 // Nodes are the nodes of the cluster, whose metrics need neither a token nor a certificate.
 type Nodes interface {
@@ -108,15 +118,6 @@ type owned struct {
 
 // New returns a scraper.
 func New(c Config) *Scraper {
-	if c.Alone == nil {
-		c.Alone = func() bool { return false }
-	}
-	if c.Commit == nil {
-		c.Commit = commitEach
-	}
-	if c.Features == nil {
-		c.Features = cluster.Slots.Level()
-	}
 	return &Scraper{
 		c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{},
 		budget: budget{bytesMax: c.SeriesBytesMax},
@@ -138,15 +139,12 @@ func (s *Scraper) returnBody(body *bytes.Buffer) {
 }
 
 // now returns the cluster's time. It is known while a loop runs.
-func (s *Scraper) now() time.Time {
-	now, _ := s.c.Now()
-	return now
-}
+func (s *Scraper) now() time.Time { return s.c.Clock.Now() }
 
 // untilLook returns the time until the next look, which is when the process wakes up for scrapes, too.
 func (s *Scraper) untilLook() time.Duration {
 	every := lookInterval
-	if s.c.Alone() {
+	if s.c.Cluster.IsAlone() {
 		every = time.Second
 	}
 	now := time.Now()
@@ -258,6 +256,9 @@ func (s *Scraper) noteFailures(discoveries map[string]error) (retry <-chan time.
 	s.mu.failures = failures
 	return retry
 }
+
+// ScrapeNodes implements outbound.Scraper.
+func (s *Scraper) ScrapeNodes(nodes []string) { s.c.Setup.ScrapeNodes(nodes) }
 
 // Failures returns the jobs whose client or discovery fails on this node, or that have invalid targets.
 func (s *Scraper) Failures() []target.Failure {

@@ -33,7 +33,7 @@ func (s *Scraper) owns(f *found) bool {
 
 // share begins to scrape what this node owns from now on, and ends what it owns no more.
 func (s *Scraper) share(ctx, store context.Context) {
-	if _, known := s.c.Now(); !known {
+	if !s.c.Clock.IsSynchronized() {
 		return
 	}
 	changed := false
@@ -94,7 +94,7 @@ func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[s
 			l.cache, l.done = before.cache.follow(), before.done
 		case err == nil && !scraped: // new targets wait for their time, so that they are spread
 			l.done = slotAt(f.hash, f.interval, now)
-		case scraped && !s.c.Alone(): // a node that is alone stores the health together with the rest
+		case scraped && !s.c.Cluster.IsAlone(): // a node that is alone stores the health together with the rest
 			l.done = slotAt(f.hash, f.interval, last)
 		}
 		if former[f.key] == nil && sharing[f.health] == 1 && (scraped || err != nil) {

@@ -18,9 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // history is what was stored before a test.
@@ -79,12 +77,11 @@ func TestTakeover(t *testing.T) {
 			to, slots := newShelf(), make(chan target.Slot, 10)
 			s := scrape.New(scrape.Config{
 				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return room{}, true },
-				Now:   func() (time.Time, bool) { return now, true },
-				Alone: func() bool { return c.alone }, Features: states.Gate(cluster.Slots, func() bool { return !c.noSlots }),
-				Appender: func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
+				Clock: fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
+				Storage: appenders(func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot
 					return to.AppenderV2(ctx)
-				},
+				}),
 				History: past,
 			})
 			want := 1

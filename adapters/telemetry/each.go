@@ -1,6 +1,8 @@
 package telemetry
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // Show shows one value of a gauge, with the values of its labels in the order of its definition.
 type Show func(value float64, labelValues ...string)
@@ -27,4 +29,13 @@ func (c eachCollector) Collect(metrics chan<- prometheus.Metric) {
 	c.read(func(value float64, labelValues ...string) {
 		metrics <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, value, labelValues...)
 	})
+}
+
+// Counts returns a function for WatchEach that shows each count with its key as the only label.
+func Counts[K ~string](read func() map[K]int) func(Show) {
+	return func(show Show) {
+		for key, count := range read() {
+			show(float64(count), string(key))
+		}
+	}
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -70,4 +71,19 @@ func first(list []string) string {
 		return list[0] + ", and 1 other"
 	}
 	return fmt.Sprintf("%s, and %d others", list[0], len(list)-1)
+}
+
+// ignoredMax bounds the parts that ConfigIgnored lists. The log has all of them.
+const ignoredMax = 5
+
+// ConfigIgnored names the first of the parts of PROMETHEUS_CONFIG that have no effect.
+func ConfigIgnored(parts []string) string {
+	if len(parts) == 0 {
+		return ""
+	}
+	more := ""
+	if len(parts) > ignoredMax {
+		parts, more = parts[:ignoredMax], "; the log has all of them"
+	}
+	return "parts of PROMETHEUS_CONFIG are left out: " + strings.Join(parts, "; ") + more
 }

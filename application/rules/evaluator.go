@@ -46,14 +46,9 @@ type Config struct {
 	Recorder  inbound.Recorder
 	Queries   inbound.Queries
 	Notifier  outbound.Notifier
-	Clock     outbound.Clock // shows the cluster's time
+	Clock     outbound.ClusterClock // nothing is evaluated until it is synchronized
 	Timer     outbound.Timer
-	// Timed reports whether the cluster's time is known. Nothing is evaluated before.
-	Timed func() bool
-	// Evaluated is called after each evaluation of a group, with how it went. It must not block; nil: nobody is.
-	Evaluated func(rule.GroupStatus)
-	// Report is called for failures, which are retried. It must not block.
-	Report func(action string, err error)
+	Observer  outbound.RuleObserver
 }
 
 // Evaluator evaluates the groups that this node owns. Run it on every node.
@@ -108,7 +103,7 @@ func (e *Evaluator) sync(groups []rule.Group) (added []*groupRunner) {
 		if !known {
 			var err error
 			if gr, err = newGroupRunner(e, g.Key()); err != nil {
-				e.config.Report("evaluate the rule group "+key+", whose name cannot be stored", err)
+				e.config.Observer.TaskFailed("evaluate the rule group "+key+", whose name cannot be stored", err)
 				continue
 			}
 			e.mu.runners[key] = gr

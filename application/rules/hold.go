@@ -57,7 +57,7 @@ func (h *holder) held(
 			return nil, time.Time{}, err
 		}
 		if err != nil { // A false alert is better than none.
-			h.config.Report("look for gaps in the scrapes that the alert "+r.Alert+" reads", err)
+			h.config.Observer.TaskFailed("look for gaps in the scrapes that the alert "+r.Alert+" reads", err)
 			break
 		}
 		for key, a := range unsettled {

@@ -127,7 +127,7 @@ func (s *scenario) run(t *testing.T) string {
 	var changes []string
 	e := rules.New(rules.Config{
 		Registry: book, Engine: s, Recorder: s.node, Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
-		Ownership: assignments{s.node, s}, Report: func(string, error) {},
+		Ownership: assignments{s.node, s}, Observer: observer{},
 	})
 	var state *rules.State
 	firing := false

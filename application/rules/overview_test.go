@@ -1,53 +1,20 @@
 package rules_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/target"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
-
-// knownReports holds the reports of nodes by name. Other nodes are unreachable.
-type knownReports map[string]rule.Report
-
-func (k knownReports) At(id cluster.NodeID) outbound.Node {
-	if r, ok := k[id.String()]; ok {
-		return localNode{rules: r, job: "of " + id.String()}
-	}
-	return unreachableNode{}
-}
-
-type unreachableNode struct{ outbound.Node }
-
-var errUnreachable = fault.New(fault.Unavailable, "node_unreachable", "node c does not answer")
-
-func (unreachableNode) Rules(context.Context) (rule.Report, error) {
-	return rule.Report{}, errUnreachable
-}
-
-func (unreachableNode) Targets(context.Context) (target.Report, error) {
-	return target.Report{}, errUnreachable
-}
-
-// localNode serves the report of one node.
-type localNode struct {
-	outbound.Node
-	rules rule.Report
-	job   string
-}
-
-func (o localNode) Rules(context.Context) (rule.Report, error) { return o.rules, nil }
-
-func (o localNode) Targets(context.Context) (target.Report, error) {
-	return target.Report{Active: []target.Status{{Job: o.job}}}, nil
-}
 
 // groupStatus returns a group as a node sees it; evaluated is 0 on nodes that do not evaluate it.
 func groupStatus(file, name, node string, evaluated int64) rule.GroupStatus {
@@ -61,23 +28,26 @@ func groupStatus(file, name, node string, evaluated int64) rule.GroupStatus {
 // TestEachGroupIsShownOnce has groups that another node evaluates, that two nodes have evaluated, and whose node is
 // unreachable.
 func TestEachGroupIsShownOnce(t *testing.T) {
-	var nodes []cluster.NodeID
-	for _, name := range []string{"a", "b", "c"} {
-		id, err := cluster.NewNodeID(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		nodes = append(nodes, id)
-	}
 	local := rule.Report{
 		Groups:        []rule.GroupStatus{groupStatus("f", "z", "a", 5), groupStatus("f", "own", "a", 5), groupStatus("f", "of-b", "", 0), groupStatus("f", "of-c", "", 0)},
 		Alertmanagers: []string{"http://two", "http://one"},
 	}
-	all := knownReports{"a": local, "b": {
+	remote := rule.Report{
 		Groups:        []rule.GroupStatus{groupStatus("f", "z", "b", 9), groupStatus("f", "own", "", 0), groupStatus("f", "of-b", "b", 5), groupStatus("e", "z", "b", 1)},
 		Alertmanagers: []string{"http://two"},
-	}}
-	s := rules.NewOverview(func() []cluster.NodeID { return nodes }, all)
+	}
+	ctrl := gomock.NewController(t)
+	peers := outboundmock.NewMockPeers(ctrl)
+	serve := func(name string, report rule.Report, err error) {
+		node := outboundmock.NewMockNode(ctrl)
+		node.EXPECT().Rules(gomock.Any()).Return(report, err)
+		node.EXPECT().Targets(gomock.Any()).Return(target.Report{Active: []target.Status{{Job: "of " + name}}}, err)
+		peers.EXPECT().At(states.ID(t, name)).Return(node).Times(2)
+	}
+	serve("a", local, nil)
+	serve("b", remote, nil)
+	serve("c", rule.Report{}, fault.New(fault.Unavailable, "node_unreachable", "node c is unreachable"))
+	s := rules.NewOverview(meta.NewView(states.New(t, "a", "b", "c")), peers)
 	got, err := s.Groups(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +62,7 @@ func TestEachGroupIsShownOnce(t *testing.T) {
 	if want := []string{"http://one", "http://two"}; !slices.Equal(got.Alertmanagers, want) {
 		t.Errorf("Alertmanagers %q, want %q", got.Alertmanagers, want)
 	}
-	if len(got.Missing) != 1 || got.Missing["c"] != "node c does not answer" {
+	if len(got.Missing) != 1 || got.Missing["c"] != "node c is unreachable" {
 		t.Errorf("missing %v, want c", got.Missing)
 	}
 	scraped, err := s.Targets(t.Context())

@@ -46,3 +46,17 @@ func (r *Registry) Groups() (groups []rule.Group, changed <-chan struct{}) {
 	slices.SortStableFunc(groups, func(a, r rule.Group) int { return strings.Compare(a.File, r.File) })
 	return groups, r.mu.changed
 }
+
+// OutputMetrics returns the names of the user-visible metrics that rules write.
+func (r *Registry) OutputMetrics() map[string]bool {
+	names := map[string]bool{alertsName: true, forStateName: true}
+	groups, _ := r.Groups()
+	for _, g := range groups {
+		for i := range g.Rules {
+			if name := g.Rules[i].Record; name != "" {
+				names[name] = true
+			}
+		}
+	}
+	return names
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // world is the storage of a cluster, linearizable, and its nodes.
@@ -149,6 +150,23 @@ func (n *node) Now() time.Time {
 	return time.Now().Add(n.offset)
 }
 
+// IsSynchronized implements outbound.ClusterClock.
+func (n *node) IsSynchronized() bool { return true }
+
+// observer fails the test on any failure, or ignores failures if t is nil.
+type observer struct {
+	outbound.RuleObserver
+	t *testing.T
+}
+
+func (observer) Evaluated(rule.GroupStatus) {}
+
+func (o observer) TaskFailed(action string, err error) {
+	if o.t != nil {
+		o.t.Error(action, err)
+	}
+}
+
 // Monotonic implements outbound.Clock.
 func (n *node) Monotonic() time.Duration { return time.Since(n.began) }
 
@@ -264,7 +282,7 @@ func (w *world) run(t *testing.T) error {
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
 			Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
-			Timed: func() bool { return true }, Report: func(string, error) {},
+			Observer: observer{},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })
 	}

@@ -80,8 +80,9 @@ func (gr *groupRunner) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if wait = gr.backoff(wait, err); gr.failures == 1 {
-			gr.config.Report("evaluate the rule group "+gr.key.String(), err)
+		wait = gr.backoff(wait, err)
+		if gr.failures == 1 {
+			gr.config.Observer.TaskFailed("evaluate the rule group "+gr.key.String(), err)
 		}
 		if gr.plan == nil && gr.state == nil && gr.retire(gr) {
 			return
@@ -130,7 +131,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		}
 		return pollInterval, nil
 	}
-	if !gr.config.Timed() {
+	if !gr.config.Clock.IsSynchronized() {
 		return pollInterval, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
@@ -174,9 +175,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		gr.pace += (min(gr.config.Clock.Monotonic()-done.began, 2*done.plan.group.Interval) - gr.pace) / paceLength
 	}
 	gr.publish(done)
-	if gr.config.Evaluated != nil {
-		gr.config.Evaluated(gr.status())
-	}
+	gr.config.Observer.Evaluated(gr.status())
 	return 0, gr.notify(ctx)
 }
 

@@ -66,7 +66,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
 				Node: name, Registry: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
-				Notifier: s, Clock: n, Timer: n, Timed: func() bool { return true }, Report: func(string, error) {},
+				Notifier: s, Clock: n, Timer: n, Observer: observer{},
 			})
 			s.evaluators = append(s.evaluators, e)
 			wg.Go(func() { _ = e.Run(ctx) })

@@ -35,7 +35,7 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 			book.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
 				Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
-				Timed: func() bool { return true }, Report: func(action string, err error) { t.Error(action, err) },
+				Observer: observer{t: t},
 			})
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error)

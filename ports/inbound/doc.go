@@ -9,4 +9,4 @@
 // its code.
 package inbound
 
-//go:generate go tool mockgen -typed -package inboundmock -destination ../../tests/mocks/inboundmock/inboundmock.go github.com/raftmetrics/raftmetrics/ports/inbound Cluster,HealthReporter,Queries,Recorder,Running,Statements,Storage
+//go:generate go tool mockgen -typed -package inboundmock -destination ../../tests/mocks/inboundmock/inboundmock.go github.com/raftmetrics/raftmetrics/ports/inbound Cluster,Dashboards,HealthReporter,Notifications,Queries,Recorder,Rules,Running,Statements,Storage,Targets

@@ -1,6 +1,8 @@
 package outbound
 
-import "time"
+import (
+	"time"
+)
 
 // Clock returns the time. Tests supply their own.
 type Clock interface {
@@ -8,6 +10,13 @@ type Clock interface {
 	Now() time.Time
 	// Monotonic returns the time since a fixed moment in the past. It never decreases.
 	Monotonic() time.Duration
+}
+
+// ClusterClock is a Clock whose Now is the cluster time, once this node knows it.
+type ClusterClock interface {
+	Clock
+	// IsSynchronized reports, at once, whether this node knows the cluster time. Until then Now is its own wall clock.
+	IsSynchronized() bool
 }
 
 // Timer waits by the same clock as the Clock that it comes with.

@@ -32,6 +32,9 @@ type Observer interface {
 	// FlushesAbandoned reports how many shards a stop did not flush in time. The next start replays their logs.
 	FlushesAbandoned(shards int)
 
+	// RuleFilesFailed reports that stored rule files do not load, and again if they change and still do not.
+	RuleFilesFailed(err error)
+
 	// BackupEnded reports a scheduled backup that began at the given time, with its error if it failed.
 	BackupEnded(began time.Time, err error)
 }

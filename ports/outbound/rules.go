@@ -46,3 +46,19 @@ type BackfillEngine interface {
 	// (too_many_samples, question_too_large) or Timeout for too much at once.
 	RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error
 }
+
+// RuleParser parses rule files. file becomes the File of their groups, and errors name it.
+type RuleParser interface {
+	// Parse returns the groups of a file. It accepts whatever an earlier release has stored.
+	Parse(file string, content []byte) ([]rule.Group, error)
+	// Check returns an error if a new file has something that could never be evaluated, or that some node could not
+	// load. It fails early on files for which Parse would take long.
+	Check(file string, content []byte) error
+}
+
+// RuleObserver receives the events of rule evaluation. No method may block.
+type RuleObserver interface {
+	TaskObserver
+	// Evaluated reports a stored evaluation of a group.
+	Evaluated(g rule.GroupStatus)
+}

@@ -16,23 +16,20 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/promqltest"
 	"github.com/prometheus/prometheus/storage"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
-	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // ruleTests is a file that `promtool test rules` takes.
@@ -214,15 +211,12 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 	evaluator := rules.New(rules.Config{
 		Registry: rules.NewRegistry(),
 		Engine: ruleengine.New(ruleengine.Config{
-			Query: query, Histogram: encode,
-			TemplateEnv: func() ruleengine.TemplateEnv {
-				return ruleengine.TemplateEnv{ExternalURL: external, ExternalLabels: rt.External}
-			},
+			Querier: ruleEnv{query: query}, ExternalURL: external, Labels: ruleEnv{labels: rt.External},
 		}),
-		Recorder: recorder{to: s}, Queries: s, Clock: system.NewClock(),
+		Recorder: recorder{to: s}, Queries: s, Clock: states.Clock{},
 	})
 	groups := rt.groups(t, all)
-	states, shown := make([]*rules.State, len(groups)), make([][]rule.Status, len(groups))
+	after, shown := make([]*rules.State, len(groups)), make([][]rule.Status, len(groups))
 	last := time.Duration(0)
 	for _, a := range rt.Alerts {
 		last = max(last, time.Duration(a.At))
@@ -233,13 +227,13 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 	step := time.Duration(all.Interval)
 	for at := time.Duration(0); at <= last; at += step {
 		for i, g := range groups {
-			if states[i], shown[i], err = evaluator.Evaluate(ctx, g, states[i], start.Add(at)); err != nil {
+			if after[i], shown[i], err = evaluator.Evaluate(ctx, g, after[i], start.Add(at)); err != nil {
 				t.Fatal(err)
 			}
 			if !takeovers {
 				continue
 			}
-			if states[i], err = evaluator.Resume(ctx, g, start.Add(at)); err != nil {
+			if after[i], err = evaluator.Resume(ctx, g, start.Add(at)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -261,11 +255,6 @@ func vectors(engine *promql.Engine, s *store) func(context.Context, string, time
 		}
 		return result.Vector()
 	}
-}
-
-func encode(values []float64, h *histogram.FloatHistogram) ([]float64, error) {
-	of := writev2.FromFloatHistogram(0, 0, h)
-	return payload.AppendHistogram(values, &of)
 }
 
 func (rt ruleTest) load(t *testing.T, s *store, p parser.Parser, start time.Time, interval model.Duration) {
@@ -355,3 +344,16 @@ func (rt ruleTest) checkQueries(t *testing.T, query func(context.Context, string
 		}
 	}
 }
+
+// ruleEnv gives rules the instant queries of Prometheus' engine, and external labels.
+type ruleEnv struct {
+	ruleengine.Querier
+	query  func(context.Context, string, time.Time) (promql.Vector, error)
+	labels map[string]string
+}
+
+func (e ruleEnv) Vector(ctx context.Context, expression string, at time.Time) (promql.Vector, error) {
+	return e.query(ctx, expression, at)
+}
+
+func (e ruleEnv) ExternalLabels() map[string]string { return e.labels }

@@ -23,12 +23,15 @@ var errSlow = fault.New(fault.Timeout, "rule_slow", "there was no time to expand
 
 // Alert implements outbound.RuleEngine.
 func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error) {
-	found, err := e.config.Query(ctx, r.Expression, at.Add(-g.QueryOffset))
+	found, err := e.config.Querier.Vector(ctx, r.Expression, at.Add(-g.QueryOffset))
 	if err != nil {
 		return nil, err
 	}
 	alerts := make(rule.Alerts, len(found))
-	t := &templates{engine: e, rule: r, at: at, env: e.config.TemplateEnv(), instrumented: map[string]string{}}
+	t := &templates{engine: e, rule: r, at: at, instrumented: map[string]string{}}
+	if e.config.Labels != nil {
+		t.externalLabels = e.config.Labels.ExternalLabels()
+	}
 	end := e.textBudget.begin(r, g.Interval)
 	defer end()
 	for _, f := range found {
@@ -75,7 +78,7 @@ func (e *Engine) HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at
 		return nil
 	})
 	for _, query := range queries {
-		found, err := e.config.Query(ctx, query, at.Add(-g.QueryOffset))
+		found, err := e.config.Querier.Vector(ctx, query, at.Add(-g.QueryOffset))
 		if err != nil || len(found) > 0 {
 			return false, err
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
@@ -18,16 +17,13 @@ func TestAlertEndsInTime(t *testing.T) {
 	late := errors.New("late")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	queries := 0
-	e := ruleengine.New(ruleengine.Config{
-		Query: func(ctx context.Context, text string, _ time.Time) (promql.Vector, error) {
-			if text == "up" {
-				return promql.Vector{{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")}}, nil
-			}
-			queries++
-			cancel(late)
-			return nil, context.Cause(ctx)
-		},
-		TemplateEnv: func() ruleengine.TemplateEnv { return ruleengine.TemplateEnv{} },
+	e := newEngine(func(ctx context.Context, text string, _ time.Time) (promql.Vector, error) {
+		if text == "up" {
+			return promql.Vector{{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")}}, nil
+		}
+		queries++
+		cancel(late)
+		return nil, context.Cause(ctx)
 	})
 	r := &rule.Rule{Alert: "Down", Expression: "up", Annotations: map[string]string{"load": `{{ query "load" }}`}}
 	if found, err := e.Alert(ctx, &rule.Group{}, r, time.Now()); !errors.Is(err, late) || queries != 1 {

@@ -59,7 +59,7 @@ func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, f
 	if err != nil {
 		return err
 	}
-	return e.config.Range(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval, func(found promql.Matrix) error {
+	return e.config.Querier.Matrix(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval, func(found promql.Matrix) error {
 		same := map[string][]int{} // indexes of input series, by the output series they map to
 		outputs := make([]metric.Series, len(found))
 		for i, f := range found {
@@ -117,7 +117,7 @@ func (e *Engine) appendPoints(points []rule.Point, s *promql.Series) ([]rule.Poi
 		points = append(points, rule.Point{At: metric.Timestamp(f.T * 1000), Value: metric.Canonical(f.F)})
 	}
 	for _, h := range s.Histograms {
-		values, err := e.config.Histogram(nil, h.H)
+		values, err := encodeHistogram(h.H)
 		if err != nil {
 			return nil, err
 		}

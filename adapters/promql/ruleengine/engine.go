@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql"
+	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/template"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -25,22 +25,19 @@ var _ outbound.RuleEngine = (*Engine)(nil)
 
 // Config holds the dependencies of an Engine.
 type Config struct {
-	// Query evaluates an instant query.
-	Query template.QueryFunc
-	// Range evaluates a range query. use receives the result, which is valid until it returns.
-	Range func(ctx context.Context, text string, from, to time.Time, step time.Duration, use func(promql.Matrix) error) error
-	// Histogram appends the stored values of a histogram.
-	Histogram func(values []float64, h *histogram.FloatHistogram) ([]float64, error)
+	Querier Querier
 	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
 	TextBytesMax int
-	// TemplateEnv returns the cluster settings that templates can access. They may change.
-	TemplateEnv func() TemplateEnv
+	// ExternalURL is $externalURL in templates. It may be nil.
+	ExternalURL *url.URL
+	// Labels provides $externalLabels. It may be nil.
+	Labels LabelSource
 }
 
-// TemplateEnv holds the cluster settings that templates can access.
-type TemplateEnv struct {
-	ExternalURL    *url.URL // nil if unset
-	ExternalLabels map[string]string
+// LabelSource has the external labels of the cluster.
+type LabelSource interface {
+	// ExternalLabels returns the current labels, at once.
+	ExternalLabels() map[string]string
 }
 
 // Engine evaluates rules.
@@ -63,7 +60,7 @@ var errDuplicateLabels = fault.New(fault.Unprocessable, "rule_labels", "vector c
 
 // Record implements outbound.RuleEngine.
 func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error) {
-	found, err := e.config.Query(ctx, r.Expression, at.Add(-g.QueryOffset))
+	found, err := e.config.Querier.Vector(ctx, r.Expression, at.Add(-g.QueryOffset))
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +94,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 		seen[series.Key()] = struct{}{}
 		values := []float64{metric.Canonical(f.F)}
 		if f.H != nil {
-			if values, err = e.config.Histogram(nil, f.H); err != nil {
+			if values, err = encodeHistogram(f.H); err != nil {
 				return nil, err
 			}
 		}
@@ -129,4 +126,10 @@ func (e *Engine) Reads(r *rule.Rule) (metrics []string, known bool) {
 		metrics = append(metrics, selector[i].Value)
 	}
 	return metrics, true
+}
+
+// encodeHistogram returns the values in which a histogram is stored.
+func encodeHistogram(h *histogram.FloatHistogram) ([]float64, error) {
+	encoded := writev2.FromFloatHistogram(0, 0, h)
+	return payload.AppendHistogram(nil, &encoded)
 }

@@ -34,21 +34,21 @@ var errTextMemory = errors.New("the labels and annotations of all alerts take to
 
 // templates expands the templates of one evaluation of an alerting rule.
 type templates struct {
-	engine       *Engine
-	rule         *rule.Rule
-	at           time.Time
-	env          TemplateEnv
-	instrumented map[string]string // keyed by the original template
+	engine         *Engine
+	rule           *rule.Rule
+	at             time.Time
+	externalLabels map[string]string
+	instrumented   map[string]string // keyed by the original template
 }
 
 // expander returns a function that expands the templates of one alert. As in Prometheus, the error of a template
 // becomes its output.
 func (t *templates) expander(ctx context.Context, f promql.Sample) func(string) string {
 	address := ""
-	if t.env.ExternalURL != nil {
-		address = t.env.ExternalURL.String()
+	if t.engine.config.ExternalURL != nil {
+		address = t.engine.config.ExternalURL.String()
 	}
-	data := template.AlertTemplateData(f.Metric.Map(), t.env.ExternalLabels, address, f)
+	data := template.AlertTemplateData(f.Metric.Map(), t.externalLabels, address, f)
 	free := alertBytesFree
 	return func(text string) string {
 		if !strings.Contains(text, "{{") {
@@ -73,7 +73,7 @@ func (t *templates) expand(ctx context.Context, text string, data any) (string, 
 	run := func(source string) (string, error) {
 		b := &budget{ctx: ctx, actions: strings.Count(text, "{{")}
 		expander := template.NewTemplateExpander(ctx, source, name, data, model.Time(timestamp.FromTime(t.at)),
-			b.query(t.engine.config.Query), t.env.ExternalURL, nil)
+			b.query(t.engine.config.Querier.Vector), t.engine.config.ExternalURL, nil)
 		expander.Funcs(b.funcs())
 		return expander.Expand()
 	}

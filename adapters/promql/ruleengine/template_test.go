@@ -23,9 +23,17 @@ func twoSeries(context.Context, string, time.Time) (promql.Vector, error) {
 }
 
 func newEngine(query template.QueryFunc) *ruleengine.Engine {
-	return ruleengine.New(ruleengine.Config{
-		Query: query, TemplateEnv: func() ruleengine.TemplateEnv { return ruleengine.TemplateEnv{} },
-	})
+	return ruleengine.New(ruleengine.Config{Querier: instantQuerier{query: query}})
+}
+
+// instantQuerier supports only instant queries.
+type instantQuerier struct {
+	ruleengine.Querier
+	query template.QueryFunc
+}
+
+func (q instantQuerier) Vector(ctx context.Context, expression string, at time.Time) (promql.Vector, error) {
+	return q.query(ctx, expression, at)
 }
 
 // expand returns the annotation of the alert of job b.

@@ -20,7 +20,7 @@ const (
 	lateLooksMax = 10
 )
 
-var _ outbound.Clock = (*Clock)(nil)
+var _ outbound.ClusterClock = (*Clock)(nil)
 
 // Clock is a node's clock that Now corrects by the cluster time, if the node knows that. All that asks what time it is in
 // order to stamp samples or to choose them uses it, so that a node with a wrong clock does as the others. Once
@@ -53,6 +53,9 @@ func (c *Clock) Now() time.Time {
 	}
 	return time.UnixMicro(now.UnixMicro() + int64(last.behind))
 }
+
+// IsSynchronized implements outbound.ClusterClock.
+func (c *Clock) IsSynchronized() bool { return c.Replies.Times().Cluster != 0 }
 
 // compare looks at the cluster time. What Now adds changes only if it was plainly wrong, so that times keep their order.
 func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *comparison {

@@ -59,6 +59,12 @@ func (v *View) Enabled(f cluster.Feature) bool {
 	return s != nil && s.Enabled(f)
 }
 
+// IsAlone reports whether the cluster has exactly one node.
+func (v *View) IsAlone() bool {
+	s := v.State()
+	return s != nil && len(s.Nodes()) == 1
+}
+
 // NodeIDs implements outbound.ClusterView.
 func (v *View) NodeIDs() (ids []cluster.NodeID) {
 	if s := v.State(); s != nil {

@@ -41,7 +41,6 @@ type Config struct {
 	Cluster  *meta.View
 	Peers    outbound.Peers
 	Replicas outbound.ReplicaStatus
-	Local    Local
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 }
@@ -119,12 +118,13 @@ func (t *Tracker) followed(s outbound.ShardStatus) (_ cluster.NodeID, known bool
 	return t.c.Cluster.State().Shard(s.Shard).Locate(cluster.ReplicaID(s.LeaderReplica))
 }
 
-// Run refreshes this node's report and polls the other members until ctx ends. A peer that hangs delays no other.
-func (t *Tracker) Run(ctx context.Context) error {
+// Run refreshes this node's report and polls the other members until ctx ends. A peer that hangs delays no
+// other. local is not part of Config, because the scraper and the notifier behind it need the tracker.
+func (t *Tracker) Run(ctx context.Context, local Local) error {
 	var polls sync.WaitGroup
 	defer polls.Wait()
 	for {
-		t.refresh()
+		t.refresh(local.Status())
 		for id, p := range t.startPolls() {
 			polls.Go(func() { t.poll(ctx, id, p) })
 		}
@@ -137,8 +137,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 }
 
 // refresh reads the state of this node.
-func (t *Tracker) refresh() {
-	status := t.c.Local.Status()
+func (t *Tracker) refresh(status ownership.Status) {
 	leads, followed := map[shard.ID]uint64{}, map[cluster.NodeID]bool{}
 	for _, s := range t.c.Replicas.Shards() {
 		if s.Leader {

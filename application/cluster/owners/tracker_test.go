@@ -68,7 +68,7 @@ func inWorld(t *testing.T, holders string, do func(w *world)) {
 func (w *world) start(name string) *node {
 	n := &node{w: w, name: name, webhook: ownership.Working}
 	n.Tracker = owners.New(owners.Config{
-		Self: states.ID(w.t, name), Cluster: meta.NewView(w.state), Peers: n, Replicas: n, Local: n,
+		Self: states.ID(w.t, name), Cluster: meta.NewView(w.state), Peers: n, Replicas: n,
 		Clock: states.Clock{}, Timer: states.Clock{},
 	})
 	ctx, cancel := context.WithCancel(w.t.Context())
@@ -78,7 +78,7 @@ func (w *world) start(name string) *node {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.nodes[name] = n
-	running.Go(func() { _ = n.Run(ctx) })
+	running.Go(func() { _ = n.Run(ctx, n) })
 	return n
 }
 

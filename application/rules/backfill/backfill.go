@@ -10,7 +10,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -36,16 +37,14 @@ var ErrBusy = fault.New(fault.Exhausted, "past_running", "this node is backfilli
 
 // Config holds the dependencies of a Backfiller.
 type Config struct {
-	// Files returns a rule file that was set over the API.
-	Files func(ctx context.Context, name string) (inbound.RuleFile, error)
-	// Groups returns all groups that are evaluated.
-	Groups    func() []rule.Group
-	Engine    outbound.BackfillEngine
-	Recorder  inbound.Recorder
-	Queries   inbound.Queries
-	Retention func() metric.RetentionPolicy
-	Clock     outbound.Clock // shows the cluster's time
-	Timer     outbound.Timer
+	Files    *rulefiles.Service // searched first: it has every acknowledged change
+	Registry *rules.Registry
+	Engine   outbound.BackfillEngine
+	Recorder inbound.Recorder
+	Queries  inbound.Queries
+	View     outbound.ClusterView // has the retention policy
+	Clock    outbound.Clock       // shows the cluster's time
+	Timer    outbound.Timer
 }
 
 // Backfiller backfills recording rules. It is safe for concurrent use, and runs one backfill at a time.
@@ -65,12 +64,12 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	default:
 		return inbound.BackfillReply{}, ErrBusy
 	}
-	rules, err := b.find(ctx, req)
+	jobs, err := b.find(ctx, req)
 	if err != nil {
 		return inbound.BackfillReply{}, err
 	}
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
-	r := &run{Backfiller: b, jobs: rules, from: req.From, to: to}
+	r := &run{Backfiller: b, jobs: jobs, from: req.From, to: to}
 	if err := r.rejectForeign(ctx, req.Overwrite); err != nil {
 		return inbound.BackfillReply{}, err
 	}

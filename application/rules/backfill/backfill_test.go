@@ -14,12 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-type wall struct{ began time.Time }
-
-func (wall) Now() time.Time                         { return time.Now() }
-func (w wall) Monotonic() time.Duration             { return time.Since(w.began) }
-func (wall) After(d time.Duration) <-chan time.Time { return time.After(d) }
-
 // engine has a result for each evaluation, and fails now and then.
 type engine struct {
 	t     *testing.T
@@ -85,16 +79,10 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Record: "a", Expression: "raw"}, {Record: "b", Expression: "a"}}}
 		e, s := &engine{t: t, first: map[string]time.Time{}}, &store{samples: map[string]map[metric.Timestamp]bool{}}
-		clock := wall{time.Now()}
-		b := backfill.New(backfill.Config{
-			Files: func(context.Context, string) (inbound.RuleFile, error) {
-				return inbound.RuleFile{Groups: []rule.Group{g}}, nil
-			},
-			Groups: func() []rule.Group { return nil }, Engine: e, Recorder: s, Queries: s, Clock: clock, Timer: clock,
-			Retention: func() metric.RetentionPolicy {
-				return metric.RetentionPolicy{Rules: []metric.RetentionRule{{Pattern: "raw", Keep: 24 * time.Hour}}}
-			},
-		})
+		r := newRig(t, g)
+		r.config.Engine, r.config.Recorder, r.config.Queries = e, s, s
+		r.retain("raw", 24*time.Hour)
+		b := backfill.New(r.config)
 		now := time.Now()
 		reply, err := b.Backfill(t.Context(), inbound.BackfillRequest{
 			File: "f", From: metric.Timestamp(now.Add(-48 * time.Hour).UnixMicro()), To: metric.Timestamp(now.UnixMicro()),

@@ -17,14 +17,15 @@ import (
 const expiryAhead = 2 * time.Minute
 
 // find returns the requested recording rules in order.
-func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (rules []*job, err error) {
-	f, err := b.config.Files(ctx, req.File)
+func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (jobs []*job, err error) {
+	f, err := b.config.Files.File(ctx, req.File)
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return nil, err
 	}
 	groups := f.Groups
 	if err != nil {
-		for _, g := range b.config.Groups() {
+		configured, _ := b.config.Registry.Groups()
+		for _, g := range configured {
 			if g.File == req.File {
 				groups = append(groups, g)
 			}
@@ -43,20 +44,20 @@ func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (rul
 				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(), "rule "+j.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
 			}
 			j.reads, j.known = b.config.Engine.Reads(j.rule)
-			rules = append(rules, j)
+			jobs = append(jobs, j)
 		}
 	}
-	if len(rules) == 0 {
+	if len(jobs) == 0 {
 		return nil, fault.Newf(fault.NotFound, "no_recording_rules", "there are no recording rules in %q; GET /api/v1/rules has the names of files and groups", req.File)
 	}
-	return rules, nil
+	return jobs, nil
 }
 
 // refreshStart moves the start of j past the samples that have expired meanwhile, and past the start of the rules that
 // it reads.
 func (r *run) refreshStart(j *job) error {
 	now := metric.Timestamp(r.config.Clock.Now().Add(expiryAhead).UnixMicro())
-	cutoffs := r.config.Retention().Cutoffs(now)
+	cutoffs := r.config.View.State().Retention().Cutoffs(now)
 	complete := metric.TimestampMin // from when on all inputs of j exist
 	if !j.known {
 		complete = cutoffs.Newest()
@@ -122,7 +123,8 @@ func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err
 			groups = append(groups, j.group)
 		}
 	}
-	for _, g := range r.config.Groups() {
+	configured, _ := r.config.Registry.Groups()
+	for _, g := range configured {
 		if slices.ContainsFunc(g.Rules, func(r rule.Rule) bool { return r.Record == name }) {
 			groups = append(groups, &g)
 		}

@@ -1,105 +1,145 @@
 package rulefiles_test
 
 import (
-	"bytes"
-	"context"
 	"errors"
-	"slices"
 	"testing"
 
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
-// shelf keeps documents of one kind. Like the cluster's, they are read by their names.
-type shelf struct {
-	outbound.Documents
-	kept []outbound.Document
+const kind = "rule file"
+
+var (
+	errUnknown  = fault.New(fault.NotFound, "document_unknown", "none")
+	errNoLeader = fault.New(fault.Unavailable, "no_leader", "no leader")
+	errSyntax   = errors.New("line 1 is invalid")
+)
+
+// rig is a service on mocks. Its parser returns one group that is named like the content, except for "invalid" and "".
+type rig struct {
+	*rulefiles.Service
+	ctrl      *gomock.Controller
+	documents *outboundmock.MockDocumentsMockRecorder
+	parser    *outboundmock.MockRuleParserMockRecorder
 }
 
-func (s *shelf) Fence(context.Context) error { return nil }
+func newRig(t *testing.T) rig {
+	t.Helper()
+	ctrl := gomock.NewController(t)
+	documents, parser := outboundmock.NewMockDocuments(ctrl), outboundmock.NewMockRuleParser(ctrl)
+	parse := func(file string, content []byte) ([]rule.Group, error) {
+		switch string(content) {
+		case "invalid":
+			return nil, errSyntax
+		case "":
+			return nil, nil
+		}
+		return []rule.Group{{File: file, Name: string(content)}}, nil
+	}
+	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).DoAndReturn(parse).AnyTimes()
+	return rig{rulefiles.New(documents, parser), ctrl, documents.EXPECT(), parser.EXPECT()}
+}
 
-func (s *shelf) List(string) ([]outbound.Document, error) { return slices.Clone(s.kept), nil }
+func file(name, content string) outbound.Document {
+	return outbound.Document{Kind: kind, Name: name, Revision: 1, Content: []byte(content)}
+}
 
-func (s *shelf) Get(_, name string) (outbound.Document, error) {
-	for _, d := range s.kept {
-		if d.Name == name {
-			return d, nil
+func TestSetFileStoresTheContent(t *testing.T) {
+	for _, isNew := range []bool{true, false} {
+		r := newRig(t)
+		r.parser.Check("api/a", []byte("g"))
+		if get := r.documents.Get(kind, "a"); isNew {
+			get.Return(outbound.Document{}, errUnknown)
+		}
+		want := outbound.Document{Kind: kind, Name: "a", Revision: outbound.AnyRevision, Content: []byte("g")}
+		r.documents.Put(gomock.Any(), want)
+		f, added, err := r.SetFile(t.Context(), "a", []byte("g"))
+		if err != nil || added != isNew || len(f.Groups) != 1 || f.Groups[0].File != "api/a" {
+			t.Errorf("SetFile = %+v, %v, %v, want the group and added = %v", f, added, err, isNew)
 		}
 	}
-	return outbound.Document{}, fault.New(fault.NotFound, "document_unknown", "none")
 }
 
-func (s *shelf) Put(_ context.Context, d outbound.Document) (outbound.Document, error) {
-	d.Revision = uint64(len(s.kept) + 1)
-	s.kept = append(s.kept, d)
-	return d, nil
-}
-
-type parser struct{}
-
-func (parser) Check(file string, content []byte) error {
-	if bytes.HasPrefix(content, []byte("never")) {
-		return errors.New(file + ": it could never be evaluated")
-	}
-	return nil
-}
-
-// Parse takes each file for a group that is called as its text, unless that is wrong.
-func (parser) Parse(file string, content []byte) ([]rule.Group, error) {
-	if bytes.HasPrefix(content, []byte("wrong")) {
-		return nil, errors.New(file + ": line 1 is wrong")
-	}
-	if len(content) == 0 {
-		return nil, nil
-	}
-	return []rule.Group{{File: file, Name: string(content)}}, nil
-}
-
-func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
-	s := &shelf{}
-	k := rulefiles.New(s, parser{})
-	reader := k.Reader()
-	if _, changed, err := reader.Read(); changed || err != nil {
-		t.Fatalf("no files: %v, %v", changed, err)
-	}
-	for _, content := range []string{"wrong", ""} {
-		if _, _, err := k.SetFile(t.Context(), "a", []byte(content)); fault.From(err).Code() != "invalid_rules" || len(s.kept) != 0 {
-			t.Fatalf("the wrong file %q: %v, stored %v", content, err, s.kept)
+func TestSetFileStoresNoInvalidFile(t *testing.T) {
+	for content, check := range map[string]error{"invalid": nil, "": nil, "g": errors.New("never evaluates")} {
+		r := newRig(t)
+		r.parser.Check("api/a", gomock.Any()).Return(check)
+		_, _, err := r.SetFile(t.Context(), "a", []byte(content))
+		if fault.KindOf(err) != fault.Invalid || fault.From(err).Code() != "invalid_rules" {
+			t.Errorf("SetFile(%q) = %v, want invalid_rules", content, err)
 		}
 	}
-	if _, added, err := k.SetFile(t.Context(), "a", []byte("first")); err != nil || !added {
-		t.Fatalf("added %v, %v", added, err)
+}
+
+// TestReadsAreFenced also shows that stored files are parsed but not checked.
+func TestReadsAreFenced(t *testing.T) {
+	r := newRig(t)
+	gomock.InOrder(
+		r.documents.Fence(gomock.Any()), r.documents.Get(kind, "a").Return(file("a", "g"), nil),
+		r.documents.Fence(gomock.Any()), r.documents.List(kind).Return([]outbound.Document{file("a", "g")}, nil),
+		r.documents.Fence(gomock.Any()).Return(errNoLeader).Times(2),
+	)
+	if f, err := r.File(t.Context(), "a"); err != nil || string(f.Text) != "g" || len(f.Groups) != 1 {
+		t.Errorf("File = %+v, %v, want the file with its group", f, err)
 	}
-	groups, changed, err := reader.Read()
-	if err != nil || !changed || len(groups) != 1 || groups[0].File != "api/a" {
-		t.Fatalf("read %v, %v, %v", groups, changed, err)
+	if all, err := r.Files(t.Context()); err != nil || len(all) != 1 || all[0].Name != "a" {
+		t.Errorf("Files = %+v, %v, want a", all, err)
 	}
-	if _, changed, _ := reader.Read(); changed {
-		t.Fatal("changed by itself")
-	}
-	// Another version has stored what this one cannot read: the other files count.
-	s.kept = append(s.kept, outbound.Document{Name: "b", Revision: 9, Content: []byte("wrong")})
-	if groups, changed, err := reader.Read(); err == nil || !changed || len(groups) != 1 {
-		t.Fatalf("read %v, %v, %v", groups, changed, err)
-	}
-	if _, changed, err := reader.Read(); err == nil || changed {
-		t.Fatalf("the second read: %v, %v, want the error again", changed, err)
-	}
-	s.kept = nil
-	if groups, changed, err := reader.Read(); err != nil || !changed || len(groups) != 0 {
-		t.Fatalf("read %v, %v, %v", groups, changed, err)
+	_, errOne := r.File(t.Context(), "a")
+	_, errAll := r.Files(t.Context())
+	if !errors.Is(errOne, errNoLeader) || !errors.Is(errAll, errNoLeader) {
+		t.Errorf("without a leader: %v and %v, want %v", errOne, errAll, errNoLeader)
 	}
 }
 
-func TestOnlyNewFilesAreChecked(t *testing.T) {
-	k := rulefiles.New(&shelf{kept: []outbound.Document{{Name: "old", Content: []byte("never")}}}, parser{})
-	if _, _, err := k.SetFile(t.Context(), "new", []byte("never")); fault.KindOf(err) != fault.Invalid {
-		t.Errorf("SetFile: %v, want Invalid", err)
+func TestRemoveFile(t *testing.T) {
+	r := newRig(t)
+	r.documents.Delete(gomock.Any(), kind, "a", outbound.AnyRevision).Return(errUnknown)
+	if err := r.RemoveFile(t.Context(), "a"); !errors.Is(err, errUnknown) {
+		t.Errorf("RemoveFile = %v, want %v", err, errUnknown)
 	}
-	if groups, _, err := k.Reader().Read(); err != nil || len(groups) != 1 {
-		t.Errorf("Read=%v, %v, want the stored group", groups, err)
+}
+
+func TestLoaderFollowsTheStoredFiles(t *testing.T) {
+	r, registry := newRig(t), rules.NewRegistry()
+	observer := outboundmock.NewMockObserver(r.ctrl)
+	loader := rulefiles.NewLoader(r.Service, registry, observer)
+	load := func(stored []outbound.Document, listErr error, wantGroups string, wantChange bool, wantErr error) {
+		t.Helper()
+		gomock.InOrder(r.documents.Changed(), r.documents.List(kind).Return(stored, listErr))
+		_, before := registry.Groups()
+		loader.Load()
+		groups, after := registry.Groups()
+		names := ""
+		for _, g := range groups {
+			names += g.Name
+		}
+		if names != wantGroups || (before != after) != wantChange || !errors.Is(loader.Err(), wantErr) {
+			t.Errorf("groups %q, changed %v, error %v; want %q, %v, %v",
+				names, before != after, loader.Err(), wantGroups, wantChange, wantErr)
+		}
+		if failures := loader.Failures(); (len(failures) == 1) != (wantErr != nil) {
+			t.Errorf("failures %v with the error %v", failures, wantErr)
+		}
 	}
+	load(nil, nil, "", false, nil)
+	load([]outbound.Document{file("a", "g")}, nil, "g", true, nil)
+	load([]outbound.Document{file("a", "g")}, nil, "g", false, nil)
+
+	observer.EXPECT().RuleFilesFailed(gomock.Any())
+	load(nil, errNoLeader, "g", false, errNoLeader)
+
+	// Another version has stored what this one cannot parse. The other files count, and the failure is logged once.
+	mixed := []outbound.Document{file("a", "invalid"), file("b", "h")}
+	observer.EXPECT().RuleFilesFailed(gomock.Any())
+	load(mixed, nil, "h", true, errSyntax)
+	load(mixed, nil, "h", false, errSyntax)
+	load(nil, nil, "", true, nil)
 }

@@ -49,6 +49,9 @@ func (Clock) Now() time.Time { return time.Now() }
 // Monotonic implements outbound.Clock.
 func (Clock) Monotonic() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
+// IsSynchronized implements outbound.ClusterClock.
+func (Clock) IsSynchronized() bool { return true }
+
 // After implements outbound.Timer.
 func (Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 

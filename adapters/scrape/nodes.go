@@ -1,4 +1,4 @@
-package bootstrap
+package scrape
 
 import (
 	"bytes"
@@ -9,19 +9,27 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// nodeMetrics implements scraping.Nodes. It reads this node's metrics in the process, and those of the others over the
-// connections between nodes: these need no tokens or certificates.
-type nodeMetrics struct{ member *member }
+// ClusterNodes implements Nodes. It reads this node's metrics in the process, and those of the others over the
+// connections between nodes, which need no tokens or certificates.
+type ClusterNodes struct {
+	Self     cluster.NodeID
+	Listener string // the address on which this node listens
+	Peers    outbound.Peers
+	View     outbound.ClusterView
+	// Embedded says that this is a single node, whose address in the cluster state is not in use.
+	Embedded bool
+}
 
 // RoundTrip implements http.RoundTripper.
-func (n nodeMetrics) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n ClusterNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 	id, err := cluster.NewNodeID(r.URL.Host)
 	if err != nil {
 		return nil, err
 	}
-	text, err := n.member.members.At(id).Metrics(r.Context())
+	text, err := n.Peers.At(id).Metrics(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -32,15 +40,14 @@ func (n nodeMetrics) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // NodeAt compares the address with this node's listener, and with the addresses that nodes have in the cluster.
-func (n nodeMetrics) NodeAt(ctx context.Context, host, port string) (name string, found bool) {
-	self := n.member.node
-	if listensAt(ctx, self.Addr().String(), host, port) {
-		return self.self().ID().String(), true
+func (n ClusterNodes) NodeAt(ctx context.Context, host, port string) (name string, found bool) {
+	if listensAt(ctx, n.Listener, host, port) {
+		return n.Self.String(), true
 	}
-	if self.config.Role() == cluster.Embedded { // Its address in the cluster is not in use.
+	if n.Embedded {
 		return "", false
 	}
-	for _, node := range n.member.view.State().Nodes() {
+	for _, node := range n.View.State().Nodes() {
 		if listensAt(ctx, node.Address(), host, port) {
 			return node.ID().String(), true
 		}

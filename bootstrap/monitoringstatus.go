@@ -1,0 +1,111 @@
+package bootstrap
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
+	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// How long a condition of monitoring may last before it is a problem.
+const (
+	// behindAfter allows the evaluation of rules to catch up, as after a failover.
+	behindAfter = 30 * time.Second
+	// setupAfter allows an operator to give all nodes the same files and options.
+	setupAfter = 30 * time.Second
+	// downAfter allows a target to restart.
+	downAfter = time.Minute
+)
+
+// inspect adapts a method of the inspector to a health check.
+func (n *Node) inspect(find func(*monitoring.Inspector) string) func() string {
+	return n.ofMember(func(m *member) string { return find(m.monitoring.inspector) })
+}
+
+func (n *Node) findIgnoredConfig() string {
+	if n.setup == nil {
+		return ""
+	}
+	return health.ConfigIgnored(n.setup.Current().LeftOut)
+}
+
+func (m *member) findHeartbeatFails() string {
+	if pulse := m.monitoring.notifying.pulse; pulse != nil {
+		return health.HeartbeatFails(pulse.Failure())
+	}
+	return ""
+}
+
+// showMonitoring adds the metrics of rules, targets and ownership. Call it once.
+func (m *member) showMonitoring() {
+	t, i := m.node.metrics, m.monitoring.inspector
+	t.Watch(telemetry.RulesMissing, i.OverdueEvaluations)
+	t.Watch(telemetry.MonitoringUnassigned, i.UnassignedTasks)
+	t.Watch(telemetry.MonitoringDiffers, i.SettingsDiffer)
+	t.WatchEach(telemetry.Targets, telemetry.Counts(i.TargetsByHealth))
+	t.WatchEach(telemetry.ConfigFailures, telemetry.Counts(i.FailuresByPart))
+	t.Watch(telemetry.LinksDown, func() float64 { return float64(m.owners.Cuts(i.Self)) })
+	t.WatchTotal(telemetry.ScrapeDropped, func() float64 { return float64(m.monitoring.scraper.DroppedSamples()) })
+}
+
+// runOwnership exchanges the status of monitoring with the other nodes until ctx ends.
+func (m *member) runOwnership(ctx context.Context) error {
+	return m.owners.Run(ctx, localStatus{m.node, m.monitoring})
+}
+
+// localStatus implements owners.Local.
+type localStatus struct {
+	node    *Node
+	monitor *monitor
+}
+
+// Status implements owners.Local.
+func (l localStatus) Status() ownership.Status {
+	n := l.node
+	s := ownership.Status{
+		Delivery: l.monitor.notifying.notifier.Delivery(),
+		Failures: l.monitor.inspector.Failures(),
+		DiskFull: n.diskIsFull.Load(),
+		Settings: map[string]string{
+			monitoring.OptionPrometheus: n.setupDigest(),
+			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),
+			monitoring.OptionHeartbeat:  monitoring.Digest(string(n.config.AlertHeartbeat)),
+		},
+		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) || n.reloader.IsRejected(monitoring.OptionTemplate),
+	}
+	if n.setup != nil {
+		s.Jobs = n.setup.JobNames()
+	}
+	if s.Settings[monitoring.OptionPrometheus] != "" {
+		s.Files++
+	}
+	if digest := n.templateDigest.Load(); digest != nil {
+		s.Settings[monitoring.OptionTemplate] = *digest
+		s.Files++
+	}
+	return s
+}
+
+// setupDigest returns a digest of the files of PROMETHEUS_CONFIG, or "" without any.
+func (n *Node) setupDigest() string {
+	if n.setup == nil {
+		return ""
+	}
+	return n.setup.Current().Digest
+}
+
+// rejectedFiles implements outbound.FailureSource.
+type rejectedFiles struct{ files *config.Files }
+
+// Failures implements outbound.FailureSource.
+func (r rejectedFiles) Failures() []target.Failure {
+	if err := r.files.Err(); err != nil {
+		return []target.Failure{target.NewFailure(target.PartFile, "", "%v", err)}
+	}
+	return nil
+}
