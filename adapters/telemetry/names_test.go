@@ -10,8 +10,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "add the metrics of a release to testdata/names.txt")
 
-// TestNamesStay compares the metrics with testdata/names.txt, which has those of all releases with their labels.
-func TestNamesStay(t *testing.T) {
+// TestNamesAreStable compares the metrics with testdata/names.txt, which lists the metrics and labels of all releases.
+func TestNamesAreStable(t *testing.T) {
 	const file = "testdata/names.txt"
 	content, err := os.ReadFile(file)
 	if err != nil {

@@ -25,7 +25,7 @@ func (t *Telemetry) Replication() *Replication {
 	}
 }
 
-// BatchProposed counts the commands that one log entry was made of.
+// BatchProposed counts the commands in one log entry.
 func (r *Replication) BatchProposed(commands, _ int) {
 	r.proposed.Add(float64(commands))
 	r.commands.Observe(float64(commands))
@@ -37,7 +37,7 @@ func (r *Replication) LogWritten(_, _, bytes int, took time.Duration) {
 	r.sync.Observe(took.Seconds())
 }
 
-// EntriesApplied measures the state machine.
+// EntriesApplied measures a batch of entries applied to the state machine.
 func (r *Replication) EntriesApplied(entries, _ int, took time.Duration) {
 	r.committed.Add(float64(entries))
 	r.apply.Observe(took.Seconds())

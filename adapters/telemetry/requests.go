@@ -17,7 +17,7 @@ type recorder struct {
 	deletions prometheus.Counter
 }
 
-// Recorder returns next with its deletions counted.
+// Recorder wraps next to count its deletions.
 func (t *Telemetry) Recorder(next inbound.Recorder) inbound.Recorder {
 	return recorder{next, t.Counter(Deletions)}
 }
@@ -31,13 +31,13 @@ func (r recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	return reply, err
 }
 
-// queries are Queries whose refusals are counted.
+// queries wraps Queries to count rejected queries.
 type queries struct {
 	inbound.Queries
 	telemetry *Telemetry
 }
 
-// Queries returns next with the queries counted that it refused for being too large, by error code.
+// Queries wraps next to count, by error code, the queries that it rejects as too large.
 func (t *Telemetry) Queries(next inbound.Queries) inbound.Queries {
 	return queries{next, t}
 }

@@ -18,7 +18,7 @@ type flusher struct {
 	seconds        prometheus.Observer
 }
 
-// Flusher returns next with its flushes measured.
+// Flusher wraps next to measure its flushes.
 func (t *Telemetry) Flusher(next outbound.ShardKeeper) outbound.ShardKeeper {
 	return &flusher{
 		ShardKeeper: next,
@@ -41,25 +41,25 @@ func (f *flusher) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	return durable, err
 }
 
-// merger is a ShardKeeper whose steps are measured.
-type merger struct {
+// compactor is a ShardKeeper whose compaction steps are measured.
+type compactor struct {
 	outbound.ShardKeeper
 	done, failed prometheus.Counter
 	seconds      prometheus.Observer
 }
 
-// Merger returns next with its merges measured.
+// Compactor wraps next to measure its compactions.
 func (t *Telemetry) Merger(next outbound.ShardKeeper) outbound.ShardKeeper {
-	return &merger{
+	return &compactor{
 		ShardKeeper: next,
-		done:        t.Counter(StorageMerges, "ok"),
-		failed:      t.Counter(StorageMerges, "failed"),
-		seconds:     t.Histogram(StorageMergeSeconds),
+		done:        t.Counter(StorageCompactions, "ok"),
+		failed:      t.Counter(StorageCompactions, "failed"),
+		seconds:     t.Histogram(StorageCompactionSeconds),
 	}
 }
 
-// Merge implements outbound.ShardKeeper. A merge that ended with its context did not fail.
-func (m *merger) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
+// Merge implements outbound.ShardKeeper. A canceled compaction does not count as failed.
+func (m *compactor) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	began := time.Now()
 	more, err := m.ShardKeeper.Merge(ctx, id, all)
 	m.seconds.Observe(time.Since(began).Seconds())
@@ -78,7 +78,7 @@ type snapshots struct {
 	bytes prometheus.Counter
 }
 
-// Snapshots returns next with the snapshot bytes counted that are read to be sent to other nodes.
+// Snapshots wraps next to count the snapshot bytes that are read for other nodes.
 func (t *Telemetry) Snapshots(next outbound.Snapshots) outbound.Snapshots {
 	return snapshots{next, t.Counter(SnapshotSentBytes)}
 }
@@ -110,7 +110,7 @@ type snapshotWriter struct {
 	bytes prometheus.Counter
 }
 
-// SnapshotWriter returns next with the snapshot bytes counted that arrive from other nodes.
+// SnapshotWriter wraps next to count the snapshot bytes received from other nodes.
 func (t *Telemetry) SnapshotWriter(next outbound.SnapshotWriter) outbound.SnapshotWriter {
 	return snapshotWriter{next, t.Counter(SnapshotReceivedBytes)}
 }

@@ -1,7 +1,7 @@
-// Package telemetry serves the node's own metrics in Prometheus' text format.
+// Package telemetry serves the node's own metrics in the Prometheus text format.
 //
-// The main type is Telemetry. definitions.go lists all metrics with their help texts; add new ones there. Callers feed them
-// through Counter, Histogram and Watch, and need not know Prometheus.
+// The main type is Telemetry. definitions.go lists all metrics with their help strings; add new ones there. Callers
+// update them through Counter, Histogram and Watch, and need no knowledge of Prometheus.
 package telemetry
 
 import (
@@ -23,13 +23,13 @@ import (
 // Telemetry holds the node's metrics. A metric appears with its first value, so no metric shows a zero that was never
 // measured. All methods are safe for concurrent use.
 type Telemetry struct {
-	registry  *prometheus.Registry
-	requests  *prometheus.CounterVec
-	durations *prometheus.HistogramVec
-	bytesSent *prometheus.CounterVec
-	samples   prometheus.Counter
-	strings   prometheus.Counter
-	answered  struct {
+	registry     *prometheus.Registry
+	requests     *prometheus.CounterVec
+	durations    *prometheus.HistogramVec
+	bytesSent    *prometheus.CounterVec
+	samples      prometheus.Counter
+	strings      prometheus.Counter
+	requestCache struct {
 		sync.RWMutex
 		meters map[requestLabels]*requestMeters
 	}
@@ -40,10 +40,10 @@ type Telemetry struct {
 	}
 }
 
-// New returns the metrics of a node, with those of Go and the process. version is the program's.
+// New returns the metrics of a node, including the Go and process collectors. version is the program version.
 func New(version string) *Telemetry {
 	t := &Telemetry{registry: prometheus.NewRegistry()}
-	t.answered.meters = map[requestLabels]*requestMeters{}
+	t.requestCache.meters = map[requestLabels]*requestMeters{}
 	t.mu.counters = map[Metric]*prometheus.CounterVec{}
 	t.mu.histograms = map[Metric]*prometheus.HistogramVec{}
 	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -60,7 +60,7 @@ func New(version string) *Telemetry {
 	return t
 }
 
-// Handler answers with all metrics, compressed if the client accepts that.
+// Handler serves all metrics, compressed if the client accepts that.
 func (t *Telemetry) Handler() http.Handler {
 	return promhttp.HandlerFor(prometheus.GathererFunc(t.gather), promhttp.HandlerOpts{})
 }
@@ -77,22 +77,21 @@ func (t *Telemetry) Text() ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// gather returns all metrics, without labels that have no value, such as the error code of a request that had none: to
-// Prometheus they are the same, and programs that compare whole lines know fewer labels.
+// gather returns all metrics without their empty labels, such as the error code of a successful request. Prometheus
+// treats empty and absent labels alike, and programs that match whole lines do not expect the extra label.
 func (t *Telemetry) gather() ([]*dto.MetricFamily, error) {
 	families, err := t.registry.Gather()
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			if empty := func(l *dto.LabelPair) bool { return l.GetValue() == "" }; slices.ContainsFunc(m.GetLabel(), empty) {
-				m.Label = slices.DeleteFunc(slices.Clone(m.GetLabel()), empty) // the metric keeps its own
+				m.Label = slices.DeleteFunc(slices.Clone(m.GetLabel()), empty) // clone: the metric owns the slice
 			}
 		}
 	}
 	return families, err
 }
 
-// RequestDone counts an answered request. method, route and code, which is that of an error, must have few different
-// values.
+// RequestDone counts a completed request. method, route and the error code must have low cardinality.
 func (t *Telemetry) RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration) {
 	m := t.requestMeters(requestLabels{method, route, status, code})
 	m.count.Inc()
@@ -100,7 +99,7 @@ func (t *Telemetry) RequestDone(method, route string, status int, code string, b
 	m.seconds.Observe(duration.Seconds())
 }
 
-// requestLabels are the labels of an answered request.
+// requestLabels are the labels of a completed request.
 type requestLabels struct {
 	method, route string
 	status        int
@@ -113,12 +112,12 @@ type requestMeters struct {
 	seconds      prometheus.Observer
 }
 
-// requestMeters returns the metrics of requests with these labels. It keeps them, since small requests take so little time
-// that looking up three metrics by their labels would show.
+// requestMeters returns the metrics for requests with these labels. It caches them, because three label lookups would
+// be measurable in the latency of small requests.
 func (t *Telemetry) requestMeters(l requestLabels) *requestMeters {
-	t.answered.RLock()
-	m := t.answered.meters[l]
-	t.answered.RUnlock()
+	t.requestCache.RLock()
+	m := t.requestCache.meters[l]
+	t.requestCache.RUnlock()
 	if m != nil {
 		return m
 	}
@@ -127,37 +126,37 @@ func (t *Telemetry) requestMeters(l requestLabels) *requestMeters {
 		count: t.requests.WithLabelValues(l.method, l.route, status, l.code), bytes: t.bytesSent.WithLabelValues(l.route),
 		seconds: t.durations.WithLabelValues(l.route, status),
 	}
-	t.answered.Lock()
-	defer t.answered.Unlock()
-	t.answered.meters[l] = m
+	t.requestCache.Lock()
+	defer t.requestCache.Unlock()
+	t.requestCache.meters[l] = m
 	return m
 }
 
 // SamplesRecorded counts samples that a write stored.
 func (t *Telemetry) SamplesRecorded(samples int) { t.samples.Add(float64(samples)) }
 
-// StringFieldsSkipped counts string fields that a write in line protocol left out.
+// StringFieldsSkipped counts the string fields that a line protocol write skipped.
 func (t *Telemetry) StringFieldsSkipped(fields int) { t.strings.Add(float64(fields)) }
 
-// Counter returns the counter m with the values of its labels, in the order of its definition. Callers should keep
-// it. It panics when m is no counter or has other labels.
+// Counter returns the counter m with the given label values, in the order of its definition. Callers should cache it.
+// It panics if m is not a counter or has different labels.
 func (t *Telemetry) Counter(m Metric, labelValues ...string) prometheus.Counter {
 	return t.counterVec(m).WithLabelValues(labelValues...)
 }
 
-// Histogram is Counter for a histogram.
+// Histogram is like Counter for a histogram.
 func (t *Telemetry) Histogram(m Metric, labelValues ...string) prometheus.Observer {
 	return t.histogramVec(m).WithLabelValues(labelValues...)
 }
 
-// Watch shows the gauge m with the value that read returns at each scrape. read is called concurrently and must not
+// Watch exports the gauge m with the value that read returns at each scrape. read is called concurrently and must not
 // block. Watching a gauge twice panics.
 func (t *Telemetry) Watch(m Metric, read func() float64) {
 	d := lookUp(m, gauge)
 	t.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: string(m), Help: d.help}, read))
 }
 
-// WatchTotal is Watch for a counter, so read must never return less than before.
+// WatchTotal is like Watch for a counter, so the value of read must never decrease.
 func (t *Telemetry) WatchTotal(m Metric, read func() float64) {
 	d := lookUp(m, counter)
 	t.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: string(m), Help: d.help}, read))

@@ -34,7 +34,7 @@ func contains(t *testing.T, got string, lines ...string) {
 	}
 }
 
-func TestTelemetryShowsWhatIsFed(t *testing.T) {
+func TestRecordedMetricsAreExported(t *testing.T) {
 	tel := New("v1.2.3")
 	tel.RequestDone("GET", "/aggregate", 200, "", 42, 3*time.Millisecond)
 	tel.RequestDone("GET", "/aggregate", 200, "", 8, 300*time.Millisecond)
@@ -62,7 +62,7 @@ func TestTelemetryShowsWhatIsFed(t *testing.T) {
 	)
 }
 
-func TestTelemetryHidesWhatNobodyFeeds(t *testing.T) {
+func TestUnusedMetricsAreOmitted(t *testing.T) {
 	got := text(t, New("test"))
 	for _, m := range []Metric{StorageFlushes, LogSyncSeconds, MemtableBytes} {
 		if strings.Contains(got, string(m)) {
@@ -72,7 +72,7 @@ func TestTelemetryHidesWhatNobodyFeeds(t *testing.T) {
 	contains(t, got, "# TYPE go_goroutines gauge")
 }
 
-func TestTelemetryShowsShards(t *testing.T) {
+func TestShardMetrics(t *testing.T) {
 	observer := outboundmock.NewMockReplication(gomock.NewController(t))
 	observer.EXPECT().Shards().Return([]outbound.ShardStatus{
 		{Shard: 0, Leader: true, Serving: true, Term: 3, Commit: 12, Applied: 11}, {Shard: 7},
@@ -92,7 +92,7 @@ func TestTelemetryShowsShards(t *testing.T) {
 	)
 }
 
-func TestEveryMetricKeepsToPrometheusConventions(t *testing.T) {
+func TestMetricsFollowPrometheusConventions(t *testing.T) {
 	tel := New("test")
 	for m, d := range definitions {
 		values := make([]string, len(d.labels))
@@ -105,7 +105,7 @@ func TestEveryMetricKeepsToPrometheusConventions(t *testing.T) {
 		case histogram:
 			tel.Histogram(m, values...).Observe(1)
 		case gauge:
-			tel.WatchEach(m, func(show Show) { show(1, values...) })
+			tel.WatchEach(m, func(emit Show) { emit(1, values...) })
 		}
 	}
 	families, err := tel.registry.Gather()
@@ -121,7 +121,7 @@ func TestEveryMetricKeepsToPrometheusConventions(t *testing.T) {
 	}
 }
 
-func TestUnknownMetricsAreDefects(t *testing.T) {
+func TestUnknownMetricsPanic(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Fatal("a histogram was had under a counter's name")

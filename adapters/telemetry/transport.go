@@ -6,21 +6,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// Transport measures the Raft messages between nodes. It implements stream.Observer. Peers are few, so each has a
-// series of its own.
+// Transport measures the Raft messages between nodes. It implements stream.Observer. There are few peers, so each has
+// its own series.
 type Transport struct{ telemetry *Telemetry }
 
 // Transport returns the observer of the transport.
 func (t *Telemetry) Transport() Transport { return Transport{t} }
 
-// FrameSent counts what was sent to a peer and what still waits.
+// FrameSent counts the messages and bytes sent to a peer, and observes the queue length.
 func (t Transport) FrameSent(peer cluster.NodeID, messages, bytes, queued int) {
 	t.telemetry.Counter(TransportSentMessages, peer.String()).Add(float64(messages))
 	t.telemetry.Counter(TransportSentBytes, peer.String()).Add(float64(bytes))
 	t.telemetry.Histogram(TransportQueued, peer.String()).Observe(float64(queued))
 }
 
-// FrameReceived counts what a peer sent.
+// FrameReceived counts the bytes received from a peer.
 func (t Transport) FrameReceived(peer cluster.NodeID, _, bytes int) {
 	t.telemetry.Counter(TransportReceivedBytes, peer.String()).Add(float64(bytes))
 }
@@ -40,7 +40,7 @@ func (t Transport) Disconnected(peer cluster.NodeID, _ error) {
 	t.telemetry.Counter(TransportFailures, peer.String()).Inc()
 }
 
-// RoundTrip measures the time until a peer answered.
+// RoundTrip observes the latency of a ping.
 func (t Transport) RoundTrip(peer cluster.NodeID, took time.Duration) {
 	t.telemetry.Histogram(TransportRoundTrip, peer.String()).Observe(took.Seconds())
 }

@@ -25,7 +25,7 @@ var errDisk = errors.New("the disk is gone")
 func TestStorageIsMeasured(t *testing.T) {
 	tel, control, ctx := New("test"), gomock.NewController(t), t.Context()
 	flushes, merges := outboundmock.NewMockShardKeeper(control), outboundmock.NewMockShardKeeper(control)
-	flusher, merger := tel.Flusher(flushes), tel.Merger(merges)
+	flusher, compactor := tel.Flusher(flushes), tel.Merger(merges)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), nil)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), errDisk)
 	merges.EXPECT().Merge(gomock.Any(), shard.ID(1), true).Return(true, nil)
@@ -34,13 +34,13 @@ func TestStorageIsMeasured(t *testing.T) {
 		if durable, err := flusher.Flush(ctx, 1); durable != 7 || !errors.Is(err, want) {
 			t.Errorf("Flush=%d, %v, want 7, %v", durable, err, want)
 		}
-		if more, err := merger.Merge(ctx, 1, true); more != (want == nil) || !errors.Is(err, want) {
+		if more, err := compactor.Merge(ctx, 1, true); more != (want == nil) || !errors.Is(err, want) {
 			t.Errorf("Merge=%v, %v, want %v", more, err, want)
 		}
 	}
 	stopped, stop := context.WithCancel(ctx)
 	stop()
-	if _, err := merger.Merge(stopped, 1, true); !errors.Is(err, errDisk) {
+	if _, err := compactor.Merge(stopped, 1, true); !errors.Is(err, errDisk) {
 		t.Errorf("Merge=%v", err)
 	}
 	contains(
@@ -49,7 +49,7 @@ func TestStorageIsMeasured(t *testing.T) {
 		`raftmetrics_storage_flushes_total{result="failed"} 1`,
 		`raftmetrics_storage_flush_seconds_count 2`,
 		`raftmetrics_storage_merges_total{result="ok"} 1`,
-		`raftmetrics_storage_merges_total{result="failed"} 1`, // not the merge that was stopped
+		`raftmetrics_storage_merges_total{result="failed"} 1`, // the canceled compaction is not counted
 	)
 }
 

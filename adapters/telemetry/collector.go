@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Show shows one value of a gauge, with the values of its labels in the order of its definition.
+// Emit emits one value of a gauge, with its label values in the order of its definition.
 type Show func(value float64, labelValues ...string)
 
 // eachCollector reads the values of one gauge at each scrape.
@@ -15,7 +15,7 @@ type eachCollector struct {
 
 var _ prometheus.Collector = eachCollector{}
 
-// WatchEach is Watch for a gauge with labels, or one that sometimes has no value: read shows the values that there are.
+// WatchEach is like Watch for a gauge that has labels or sometimes has no value. read emits the current values.
 func (t *Telemetry) WatchEach(m Metric, read func(Show)) {
 	d := lookUp(m, gauge)
 	t.registry.MustRegister(eachCollector{prometheus.NewDesc(string(m), d.help, d.labels, nil), read})
