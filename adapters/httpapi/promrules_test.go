@@ -76,7 +76,7 @@ func TestGoldenRules(t *testing.T) {
 			{Group: rule.Group{File: "b.yml", Name: "second", Interval: time.Minute}, Rules: []rule.Status{{Rule: high, State: rule.Inactive}}},
 		},
 	}
-	rg.rules.Missing = map[string]string{"n3": "node n3 does not answer; try again"}
+	rg.rules.Missing = map[string]string{"n3": "node n3 is unreachable; try again"}
 	f("/api/v1/rules")
 	f("/api/v1/alerts")
 	f("/api/v1/alertmanagers")
@@ -149,7 +149,7 @@ func TestGoldenTargets(t *testing.T) {
 		},
 		Dropped: []target.Dropped{{Job: "node", Discovered: found}}, DroppedCount: map[string]int{"node": 3, "web": 0},
 	}
-	rg.rules.targets.Missing = map[string]string{"n3": "node n3 does not answer; try again"}
+	rg.rules.targets.Missing = map[string]string{"n3": "node n3 is unreachable; try again"}
 	f("/api/v1/targets")
 	f("/api/v1/targets?state=active&scrapePool=web")
 	f("/api/v1/targets?state=dropped&scrapePool=node")

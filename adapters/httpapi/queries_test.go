@@ -86,7 +86,7 @@ func TestGoldenQueries(t *testing.T) {
 			Running: []running.Query{q}, Slowest: []running.Query{ended},
 			Totals: []running.Total{{Route: "/aggregate", Text: "metric=cpu", Caller: "billing", Count: 3, Took: 4 * time.Second, Slowest: 2 * time.Second, SamplesRead: 51}},
 		},
-		Missing: map[string]string{"worker-2": "node worker-2 does not answer; try again"},
+		Missing: map[string]string{"worker-2": "node worker-2 is unreachable; try again"},
 	})
 	f("GET", "/queries")
 	reader := request("GET", "/queries", "", "Authorization", "Bearer grafana-token")

@@ -23,13 +23,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// CallsMax bounds the calls that one client has in flight; further ones wait within their contexts.
+// CallsMax bounds the calls that one client has in flight. Further calls wait until their contexts are done.
 const CallsMax = 256
 
 var _ outbound.Node = (*Client)(nil)
 
-// Client calls one other node. It connects when it is first used, and keeps one connection for proposals to
-// shards and one for everything else. It is safe for concurrent use.
+// Client calls one other node. It connects on first use, and keeps one connection for shard proposals and one for all
+// other calls. It is safe for concurrent use.
 type Client struct {
 	node      cluster.NodeID
 	conn      *conn[*http.ClientConn]
@@ -37,7 +37,7 @@ type Client struct {
 	rpc       workerpb.WorkerClient
 	dial      func(context.Context, link.Purpose) (net.Conn, error)
 	features  outbound.Features
-	calls     chan struct{} // one value for each call in flight
+	calls     chan struct{} // semaphore for calls in flight
 }
 
 // NewClient returns a client of node; dial opens an authenticated connection to it for link.RPC,
@@ -51,20 +51,20 @@ func NewClient(node cluster.NodeID, dial func(context.Context, link.Purpose) (ne
 			return nil, err
 		}
 		return stream.NewProposals(conn), nil
-	}, (*stream.Proposals).Usable)
+	}, (*stream.Proposals).IsUsable)
 	c.rpc = workerpb.NewWorkerClient(caller{}, "http://node",
 		connect.WithReadMaxBytes(responseBytesMax), connect.WithSendMaxBytes(requestBytesMax),
 		connect.WithAcceptCompression("gzip", nil, nil))
 	return c
 }
 
-// Close ends the calls in flight.
+// Close aborts the calls in flight.
 func (c *Client) Close() {
 	c.conn.Close()
 	c.proposals.Close()
 }
 
-// connKey is the key of a call's connection in its context.
+// connKey is the context key of a call's connection.
 type connKey struct{}
 
 // caller sends connect's requests over the connection that call chose.
@@ -81,7 +81,7 @@ func (caller) Do(req *http.Request) (*http.Response, error) {
 	return open.RoundTrip(req)
 }
 
-// call makes one call. Its error is a *fault.Error. sent is false when the request certainly did not arrive.
+// call makes one RPC. Its error is a *fault.Error. sent is false only if the request definitely did not reach the node.
 func call[Request, Response any](
 	ctx context.Context, c *Client, method func(context.Context, *Request) (*Response, error), request *Request,
 ) (response *Response, sent bool, err error) {
@@ -109,45 +109,45 @@ func call[Request, Response any](
 	return nil, true, c.unreachable(err)
 }
 
-// codeUnreachable is the code of a call without an answer.
+// codeUnreachable is the error code of a call that got no response.
 const codeUnreachable = "node_unreachable"
 
-// unreachable returns the error of a call that the other node did not answer.
+// unreachable returns the error for a call to which the other node did not respond.
 func (c *Client) unreachable(err error) *fault.Error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return outbound.FaultOf(err)
 	}
-	return fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" does not answer; try again")
+	return fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" is unreachable; try again")
 }
 
-// Propose implements outbound.Proposer at the node, which must lead the shard. It returns ErrNotProposed only when
-// the command certainly did not get into a log: the node answered so, or nothing was sent to it.
+// Propose implements outbound.Proposer on the remote node, which must lead the shard. It returns ErrNotProposed only if
+// the command definitely did not enter a log: either the node said so, or nothing was sent to it.
 func (c *Client) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {
-	return c.ask(ctx, frame.Propose, id, command)
+	return c.submit(ctx, frame.Propose, id, command)
 }
 
-// ProposeEach implements outbound.BatchProposer at the node, which must lead the shards.
-func (c *Client) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
-	c.askEach(ctx, frame.Propose, commands, answered)
+// ProposeEach implements outbound.BatchProposer on the remote node, which must lead the shards.
+func (c *Client) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+	c.submitEach(ctx, frame.Propose, commands, onResult)
 }
 
-// Claim implements outbound.Proposer at the node, which must lead the shard.
+// Claim implements outbound.Proposer on the remote node, which must lead the shard.
 func (c *Client) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
 	kind := frame.Claim
 	if !c.features.Enabled(cluster.Claims) {
-		kind, claim = stream.OldClaim(claim)
+		kind, claim = stream.LegacyClaim(claim)
 	}
-	return c.ask(ctx, kind, id, claim)
+	return c.submit(ctx, kind, id, claim)
 }
 
-// ask sends one proposal or claim.
-func (c *Client) ask(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
-	c.askEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, response []byte, failure error) { outcome, err = response, failure })
+// submit sends one proposal or claim.
+func (c *Client) submit(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
+	c.submitEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, response []byte, failure error) { outcome, err = response, failure })
 	return outcome, err
 }
 
-// askEach sends proposals or claims as one call.
-func (c *Client) askEach(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+// submitEach sends proposals or claims as one call.
+func (c *Client) submitEach(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	select {
 	case c.calls <- struct{}{}:
 		defer func() { <-c.calls }()
@@ -159,49 +159,49 @@ func (c *Client) askEach(ctx context.Context, kind frame.Kind, commands []outbou
 		open, err = c.proposals.get(ctx)
 	}
 	if err == nil {
-		err = open.Ask(ctx, kind, commands, func(i int, outcome []byte, err error) {
+		err = open.Submit(ctx, kind, commands, func(i int, outcome []byte, err error) {
 			if err != nil {
-				if _, response := errors.AsType[*fault.Error](err); !response {
+				if _, isFault := errors.AsType[*fault.Error](err); !isFault {
 					err = c.unreachable(err)
 				}
-				err = c.unproposed(true, err)
+				err = c.proposalError(true, err)
 			}
-			answered(i, outcome, err)
+			onResult(i, outcome, err)
 		})
 	}
 	for i := 0; err != nil && i < len(commands); i++ {
-		answered(i, nil, c.unproposed(false, c.unreachable(err)))
+		onResult(i, nil, c.proposalError(false, c.unreachable(err)))
 	}
 }
 
-// ProposeMeta replicates a change of the cluster's state at the node, which must lead the meta group.
-// Its errors are those of Propose.
+// ProposeMeta proposes a change of the cluster state on the remote node, which must lead the meta group. It returns the
+// same errors as Propose.
 func (c *Client) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
 	response, sent, err := call(ctx, c, c.rpc.ProposeMeta, &workerpb.ProposeMetaRequest{Command: command})
 	if err != nil {
-		return nil, c.unproposed(sent, err)
+		return nil, c.proposalError(sent, err)
 	}
 	return response.GetOutcome(), nil
 }
 
-// unproposed makes the error of a proposal say what became of the command.
-func (c *Client) unproposed(sent bool, err error) error {
+// proposalError wraps the error of a proposal so that it tells whether the command may have been committed.
+func (c *Client) proposalError(sent bool, err error) error {
 	var response *fault.Error
 	switch {
 	case !sent:
 		return fmt.Errorf("propose at node %s: %w", c.node, outbound.ErrNotProposed.WithCause(err))
-	case errors.As(err, &response) && conclusive(response):
+	case errors.As(err, &response) && isConclusive(response):
 		return fmt.Errorf("propose at node %s: %w", c.node, err)
 	}
 	return fmt.Errorf("propose at node %s: %w", c.node, outbound.ErrAmbiguous.WithCause(err))
 }
 
-// conclusive reports whether the other node's answer itself says what became of a proposal.
-func conclusive(f *fault.Error) bool {
+// isConclusive reports whether the other node's error already determines the outcome of a proposal.
+func isConclusive(f *fault.Error) bool {
 	if errors.Is(f, outbound.ErrNotProposed) || errors.Is(f, outbound.ErrAmbiguous) {
 		return true
 	}
-	// A Proposer that refuses a command for one of these reasons did not propose it.
+	// A Proposer that rejects a command for one of these reasons did not propose it.
 	switch f.Kind() {
 	case fault.Exhausted, fault.TooLarge, fault.Conflict, fault.Invalid, fault.DiskFull:
 		return true
@@ -210,7 +210,7 @@ func conclusive(f *fault.Error) bool {
 	}
 }
 
-// Partials implements outbound.ShardQuerier at the node, over the replicas there.
+// Partials implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error) {
 	response, _, err := call(ctx, c, c.rpc.Partials, &workerpb.PartialsRequest{Read: encodeRead(read), Query: encodeQuery(q)})
 	var table aggregate.Table
@@ -223,7 +223,7 @@ func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregat
 	return table, nil
 }
 
-// Latest implements outbound.ShardQuerier at the node, over the replicas there.
+// Latest implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
 	response, _, err := call(ctx, c, c.rpc.Latest, &workerpb.LatestRequest{
 		Read: encodeRead(read), Metric: name.String(), Matchers: encodeMatchers(matchers),
@@ -241,7 +241,7 @@ func (c *Client) Latest(ctx context.Context, read consistency.Read, name metric.
 	return sample, true, nil
 }
 
-// ListSeries implements outbound.ShardQuerier at the node, over the replicas there.
+// ListSeries implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error) {
 	request := encodeListing(l)
 	request.Read = encodeRead(read)
@@ -256,7 +256,7 @@ func (c *Client) ListSeries(ctx context.Context, read consistency.Read, l metric
 	return items, nil
 }
 
-// Report implements outbound.Node at the node.
+// Report implements outbound.Node.
 func (c *Client) Report(ctx context.Context, report outbound.NodeReport) (outbound.ReportReply, error) {
 	response, _, err := call(ctx, c, c.rpc.Report, encodeReport(report))
 	var reply outbound.ReportReply
@@ -276,7 +276,7 @@ func (c *Client) Report(ctx context.Context, report outbound.NodeReport) (outbou
 	return reply, nil
 }
 
-// Reports implements outbound.Node at the node.
+// Reports implements outbound.Node.
 func (c *Client) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
 	response, _, err := call(ctx, c, c.rpc.Reports, &workerpb.ReportsRequest{})
 	var reports []outbound.HeardReport
@@ -289,7 +289,7 @@ func (c *Client) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
 	return reports, nil
 }
 
-// Shards returns the status of the node's replicas. One of release 03c388b does not know the call.
+// Shards returns the status of the node's replicas. Release 03c388b does not implement this call.
 func (c *Client) Shards(ctx context.Context) ([]outbound.ShardStatus, error) {
 	response, _, err := call(ctx, c, c.rpc.Shards, &workerpb.ShardsRequest{})
 	if err != nil {
@@ -298,21 +298,20 @@ func (c *Client) Shards(ctx context.Context) ([]outbound.ShardStatus, error) {
 	return decodeStatus(response.GetShards()), nil
 }
 
-// TakeSnapshot implements outbound.Node at the node, over a connection of its own.
+// TakeSnapshot implements outbound.Node. It uses a dedicated connection.
 func (c *Client) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
 	dial := func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx, link.Snapshot)
 		if err != nil {
-			return nil, fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" does not answer")
+			return nil, fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" is unreachable")
 		}
 		return conn, nil
 	}
 	return stream.TakeSnapshot(ctx, dial, id, use)
 }
 
-// Flush implements outbound.Node at the node. It takes as long as ctx and the node allow. When the connection
-// breaks meanwhile it retries once: a flush may take minutes, in which a healthy node may lose a connection, and
-// nothing is flushed twice.
+// Flush implements outbound.Node. Only ctx and the node bound its duration. It retries once if the connection breaks,
+// because a flush may take minutes, during which even a healthy node may lose a connection, and flushing is idempotent.
 func (c *Client) Flush(ctx context.Context) error {
 	_, sent, err := call(ctx, c, c.rpc.Flush, &workerpb.FlushRequest{})
 	if err != nil && sent && fault.From(err).Code() == codeUnreachable {
@@ -324,7 +323,7 @@ func (c *Client) Flush(ctx context.Context) error {
 	return nil
 }
 
-// DigestAt implements outbound.Node at the node. It takes as long as ctx and the node allow.
+// DigestAt implements outbound.Node. Only ctx and the node bound its duration.
 func (c *Client) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
 	response, _, err := call(ctx, c, c.rpc.Digest, &workerpb.DigestRequest{Shard: uint32(id), Mark: mark})
 	if err != nil {

@@ -86,7 +86,7 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 }
 
 const (
-	// unequalWidth is the width of windows that only a calendar describes.
+	// unequalWidth is the window width that marks calendar windows, whose widths vary.
 	unequalWidth    = -1
 	microsPerSecond = 1_000_000
 )
@@ -106,7 +106,7 @@ func decodeWindow(m *workerpb.Query) (aggregate.Window, error) {
 	return aggregate.CalendarWindow(c.GetSpan(), c.GetMonths(), shifts)
 }
 
-// decodeQuery validates every field again. The window's text is not sent: only the gateway needs it.
+// decodeQuery revalidates every field. The window's original string is not sent, because only the gateway needs it.
 func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 	name, err := metric.New(m.GetMetric())
 	if err != nil {
@@ -175,8 +175,8 @@ func encodeTable(t aggregate.Table, detail aggregate.Detail) *workerpb.Table {
 	return m
 }
 
-// decodeTable checks that all columns have the right length, that groups and cells are in order, not empty and
-// within the limits, and that cells have the details that q asks for.
+// decodeTable checks that all columns have the right length, that groups and cells are sorted, non-empty and within the
+// limits, and that cells have the details that q requires.
 func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) {
 	tagsPerGroup := len(q.GroupBy())
 	total := 0

@@ -29,7 +29,7 @@ func testName(t rapid.TB) metric.Metric {
 	return name
 }
 
-// drawQuery asks for details and narrowing at random.
+// drawQuery draws a query with random details and narrowing.
 func drawQuery(t *rapid.T) aggregate.Query {
 	window, err := aggregate.WindowOf(rapid.SampledFrom([]int64{0, 100}).Draw(t, "window"))
 	if rapid.Bool().Draw(t, "calendar") {
@@ -120,8 +120,8 @@ func plainDetails(p aggregate.Partial) []any {
 	return []any{d.Ends, d.Sums, d.Steps, d.Spans}
 }
 
-// TestManyGroupsTravelWhereTheyAreAskedFor sends more groups than an answer may have.
-func TestManyGroupsTravelWhereTheyAreAskedFor(t *testing.T) {
+// TestManyGroupsRequireOptIn sends more groups than a result may normally have.
+func TestManyGroupsRequireOptIn(t *testing.T) {
 	few, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), GroupBy: []string{"x"}})
 	if err != nil {
 		t.Fatal(err)
@@ -141,24 +141,24 @@ func TestManyGroupsTravelWhereTheyAreAskedFor(t *testing.T) {
 		}
 	}
 	message := encodeTable(b.Table(), q.Detail())
-	asked, err := decodeQuery(encodeQuery(q))
+	sent, err := decodeQuery(encodeQuery(q))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := decodeTable(message, asked); err != nil || len(got.Groups) != 12_000 {
+	if got, err := decodeTable(message, sent); err != nil || len(got.Groups) != 12_000 {
 		t.Errorf("%d groups, %v; want 12000", len(got.Groups), err)
 	}
 	if _, err := decodeTable(message, few); err == nil {
-		t.Error("a table of more groups than asked for was taken")
+		t.Error("a table of more groups than requested was accepted")
 	}
 }
 
 func TestTableRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		asked := drawQuery(t)
-		want := drawTable(t, asked)
-		q := queryTrip(t, asked)
-		text, err := proto.Marshal(encodeTable(want, asked.Detail()))
+		sent := drawQuery(t)
+		want := drawTable(t, sent)
+		q := roundTripQuery(t, sent)
+		text, err := proto.Marshal(encodeTable(want, sent.Detail()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -181,8 +181,8 @@ func TestTableRoundTrip(t *testing.T) {
 	})
 }
 
-// queryTrip sends q.
-func queryTrip(t *rapid.T, q aggregate.Query) aggregate.Query {
+// roundTripQuery encodes and decodes q.
+func roundTripQuery(t *rapid.T, q aggregate.Query) aggregate.Query {
 	text, err := proto.Marshal(encodeQuery(q))
 	if err != nil {
 		t.Fatal(err)
@@ -202,8 +202,8 @@ func queryTrip(t *rapid.T, q aggregate.Query) aggregate.Query {
 	return got
 }
 
-// TestDetailsThatAreMissingAreRejected cuts one column after the other.
-func TestDetailsThatAreMissingAreRejected(t *testing.T) {
+// TestMissingDetailsAreRejected truncates each column in turn.
+func TestMissingDetailsAreRejected(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuery(t)
 		table := drawTable(t, q)
@@ -337,7 +337,7 @@ func TestBrokenTablesAreRejected(t *testing.T) {
 	}
 }
 
-func TestEveryKindTravels(t *testing.T) {
+func TestEveryFaultKindRoundTrips(t *testing.T) {
 	for kind := fault.Internal; kind <= fault.Canceled; kind++ {
 		if codes[kind] == 0 {
 			t.Errorf("kind %d has no code", kind)
@@ -365,9 +365,9 @@ func TestUnknownLevelIsRejected(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte{}, []byte{})
-	f.Fuzz(func(_ *testing.T, asked, text []byte) {
+	f.Fuzz(func(_ *testing.T, sent, text []byte) {
 		var query workerpb.Query
-		if proto.Unmarshal(asked, &query) == nil {
+		if proto.Unmarshal(sent, &query) == nil {
 			if q, err := decodeQuery(&query); err == nil {
 				var table workerpb.Table
 				if proto.Unmarshal(text, &table) == nil {

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// dialMax bounds one attempt to connect.
+	// dialMax bounds one connection attempt.
 	dialMax = 8 * time.Second
-	// After a failed attempt, calls fail at once with its error for a pause that doubles from
-	// redialFirst to redialMax: a dead node costs its callers little.
+	// After a failed attempt, calls fail fast with its error during a backoff that doubles from redialFirst to
+	// redialMax, so a dead node costs its callers little.
 	redialFirst = 50 * time.Millisecond
 	redialMax   = time.Second
 )
@@ -28,20 +28,20 @@ type closer interface {
 	io.Closer
 }
 
-// conn keeps at most one connection of type T to a node and reopens it after it broke. All callers share one
-// attempt to connect; it goes on when one of them cancels.
+// conn keeps at most one connection of type T to a node and reopens it when it breaks. All callers share one connection
+// attempt, which continues even if one of them cancels.
 type conn[T closer] struct {
 	open   func(context.Context) (T, error)
-	usable func(T) bool    // whether it accepts further calls, now or after one in flight has ended
+	usable func(T) bool    // whether it accepts more calls, now or once one in flight finishes
 	ctx    context.Context //nolint:containedctx // the lifetime of attempts, which no caller owns
 	cancel context.CancelCauseFunc
 	work   sync.WaitGroup
 	mu     struct {
 		sync.Mutex
 		open    T
-		attempt *attempt[T] // running
+		attempt *attempt[T] // in progress
 		failed  error       // of the last attempt
-		notTill time.Time
+		retryAt time.Time
 		pause   time.Duration
 	}
 }
@@ -73,7 +73,7 @@ func newHTTPConn(dial func(context.Context) (net.Conn, error)) *conn[*http.Clien
 		})
 }
 
-// Close ends calls in flight and waits for an attempt to end.
+// Close aborts the calls in flight and waits for a connection attempt to finish.
 func (c *conn[T]) Close() {
 	c.cancel(errClosed)
 	c.work.Wait()
@@ -81,7 +81,7 @@ func (c *conn[T]) Close() {
 	defer c.mu.Unlock()
 	var none T
 	if c.mu.open != none {
-		_ = c.mu.open.Close() // nothing is read from it any more
+		_ = c.mu.open.Close() // no longer read
 		c.mu.open = none
 	}
 }
@@ -101,7 +101,7 @@ func (c *conn[T]) get(ctx context.Context) (T, error) {
 	}
 }
 
-// pick returns the open connection, or an attempt to wait for, or why there is neither.
+// pick returns the open connection, an attempt to wait for, or an error if there is neither.
 func (c *conn[T]) pick() (_ *attempt[T], open T, _ error) {
 	var none T
 	c.mu.Lock()
@@ -113,7 +113,7 @@ func (c *conn[T]) pick() (_ *attempt[T], open T, _ error) {
 		return nil, c.mu.open, nil
 	case c.mu.attempt != nil:
 		return c.mu.attempt, none, nil
-	case c.mu.failed != nil && time.Now().Before(c.mu.notTill):
+	case c.mu.failed != nil && time.Now().Before(c.mu.retryAt):
 		return nil, none, c.mu.failed
 	}
 	a := &attempt[T]{done: make(chan struct{})}
@@ -122,7 +122,7 @@ func (c *conn[T]) pick() (_ *attempt[T], open T, _ error) {
 	return a, none, nil
 }
 
-// try makes one attempt and gives its result to all callers that wait for it.
+// try makes one connection attempt and publishes its result to all waiting callers.
 func (c *conn[T]) try(a *attempt[T]) {
 	ctx, cancel := context.WithTimeout(c.ctx, dialMax)
 	defer cancel()
@@ -131,20 +131,20 @@ func (c *conn[T]) try(a *attempt[T]) {
 	defer c.mu.Unlock()
 	c.mu.attempt = nil
 	if err == nil && c.ctx.Err() != nil {
-		_ = open.Close() // nobody will use it
+		_ = open.Close() // never used
 		err = errClosed
 	}
 	var none T
 	if err != nil {
 		c.mu.pause = min(max(2*c.mu.pause, redialFirst), redialMax)
-		c.mu.notTill = time.Now().Add(c.mu.pause)
+		c.mu.retryAt = time.Now().Add(c.mu.pause)
 		a.err = fmt.Errorf("connect: %w", err)
 	} else {
 		c.mu.pause = 0
 		old := c.mu.open
 		a.open, c.mu.open = open, open
 		if old != none {
-			_ = old.Close() // it broke
+			_ = old.Close() // already broken
 		}
 	}
 	c.mu.failed = a.err

@@ -9,10 +9,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// sumsPerCell is the count of numbers in steps: three sums, each with its compensation.
+// sumsPerCell is the number of values per cell in the steps column: three sums, each with its compensation.
 const sumsPerCell = 6
 
-// columnOf returns the column of a measure. That of 03c388b has its own.
+// columnOf returns the column of a measure. The spread measure, which release 03c388b knows, has its own.
 func columnOf(m *workerpb.Details, of *aggregate.Measure) *[]float64 {
 	if of.Detail == aggregate.DetailSpread {
 		return &m.Spreads
@@ -20,7 +20,7 @@ func columnOf(m *workerpb.Details, of *aggregate.Measure) *[]float64 {
 	return &m.Sums
 }
 
-// encodeDetails returns nil where no cell carries details.
+// encodeDetails returns nil if no cell has details.
 func encodeDetails(t aggregate.Table, detail aggregate.Detail) *workerpb.Details {
 	measures := detail.Measures()
 	m := &workerpb.Details{}
@@ -37,7 +37,7 @@ func encodeDetails(t aggregate.Table, detail aggregate.Detail) *workerpb.Details
 			sums := d.Sums
 			for _, of := range measures {
 				if len(sums) < of.Sums {
-					break // the asking node refuses that
+					break // the calling node rejects this
 				}
 				column := columnOf(m, of)
 				for _, s := range sums[:of.Sums] {
@@ -77,15 +77,15 @@ func encodeSpan(m *workerpb.Details, s *aggregate.SpanCount) {
 	m.BinsUsed = append(m.BinsUsed, used)
 }
 
-// detailReader reads the columns of Details, cell after cell.
+// detailReader reads the columns of Details cell by cell.
 type detailReader struct {
 	query    aggregate.Query
 	measures []*aggregate.Measure // of query
 	m        *workerpb.Details
-	cells    int // count of all cells, to allocate for them at once
+	cells    int // total number of cells, for preallocation
 	// Offsets of the next cell, span, span with bins, bin and value in their columns.
 	cell, span, binned, bin, value int
-	sum                            map[*[]float64]int // and of the next sum in each column
+	sum                            map[*[]float64]int // offset of the next sum in each column
 
 	ends  []aggregate.Ends
 	steps []aggregate.Steps
@@ -102,8 +102,8 @@ func newDetailReader(q aggregate.Query, m *workerpb.Details, cells int) *detailR
 	return r
 }
 
-// keep appends v to kept and returns a pointer to it there. The first call allocates for all cells.
-func keep[T any](kept *[]T, v T, cells int) *T {
+// appendRef appends v to kept and returns a pointer to the new element. The first call allocates for all cells.
+func appendRef[T any](kept *[]T, v T, cells int) *T {
 	if *kept == nil {
 		*kept = make([]T, 0, cells)
 	}
@@ -111,7 +111,7 @@ func keep[T any](kept *[]T, v T, cells int) *T {
 	return &(*kept)[len(*kept)-1]
 }
 
-// next returns the details of the next cell. The query says which spans the cell has.
+// next returns the details of the next cell. The query determines which spans the cell has.
 func (r *detailReader) next(group []string, start metric.Timestamp) (d aggregate.Details, err error) {
 	detail := r.query.Detail()
 	i := r.cell
@@ -123,7 +123,7 @@ func (r *detailReader) next(group []string, start metric.Timestamp) (d aggregate
 		end := func(j int) aggregate.End {
 			return aggregate.End{At: metric.Timestamp(r.m.GetEndTimes()[j]), Value: r.m.GetEndValues()[j], Series: r.m.GetEndSeries()[j]}
 		}
-		d.Ends = keep(&r.ends, aggregate.Ends{First: end(2 * i), Last: end(2*i + 1)}, r.cells)
+		d.Ends = appendRef(&r.ends, aggregate.Ends{First: end(2 * i), Last: end(2*i + 1)}, r.cells)
 	}
 	if d.Sums, err = r.nextSums(); err != nil {
 		return d, err
@@ -133,7 +133,7 @@ func (r *detailReader) next(group []string, start metric.Timestamp) (d aggregate
 		if err != nil {
 			return d, err
 		}
-		d.Steps = keep(&r.steps, aggregate.Steps{Increase: sums[0], Delta: sums[1], Slope: sums[2]}, r.cells)
+		d.Steps = appendRef(&r.steps, aggregate.Steps{Increase: sums[0], Delta: sums[1], Slope: sums[2]}, r.cells)
 	}
 	for _, s := range r.query.Narrowing().Spans(group, start) {
 		count, err := r.nextSpan(s)
@@ -322,7 +322,7 @@ func decodeListing(m *workerpb.ListSeriesRequest) (metric.Listing, error) {
 	return metric.NewListing(spec)
 }
 
-// decodeItems checks that items are a valid answer to l: sorted, and within its limit.
+// decodeItems checks that items are a valid result for l: sorted and within its limit.
 func decodeItems(items []string, l metric.Listing) ([]string, error) {
 	if len(items) > l.Limit()+1 {
 		return nil, fmt.Errorf("decode listing: %d items: %w", len(items), errMessage)

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// codes maps every kind of fault to what the protocol calls it; a client goes by the detail instead.
+// codes maps fault kinds to connect codes. Clients ignore the code and use the error detail instead.
 var codes = map[fault.Kind]connect.Code{
 	fault.Internal:        connect.CodeInternal,
 	fault.Invalid:         connect.CodeInvalidArgument,
@@ -28,7 +28,7 @@ var codes = map[fault.Kind]connect.Code{
 	fault.Canceled:        connect.CodeCanceled,
 }
 
-// encodeFault returns err as connect sends it: a code, and a workerpb.Fault as its detail.
+// encodeFault converts err to a connect error with a code and a workerpb.Fault as its detail.
 func encodeFault(err error) error {
 	message := workerpb.NewFault(err)
 	failed := connect.NewError(codes[fault.Kind(message.GetKind())], errors.New(message.GetMessage()))
@@ -38,7 +38,7 @@ func encodeFault(err error) error {
 	return failed
 }
 
-// decodeFault returns the fault that another node answered with; nil when err is not such an answer.
+// decodeFault returns the fault that another node responded with, or nil if err is not such a response.
 func decodeFault(err error) *fault.Error {
 	var failed *connect.Error
 	if !errors.As(err, &failed) {

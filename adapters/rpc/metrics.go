@@ -9,7 +9,7 @@ import (
 
 // Metrics implements workerpb.WorkerHandler.
 func (s *Server) Metrics(ctx context.Context, _ *workerpb.MetricsRequest) (*workerpb.MetricsResponse, error) {
-	text, err := s.own.Metrics(ctx)
+	text, err := s.local.Metrics(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}

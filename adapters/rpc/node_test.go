@@ -131,8 +131,8 @@ func TestFlushAndDigest(t *testing.T) {
 	}
 }
 
-// TestFlushOutlivesItsConnection breaks connections during flushes: the client retries once.
-func TestFlushOutlivesItsConnection(t *testing.T) {
+// TestFlushSurvivesBrokenConnection breaks connections during flushes. The client retries once.
+func TestFlushSurvivesBrokenConnection(t *testing.T) {
 	for _, c := range []struct {
 		breaks, calls int
 		kind          fault.Kind // of the error, Internal for none
@@ -164,14 +164,14 @@ func TestFlushOutlivesItsConnection(t *testing.T) {
 	}
 }
 
-// TestLongCallsHaveTheirCallersTime checks the deadlines of flushes and digests at the called node, and that they end when
-// the caller cancels.
-func TestLongCallsHaveTheirCallersTime(t *testing.T) {
+// TestLongCallsUseCallersDeadline checks the deadlines of flushes and digests on the called node, and that canceling
+// the caller cancels them.
+func TestLongCallsUseCallersDeadline(t *testing.T) {
 	const allowed = time.Hour
 	r := newRemote(t)
 	p := r.peers(t)
 	arrived, ended := make(chan time.Duration, 1), make(chan error, 1)
-	answer := func(ctx context.Context) error {
+	respond := func(ctx context.Context) error {
 		left := time.Duration(0)
 		if deadline, ok := ctx.Deadline(); ok {
 			left = time.Until(deadline)
@@ -181,12 +181,12 @@ func TestLongCallsHaveTheirCallersTime(t *testing.T) {
 		ended <- ctx.Err()
 		return ctx.Err()
 	}
-	r.EXPECT().Flush(gomock.Any()).DoAndReturn(answer).Times(2)
+	r.EXPECT().Flush(gomock.Any()).DoAndReturn(respond).Times(2)
 	r.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
 		func(ctx context.Context, _ shard.ID, _ uint64) (outbound.ReplicaDigest, error) {
-			return outbound.ReplicaDigest{}, answer(ctx)
+			return outbound.ReplicaDigest{}, respond(ctx)
 		}).Times(2)
-	for name, ask := range map[string]func(context.Context) error{
+	for name, call := range map[string]func(context.Context) error{
 		"flush": func(ctx context.Context) error { return p.Client(r.id).Flush(ctx) },
 		"digest": func(ctx context.Context) error {
 			_, err := p.Client(r.id).DigestAt(ctx, 1, 2)
@@ -195,12 +195,12 @@ func TestLongCallsHaveTheirCallersTime(t *testing.T) {
 	} {
 		for _, timed := range []bool{false, true} {
 			ctx, cancel := context.WithCancel(t.Context())
-			asking, release := ctx, context.CancelFunc(func() {})
+			callCtx, release := ctx, context.CancelFunc(func() {})
 			if timed {
-				asking, release = context.WithTimeout(ctx, allowed)
+				callCtx, release = context.WithTimeout(ctx, allowed)
 			}
 			failed := make(chan error, 1)
-			go func() { failed <- ask(asking) }()
+			go func() { failed <- call(callCtx) }()
 			left := <-arrived
 			if !timed && left != 0 || timed && (left <= allowed/2 || left > allowed) {
 				t.Errorf("%s, timed=%v, arrived with %v", name, timed, left)

@@ -15,7 +15,7 @@ import (
 
 // Ownership implements workerpb.WorkerHandler.
 func (s *Server) Ownership(ctx context.Context, req *workerpb.OwnershipRequest) (*workerpb.OwnershipResponse, error) {
-	reports, err := s.own.Ownership(ctx, req.GetKnown())
+	reports, err := s.local.Ownership(ctx, req.GetKnown())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -98,7 +98,7 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 
 // TestAlert implements workerpb.WorkerHandler. The timeouts of the receivers bound it.
 func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*workerpb.TestAlertResponse, error) {
-	results, err := s.own.TestAlert(ctx)
+	results, err := s.local.TestAlert(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}

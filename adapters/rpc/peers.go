@@ -41,7 +41,7 @@ func NewPeers(
 
 var errUnknownNode = fault.New(fault.Unavailable, "node_unknown", "this node does not know the other's address yet; try again")
 
-// Dial opens a link to a node at its present address.
+// Dial opens a link to a node at its current address.
 func (p *Peers) Dial(ctx context.Context, node cluster.NodeID, purpose link.Purpose) (net.Conn, error) {
 	address, known := p.address(node)
 	if !known {
@@ -78,7 +78,7 @@ func (p *Peers) Client(node cluster.NodeID) *Client {
 	return c
 }
 
-// Retain closes the clients of nodes for which keep returns false: they left the cluster.
+// Retain closes the clients of nodes for which keep returns false, because they left the cluster.
 func (p *Peers) Retain(keep func(cluster.NodeID) bool) {
 	p.mu.Lock()
 	var gone []*Client
@@ -134,8 +134,8 @@ func (r *Recruiter) Reject(ctx context.Context, address, reason string) error {
 	return recruitFault(r.dialer.Reject(ctx, address, r.key, reason))
 }
 
-// rootOf returns the innermost error, such as "no such host": the most useful one to a person.
-func rootOf(err error) error {
+// rootCause returns the innermost error, such as "no such host", which is the most useful one to an operator.
+func rootCause(err error) error {
 	for {
 		inner := errors.Unwrap(err)
 		if inner == nil {
@@ -145,14 +145,14 @@ func rootOf(err error) error {
 	}
 }
 
-// recruitFault returns err with the kind that the port promises; Unavailable for a host that does not answer.
+// recruitFault converts err to the kind that the port specifies. An unreachable host is Unavailable.
 func recruitFault(err error) error {
 	if err == nil {
 		return nil
 	}
 	var rejection *link.RejectionError
 	if !errors.As(err, &rejection) {
-		return noNode(err, "no answer: "+rootOf(err).Error())
+		return noNode(err, "no response: "+rootCause(err).Error())
 	}
 	kind := fault.Conflict
 	switch rejection.Reason {
@@ -167,7 +167,7 @@ func recruitFault(err error) error {
 	return fault.Wrap(err, kind, string(rejection.Reason), rejection.Message)
 }
 
-// noNode returns an outbound.ErrNoNode that says what happened.
+// noNode returns an outbound.ErrNoNode with the given message.
 func noNode(err error, message string) error {
 	return fault.Wrap(err, outbound.ErrNoNode.Kind(), outbound.ErrNoNode.Code(), message)
 }

@@ -24,8 +24,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestAStoppedPeerLeavesProposalsInDoubt proposes at a node whose kernel accepts the bytes and whose process is stopped.
-func TestAStoppedPeerLeavesProposalsInDoubt(t *testing.T) {
+// TestProposalsToStoppedPeerAreAmbiguous proposes to a node whose process is stopped while its kernel still accepts
+// bytes.
+func TestProposalsToStoppedPeerAreAmbiguous(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, end := newStoppedPeer(t)
 		begin := time.Now()
@@ -37,8 +38,8 @@ func TestAStoppedPeerLeavesProposalsInDoubt(t *testing.T) {
 	})
 }
 
-// TestALongProposalIsNoSilence waits for an answer longer than ProposerSilenceMax.
-func TestALongProposalIsNoSilence(t *testing.T) {
+// TestSlowProposalDoesNotTimeOut waits longer than ProposerSilenceMax for a response.
+func TestSlowProposalDoesNotTimeOut(t *testing.T) {
 	r := newRemote(t)
 	const long = stream.ProposerSilenceMax + stream.ProposerSilenceMax/4
 	r.EXPECT().Propose(gomock.Any(), shard.ID(1), gomock.Any()).DoAndReturn(
@@ -55,8 +56,9 @@ func TestALongProposalIsNoSilence(t *testing.T) {
 	}
 }
 
-// TestAStoppingServerAnswersProposalsInFlight: a server that stops returns the outcomes of the commands that it accepted.
-func TestAStoppingServerAnswersProposalsInFlight(t *testing.T) {
+// TestStoppingServerFinishesProposals checks that a stopping server returns the outcomes of the commands that it
+// accepted.
+func TestStoppingServerFinishesProposals(t *testing.T) {
 	r := newRemote(t)
 	arrived := make(chan struct{})
 	release := make(chan struct{})
@@ -80,19 +82,19 @@ func TestAStoppingServerAnswersProposalsInFlight(t *testing.T) {
 	r.quit()
 	close(release)
 	if got := <-response; got != "done" {
-		t.Errorf("answered %q, want the outcome", got)
+		t.Errorf("got %q, want the outcome", got)
 	}
 }
 
-// TestAPanicIsOneProposalsError: other proposals go on.
-func TestAPanicIsOneProposalsError(t *testing.T) {
+// TestPanicFailsOnlyOneProposal checks that other proposals continue after a panic.
+func TestPanicFailsOnlyOneProposal(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	r.EXPECT().Propose(gomock.Any(), shard.ID(1), gomock.Any()).DoAndReturn(
-		func(context.Context, shard.ID, []byte) ([]byte, error) { panic("a defect") })
+		func(context.Context, shard.ID, []byte) ([]byte, error) { panic("a bug") })
 	r.EXPECT().Propose(gomock.Any(), shard.ID(2), gomock.Any()).Return([]byte("ok"), nil)
 	if _, err := p.Client(r.id).Propose(t.Context(), 1, nil); !errors.Is(err, outbound.ErrAmbiguous) {
-		t.Errorf("a panic was answered %v, want in doubt", err)
+		t.Errorf("a panic returned %v, want an ambiguous outcome", err)
 	}
 	if got, err := p.Client(r.id).Propose(t.Context(), 2, nil); err != nil || string(got) != "ok" {
 		t.Errorf("outcome %q, %v", got, err)
@@ -112,7 +114,7 @@ func TestClaims(t *testing.T) {
 		}
 		r.newClaims.Store(true)
 	}
-	command, _ := hex.DecodeString("0408000000") // as it stands in the golden file of that release, before the key
+	command, _ := hex.DecodeString("0408000000") // from that release's golden file, up to the key
 	if got, err := client.Propose(t.Context(), 3, append(command, claim...)); err != nil || string(got) != "free" {
 		t.Errorf("as release 03c388b: %q, %v", got, err)
 	}
@@ -121,7 +123,7 @@ func TestClaims(t *testing.T) {
 	}
 }
 
-// TestGoldenClaims pins what nodes of this and of the last release get.
+// TestGoldenClaims pins the bytes sent to nodes of this release and the previous one.
 func TestGoldenClaims(t *testing.T) {
 	f := func(newClaims bool, want string) {
 		t.Helper()
@@ -151,8 +153,8 @@ func framed(kind frame.Kind, payload ...byte) []byte {
 	return b
 }
 
-// TestBadFramesEndTheirConnection sends what no client does. Proposals on other connections go on.
-func TestBadFramesEndTheirConnection(t *testing.T) {
+// TestInvalidFramesCloseTheirConnection sends frames that no client would. Proposals on other connections continue.
+func TestInvalidFramesCloseTheirConnection(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	r.EXPECT().Propose(gomock.Any(), shard.ID(2), gomock.Any()).Return([]byte("ok"), nil).AnyTimes()
@@ -160,7 +162,7 @@ func TestBadFramesEndTheirConnection(t *testing.T) {
 	flipped[len(flipped)-1] ^= 1 // the proposer must not get it
 	for what, sent := range map[string][]byte{
 		"no frame":         []byte("GET / HTTP/1.1\r\n\r\n"),
-		"an answer":        framed(frame.ProposalOutcome, 1),
+		"a response":       framed(frame.ProposalOutcome, 1),
 		"no number":        framed(frame.Propose, 0x80),
 		"no shard":         framed(frame.Propose, 1),
 		"an unknown shard": framed(frame.Propose, 1, 0xff, 0x7f, 1),
@@ -178,7 +180,7 @@ func TestBadFramesEndTheirConnection(t *testing.T) {
 		if err := conn.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
 			t.Fatal(err)
 		}
-		// Frames of kind Alive may come before the end.
+		// Alive frames may arrive before the connection closes.
 		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%s did not end the connection", what)
 		}

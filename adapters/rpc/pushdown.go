@@ -20,31 +20,32 @@ import (
 )
 
 const (
-	// pushdownBytesMax bounds the columns in a response, and pushdownCellsMax groups × steps of each of its tables. Tables
-	// beyond them are too large: the gateway then evaluates fewer steps at a time.
+	// pushdownBytesMax bounds the columns in a response, and pushdownCellsMax bounds groups × steps in each of its
+	// tables. Larger tables are reported as too large, and the gateway then evaluates fewer steps at a time.
 	pushdownBytesMax = responseBytesMax / 2
 	pushdownCellsMax = 4_000_000
 )
 
-// Pushdown implements outbound.ShardQuerier at the node, over the replicas there. A node that does not know a function of
-// the query, as one of an earlier release may, sends the samples, and the answer is computed here.
+// Pushdown implements outbound.ShardQuerier over the remote node's replicas. If the node does not support a function of
+// the query, as in an earlier release, the samples are fetched and the result is computed locally.
 func (c *Client) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
-	response, _, err := call(ctx, c, c.rpc.Pushdown, encodePushdown(read, q))
+	response, _, err := call(ctx, c, c.rpc.Sweep, encodePushdown(read, q))
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
-		return c.pushdownUnknown(ctx, read, q)
+		return c.pushdownFallback(ctx, read, q)
 	}
-	var resp rangefunc.Result
+	var result rangefunc.Result
 	if err == nil {
-		resp, err = decodePushdownTables(response.GetTables(), q)
+		result, err = decodePushdownTables(response.GetTables(), q)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("sweep of node %s: %w", c.node, err)
+		return nil, fmt.Errorf("pushdown on node %s: %w", c.node, err)
 	}
-	return resp, nil
+	return result, nil
 }
 
-// pushdownUnknown is Pushdown for a query with a function that the node does not know. The node still computes the other parts.
-func (c *Client) pushdownUnknown(ctx context.Context, read consistency.Read, q rangefunc.Query) (response rangefunc.Result, _ error) {
+// pushdownFallback is Pushdown for a query with a function that the node does not support. The node still computes the
+// other parts.
+func (c *Client) pushdownFallback(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
 		memory := outbound.NewMemoryScope(q.MemoryBudget())
 		defer memory.Release()
@@ -59,14 +60,14 @@ func (c *Client) pushdownUnknown(ctx context.Context, read consistency.Read, q r
 		if err != nil {
 			return nil, err
 		}
-		response = append(response, table...)
+		result = append(result, table...)
 	}
-	return response, nil
+	return result, nil
 }
 
-// Pushdown implements workerpb.WorkerHandler.
-func (s *Server) Pushdown(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
-	ctx, cancel := bounded(ctx)
+// Sweep implements workerpb.WorkerHandler. It serves pushdown queries under the released name of the call.
+func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
@@ -76,11 +77,11 @@ func (s *Server) Pushdown(ctx context.Context, req *workerpb.SweepRequest) (*wor
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	response, err := s.own.Pushdown(ctx, read, q)
+	result, err := s.local.Pushdown(ctx, read, q)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	return &workerpb.SweepResponse{Tables: encodePushdownTables(response, q.Steps())}, nil
+	return &workerpb.SweepResponse{Tables: encodePushdownTables(result, q.Steps())}, nil
 }
 
 func encodePushdown(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
@@ -114,13 +115,13 @@ func decodePushdown(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 	return rangefunc.NewQuery(m.GetStep(), int(m.GetSteps()), parts...)
 }
 
-func encodePushdownTables(response rangefunc.Result, steps int) []*workerpb.SweepTable {
-	tables, bytes := make([]*workerpb.SweepTable, len(response)), 0
+func encodePushdownTables(result rangefunc.Result, steps int) []*workerpb.SweepTable {
+	tables, bytes := make([]*workerpb.SweepTable, len(result)), 0
 	var raw []byte
-	for i := range response {
-		read := uint64(max(response[i].SamplesRead, 0))
-		table := &workerpb.SweepTable{Refused: response[i].Rejected, SamplesRead: read, Metadata: response[i].Metadata}
-		for _, g := range response[i].Groups {
+	for i := range result {
+		read := uint64(max(result[i].SamplesRead, 0))
+		table := &workerpb.SweepTable{Refused: result[i].Rejected, SamplesRead: read, Metadata: result[i].Metadata}
+		for _, g := range result[i].Groups {
 			group := &workerpb.SweepGroup{}
 			for _, t := range g.Tags {
 				group.Tags = append(group.Tags, t.Key, t.Value)
@@ -128,7 +129,7 @@ func encodePushdownTables(response rangefunc.Result, steps int) []*workerpb.Swee
 			raw = appendColumns(raw[:0], g)
 			group.Columns = s2.Encode(nil, raw)
 			bytes += len(group.GetColumns())
-			if bytes > pushdownBytesMax || len(response[i].Groups)*steps > pushdownCellsMax {
+			if bytes > pushdownBytesMax || len(result[i].Groups)*steps > pushdownCellsMax {
 				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
 				break
 			}
@@ -146,7 +147,7 @@ func appendColumns(raw []byte, g *rangefunc.Group) []byte {
 	for _, s := range g.Sums {
 		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(s.High))
 	}
-	for _, s := range g.Sums { // what rounding lost needs few digits
+	for _, s := range g.Sums { // compensations need little precision
 		raw = binary.LittleEndian.AppendUint32(raw, math.Float32bits(float32(s.Low)))
 	}
 	for _, v := range g.Extremes {
@@ -159,10 +160,10 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 	if len(tables) != len(q.Parts()) {
 		return nil, errMessage
 	}
-	response := make(rangefunc.Result, len(tables))
+	result := make(rangefunc.Result, len(tables))
 	for i, table := range tables {
-		response[i].Rejected, response[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
-		response[i].Metadata = table.GetMetadata()
+		result[i].Rejected, result[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		result[i].Metadata = table.GetMetadata()
 		if table.GetTooLarge() {
 			return nil, rawdata.ErrTooMany
 		}
@@ -178,10 +179,10 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 			if err != nil {
 				return nil, err
 			}
-			response[i].Groups = append(response[i].Groups, g)
+			result[i].Groups = append(result[i].Groups, g)
 		}
 	}
-	return response, nil
+	return result, nil
 }
 
 func decodePushdownGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {

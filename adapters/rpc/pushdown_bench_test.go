@@ -20,18 +20,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// counted counts what is written.
-type counted struct {
+// countingConn counts the bytes written.
+type countingConn struct {
 	net.Conn
 	bytes *atomic.Int64
 }
 
-func (c counted) Write(b []byte) (int, error) {
+func (c countingConn) Write(b []byte) (int, error) {
 	c.bytes.Add(int64(len(b)))
 	return c.Conn.Write(b)
 }
 
-// relay passes connections on to r and counts the bytes that r sends.
+// relay proxies connections to r and counts the bytes that r sends.
 func (r *remote) relay(b *testing.B) *atomic.Int64 {
 	b.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -54,7 +54,7 @@ func (r *remote) relay(b *testing.B) *atomic.Int64 {
 				continue
 			}
 			work.Go(func() { _, _ = io.Copy(to, near); _ = to.Close() })
-			work.Go(func() { _, _ = io.Copy(counted{near, sent}, to); _ = near.Close() })
+			work.Go(func() { _, _ = io.Copy(countingConn{near, sent}, to); _ = near.Close() })
 		}
 	})
 	b.Cleanup(func() {
@@ -65,9 +65,9 @@ func (r *remote) relay(b *testing.B) *atomic.Int64 {
 	return sent
 }
 
-// BenchmarkPushedDay has a node answer sum by (dc) (rate(m[5m])) over a day for 100 series with a sample each 10 s, by groups
-// and by samples, and reports the bytes that it sends.
-func BenchmarkPushedDay(b *testing.B) {
+// BenchmarkPushdownDay has a node serve sum by (dc) (rate(m[5m])) over a day for 100 series with a sample every 10 s,
+// with and without pushdown, and reports the bytes that it sends.
+func BenchmarkPushdownDay(b *testing.B) {
 	const day = 8640
 	found := make([]rawdata.Series, 100)
 	random := rand.New(rand.NewPCG(1, 1))

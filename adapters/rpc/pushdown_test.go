@@ -37,7 +37,7 @@ func pushdownQuery(t *testing.T) rangefunc.Query {
 	return q
 }
 
-func TestPushedGroupsTravel(t *testing.T) {
+func TestPushdownGroupsRoundTrip(t *testing.T) {
 	r := newRemote(t)
 	q := pushdownQuery(t)
 	tags := []metric.Tag{{Key: "rack", Value: "7"}}
@@ -70,12 +70,12 @@ func TestPushedGroupsTravel(t *testing.T) {
 	}
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(want[:1], nil)
 	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); err == nil {
-		t.Error("an answer to another query passed")
+		t.Error("the result of another query was accepted")
 	}
 }
 
-// TestPushdownFromAnOlderNode has a node that does not know a function of the query: it sends the samples of that
-// part, and computes the others.
+// TestPushdownFromAnOlderNode has a node that does not support a function of the query. It sends the samples of that
+// part and computes the other parts.
 func TestPushdownFromAnOlderNode(t *testing.T) {
 	q := pushdownQuery(t)
 	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
@@ -94,15 +94,15 @@ func TestPushdownFromAnOlderNode(t *testing.T) {
 	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).Return(rawdata.Result{found}, nil)
 	got, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q)
 	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
-		t.Fatalf("answer %+v, error %v", got, err)
+		t.Fatalf("result %+v, error %v", got, err)
 	}
 	if values, ok := got[0].Groups[0].Values(rangefunc.Sum); !ok || !cmp.Equal(values, []float64{1, 3, 7}) {
 		t.Errorf("values %v, want 1, 3 and 7", values)
 	}
 }
 
-// TestDeferredSeriesTravel sends what a streamed read adds to a request, and to its answer.
-func TestDeferredSeriesTravel(t *testing.T) {
+// TestDeferredSeriesRoundTrip covers the fields that a streamed read adds to the request and the response.
+func TestDeferredSeriesRoundTrip(t *testing.T) {
 	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
 	if err != nil {
 		t.Fatal(err)
@@ -123,6 +123,6 @@ func TestDeferredSeriesTravel(t *testing.T) {
 		})
 	got, err := r.peers(t).Client(r.id).Samples(t.Context(), pushdownRead, q.Deferring(100))
 	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {
-		t.Errorf("answer %+v, %v, want one series deferred as %+v", got, err, want)
+		t.Errorf("result %+v, %v, want one series deferred as %+v", got, err, want)
 	}
 }

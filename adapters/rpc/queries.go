@@ -11,7 +11,7 @@ import (
 
 // Queries implements workerpb.WorkerHandler.
 func (s *Server) Queries(ctx context.Context, _ *workerpb.QueriesRequest) (*workerpb.QueriesResponse, error) {
-	queries, err := s.own.Queries(ctx)
+	queries, err := s.local.Queries(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -20,7 +20,7 @@ func (s *Server) Queries(ctx context.Context, _ *workerpb.QueriesRequest) (*work
 
 // EndQuery implements workerpb.WorkerHandler.
 func (s *Server) EndQuery(ctx context.Context, req *workerpb.EndQueryRequest) (*workerpb.EndQueryResponse, error) {
-	ended, err := s.own.EndQuery(ctx, req.GetId())
+	ended, err := s.local.EndQuery(ctx, req.GetId())
 	if err != nil {
 		return nil, encodeFault(err)
 	}

@@ -48,8 +48,8 @@ func TestRecruiter(t *testing.T) {
 	address := l.Addr().String()
 	dialer := &link.Dialer{Keyring: newRing(t, "control")}
 
-	stranger := rpc.NewRecruiter(dialer, []byte("other"))
-	if _, err := stranger.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unauthenticated {
+	outsider := rpc.NewRecruiter(dialer, []byte("other"))
+	if _, err := outsider.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unauthenticated {
 		t.Errorf("another secret: %v", err)
 	}
 	r := rpc.NewRecruiter(dialer, []byte("secret"))
@@ -61,7 +61,7 @@ func TestRecruiter(t *testing.T) {
 	if err := r.Reject(t.Context(), address, "not you"); err != nil || rejected.Reason != "not you" || rejected.ClusterID != "cluster" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
-	if err := stranger.Reject(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated || rejected.Reason != "not you" {
+	if err := outsider.Reject(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated || rejected.Reason != "not you" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
 	adoption := outbound.Adoption{Node: who.Node, Incarnation: who.Incarnation, Founding: []byte("f"), State: []byte("s")}
@@ -70,7 +70,7 @@ func TestRecruiter(t *testing.T) {
 	if err := r.Adopt(t.Context(), address, wrong); fault.KindOf(err) != fault.Conflict {
 		t.Errorf("another life: %v", err)
 	}
-	for range 2 { // repeating it is harmless
+	for range 2 { // it is idempotent
 		if err := r.Adopt(t.Context(), address, adoption); err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +82,7 @@ func TestRecruiter(t *testing.T) {
 		t.Errorf("introduction=%+v, %v", who, err)
 	}
 	_ = public.Close()
-	if _, err := r.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unavailable || fault.From(err).Message() != "no answer: connection refused" {
+	if _, err := r.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unavailable || fault.From(err).Message() != "no response: connection refused" {
 		t.Errorf("nobody there: %v", err)
 	}
 }

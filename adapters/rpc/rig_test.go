@@ -80,8 +80,8 @@ type remote struct {
 	plain   outbound.BatchProposer
 	id      cluster.NodeID
 	address string
-	stop    func() // ends it as kill would, once
-	quit    func() // stops its servers, which finish what is in flight
+	stop    func() // stops it abruptly, like a kill; once
+	quit    func() // stops its servers gracefully
 }
 
 func newRemote(tb testing.TB) *remote {
@@ -138,8 +138,8 @@ func (r *remote) start(tb testing.TB) {
 	tb.Cleanup(r.stop)
 }
 
-// newStoppedPeer returns a client of a node whose kernel accepts the bytes and whose process is stopped. Call end
-// within the test's bubble.
+// newStoppedPeer returns a client of a node whose process is stopped while its kernel still accepts bytes. Call end
+// inside the synctest bubble.
 func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 	t.Helper()
 	var far net.Conn

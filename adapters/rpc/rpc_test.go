@@ -59,17 +59,17 @@ func proposeEach(ctx context.Context, c *rpc.Client, shards int, each func()) []
 	return got
 }
 
-// TestCommandsOfAWriteStayTogether sends more than the other end takes at once.
+// TestCommandsOfAWriteStayTogether sends more commands than the server batches at once.
 func TestCommandsOfAWriteStayTogether(t *testing.T) {
 	r := newRemote(t)
 	for _, count := range []int{64, 6} {
 		r.EXPECT().ProposeEach(gomock.Any(), gomock.Len(count), gomock.Any()).Do(
-			func(_ context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+			func(_ context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 				for i, c := range slices.Backward(commands) {
 					if c.Shard == 3 {
-						answered(i, nil, outbound.ErrNotProposed)
+						onResult(i, nil, outbound.ErrNotProposed)
 					} else {
-						answered(i, c.Command, nil)
+						onResult(i, c.Command, nil)
 					}
 				}
 			})
@@ -85,53 +85,53 @@ func TestCommandsOfAWriteStayTogether(t *testing.T) {
 	}
 }
 
-// TestAShardThatHangsHidesNoOutcome cancels after the outcome of one shard.
-func TestAShardThatHangsHidesNoOutcome(t *testing.T) {
+// TestStuckShardDoesNotHideOtherOutcomes cancels after the outcome of one shard has arrived.
+func TestStuckShardDoesNotHideOtherOutcomes(t *testing.T) {
 	r := newRemote(t)
 	ended := make(chan error, 1)
 	r.EXPECT().ProposeEach(gomock.Any(), gomock.Len(2), gomock.Any()).Do(
-		func(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
-			answered(1, commands[1].Command, nil)
+		func(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+			onResult(1, commands[1].Command, nil)
 			<-ctx.Done()
 			ended <- ctx.Err()
-			answered(0, nil, outbound.ErrAmbiguous)
+			onResult(0, nil, outbound.ErrAmbiguous)
 		})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	if got := proposeEach(ctx, r.peers(t).Client(r.id), 2, cancel); !slices.Equal(got, []string{"outcome_unknown", "1"}) {
-		t.Errorf("answers %q, want an unknown outcome and 1", got)
+		t.Errorf("results %q, want an unknown outcome and 1", got)
 	}
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("the other node ended with %v, want that it was canceled", err)
 	}
 }
 
-// proposals are the two ways to propose at r, with the mock's expectation of one.
+// proposals returns the two ways to propose to r, each with its mock expectation.
 func (r *remote) proposals() map[string]struct {
 	propose func(context.Context, *rpc.Peers) ([]byte, error)
-	answer  func(func(context.Context) ([]byte, error))
+	respond func(func(context.Context) ([]byte, error))
 } {
 	type way = struct {
 		propose func(context.Context, *rpc.Peers) ([]byte, error)
-		answer  func(func(context.Context) ([]byte, error))
+		respond func(func(context.Context) ([]byte, error))
 	}
 	return map[string]way{
 		"shard": {
 			func(ctx context.Context, p *rpc.Peers) ([]byte, error) {
 				return p.Client(r.id).Propose(ctx, 1, []byte("x"))
 			},
-			func(answer func(context.Context) ([]byte, error)) {
+			func(respond func(context.Context) ([]byte, error)) {
 				r.EXPECT().Propose(gomock.Any(), shard.ID(1), []byte("x")).DoAndReturn(
-					func(ctx context.Context, _ shard.ID, _ []byte) ([]byte, error) { return answer(ctx) })
+					func(ctx context.Context, _ shard.ID, _ []byte) ([]byte, error) { return respond(ctx) })
 			},
 		},
 		"meta": {
 			func(ctx context.Context, p *rpc.Peers) ([]byte, error) {
 				return p.Client(r.id).ProposeMeta(ctx, []byte("x"))
 			},
-			func(answer func(context.Context) ([]byte, error)) {
+			func(respond func(context.Context) ([]byte, error)) {
 				r.EXPECT().ProposeMeta(gomock.Any(), []byte("x")).DoAndReturn(
-					func(ctx context.Context, _ []byte) ([]byte, error) { return answer(ctx) })
+					func(ctx context.Context, _ []byte) ([]byte, error) { return respond(ctx) })
 			},
 		},
 	}
@@ -147,7 +147,7 @@ func TestProposeErrors(t *testing.T) {
 	}{
 		{"not proposed", fmt.Errorf("wrapped: %w", outbound.ErrNotProposed), true, false, "no_leader"},
 		{"ambiguous", fmt.Errorf("wrapped: %w", outbound.ErrAmbiguous), false, true, "outcome_unknown"},
-		{"refused", rejected, false, false, "proposals_waiting"},
+		{"rejected", rejected, false, false, "proposals_waiting"},
 		{"defect", errors.New("something broke"), false, true, "outcome_unknown"},
 		{"broken replica", fault.New(fault.Corrupt, "bad_file", "damaged"), false, true, "outcome_unknown"},
 		{"other code, same sentinel", fault.New(fault.Unavailable, "busy", "later").WithCause(outbound.ErrNotProposed), true, false, "busy"},
@@ -155,7 +155,7 @@ func TestProposeErrors(t *testing.T) {
 		r := newRemote(t)
 		p := r.peers(t)
 		for name, way := range r.proposals() {
-			way.answer(func(context.Context) ([]byte, error) { return nil, c.err })
+			way.respond(func(context.Context) ([]byte, error) { return nil, c.err })
 			_, err := way.propose(t.Context(), p)
 			if got := errors.Is(err, outbound.ErrNotProposed); got != c.notProposed {
 				t.Errorf("%s, %s: not proposed=%v, want %v: %v", name, c.name, got, c.notProposed, err)
@@ -170,11 +170,11 @@ func TestProposeErrors(t *testing.T) {
 	}
 }
 
-func TestProposeToNobodyIsNotProposed(t *testing.T) {
+func TestProposeToUnreachableNodeIsNotProposed(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	r.stop()
-	for range 3 { // the second and third fail at once, without an attempt of their own
+	for range 3 { // the second and third fail fast, without dialing
 		for name, way := range r.proposals() {
 			if _, err := way.propose(t.Context(), p); !errors.Is(err, outbound.ErrNotProposed) || errors.Is(err, outbound.ErrAmbiguous) {
 				t.Errorf("%s: err=%v, want not proposed", name, err)
@@ -198,7 +198,7 @@ func TestProposeCutOffIsAmbiguous(t *testing.T) {
 				r := newRemote(t)
 				way := r.proposals()[name]
 				arrived := make(chan struct{})
-				way.answer(func(ctx context.Context) ([]byte, error) {
+				way.respond(func(ctx context.Context) ([]byte, error) {
 					close(arrived)
 					<-ctx.Done()
 					return nil, ctx.Err()
@@ -224,7 +224,7 @@ func TestProposeCutOffIsAmbiguous(t *testing.T) {
 	}
 }
 
-func TestClientConnectsAgain(t *testing.T) {
+func TestClientReconnects(t *testing.T) {
 	r := newRemote(t)
 	r.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).Return([]byte("ok"), nil).AnyTimes()
 	p := r.peers(t)
@@ -340,12 +340,12 @@ func TestReadErrors(t *testing.T) {
 	if diff := cmp.Diff(want, f.Details()); diff != "" {
 		t.Errorf("details (-want +got):\n%s", diff)
 	}
-	// The limits of a query are returned as such.
+	// Query limit errors keep their identity.
 	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).Return(aggregate.Table{}, aggregate.ErrTooManyGroups.WithDetail("limit", 1))
 	if _, err = p.Client(r.id).Partials(t.Context(), read, testQuery(t)); !errors.Is(err, aggregate.ErrTooManyGroups) {
 		t.Errorf("err=%v, want too many groups", err)
 	}
-	// A request without shards is refused before the querier is asked.
+	// A request without shards is rejected before it reaches the querier.
 	if _, err = p.Client(r.id).Partials(t.Context(), consistency.Read{}, testQuery(t)); fault.KindOf(err) != fault.Invalid {
 		t.Errorf("err=%v, want invalid", err)
 	}
@@ -365,11 +365,11 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-func TestPanicIsOneCallsError(t *testing.T) {
+func TestPanicFailsOnlyOneCall(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-		func(context.Context, consistency.Read, aggregate.Query) (aggregate.Table, error) { panic("a defect") })
+		func(context.Context, consistency.Read, aggregate.Query) (aggregate.Table, error) { panic("a bug") })
 	if _, err := p.Client(r.id).Partials(t.Context(), consistency.Read{Shards: []shard.ID{1}}, testQuery(t)); fault.KindOf(err) != fault.Internal {
 		t.Errorf("err=%v, want internal", err)
 	}
@@ -399,10 +399,10 @@ func TestLatest(t *testing.T) {
 	}
 }
 
-// instant answers at once.
-type instant struct{ outbound.BatchProposer }
+// instantProposer responds immediately.
+type instantProposer struct{ outbound.BatchProposer }
 
-func (instant) Propose(context.Context, shard.ID, []byte) ([]byte, error) {
+func (instantProposer) Propose(context.Context, shard.ID, []byte) ([]byte, error) {
 	return []byte("outcome"), nil
 }
 
@@ -411,7 +411,7 @@ func BenchmarkProposal(b *testing.B) {
 		b.Run("callers="+strconv.Itoa(callers), func(b *testing.B) {
 			r := newRemote(b)
 			r.stop()
-			r.plain = instant{}
+			r.plain = instantProposer{}
 			r.start(b)
 			p := r.peers(b)
 			command := make([]byte, 100)
@@ -419,7 +419,7 @@ func BenchmarkProposal(b *testing.B) {
 				b.Fatal(err)
 			}
 			b.ReportAllocs()
-			b.SetParallelism(max(1, callers/2)) // times the processors of this machine
+			b.SetParallelism(max(1, callers/2)) // multiplied by GOMAXPROCS
 			if callers == 1 {
 				for b.Loop() {
 					if _, err := p.Client(r.id).Propose(b.Context(), 1, command); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // Rules implements workerpb.WorkerHandler.
 func (s *Server) Rules(ctx context.Context, _ *workerpb.RulesRequest) (*workerpb.RulesResponse, error) {
-	report, err := s.own.Rules(ctx)
+	report, err := s.local.Rules(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -33,13 +33,13 @@ func (c *Client) Rules(ctx context.Context) (rule.Report, error) {
 	return decodeRules(response), nil
 }
 
-// isUnknownCall reports whether a node has refused a call that its version does not know.
+// isUnknownCall reports whether a node rejected a call that its version does not implement.
 func isUnknownCall(err error) bool {
 	failed, ok := errors.AsType[*connect.Error](err)
 	return ok && failed.Code() == connect.CodeUnimplemented
 }
 
-// microsOf returns a time in microseconds since 1970, 0 for the zero time.
+// microsOf returns a time in Unix microseconds, or 0 for the zero time.
 func microsOf(t time.Time) int64 {
 	if t.IsZero() {
 		return 0

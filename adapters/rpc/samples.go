@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// partSamplesMax bounds the samples in one part of an answer, which so has at most about 1 MiB.
+	// partSamplesMax bounds the samples in one part of a response, which keeps a part at about 1 MiB at most.
 	partSamplesMax = 1 << 16
 	// partSeriesMax bounds the series in one part.
 	partSeriesMax = 1 << 11
 )
 
-// Samples implements outbound.ShardQuerier at the node, over the replicas there.
+// Samples implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
 	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
-	// The call ends when the last part has arrived, and holds its connection until then.
+	// The call holds its connection until the last part has arrived.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
 		if err != nil {
 			return nil, err
 		}
-		response := newSamplesResponse(q)
+		response := newSamplesAssembler(q)
 		for parts.Receive() {
 			if err := response.add(parts.Msg()); err != nil {
 				_ = parts.Close()
@@ -53,7 +53,7 @@ func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Q
 
 // Samples implements workerpb.WorkerHandler.
 func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse]) error {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
@@ -63,11 +63,11 @@ func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *
 	if err != nil {
 		return encodeFault(err)
 	}
-	response, err := s.own.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
+	result, err := s.local.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
 	if err != nil {
 		return encodeFault(err)
 	}
-	return sendSamples(response, to.Send)
+	return sendSamples(result, to.Send)
 }
 
 func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
@@ -102,23 +102,23 @@ func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 	return rawdata.NewQuery(selectors...)
 }
 
-// sendSamples sends an answer in parts.
-func sendSamples(response rawdata.Result, send func(*workerpb.SamplesResponse) error) error {
+// sendSamples streams a result in parts.
+func sendSamples(result rawdata.Result, send func(*workerpb.SamplesResponse) error) error {
 	part, samples := &workerpb.SamplesResponse{}, 0
 	flush := func() error {
 		err := send(part)
 		part, samples = &workerpb.SamplesResponse{}, 0
 		return err
 	}
-	for i := range response {
-		for k := range response[i] {
-			deferred := response[i][k].Deferred
+	for i := range result {
+		for k := range result[i] {
+			deferred := result[i][k].Deferred
 			series := &workerpb.SampleSeries{
-				Selector: uint32(i), Key: response[i][k].Series.Key(),
+				Selector: uint32(i), Key: result[i][k].Series.Key(),
 				DeferredSamples: uint64(deferred.Samples), DeferredFirst: deferred.First, DeferredLast: deferred.Last,
 			}
 			part.Series = append(part.Series, series)
-			for _, column := range response[i][k].Columns {
+			for _, column := range result[i][k].Columns {
 				for first := 0; first < column.Len(); {
 					n := min(column.Len()-first, partSamplesMax-samples)
 					piece := column.Slice(first, first+n)
@@ -164,19 +164,19 @@ func encodeColumn(c *rawdata.Column) *workerpb.SampleColumn {
 	return m
 }
 
-// samplesResponse puts an answer together from its parts.
-type samplesResponse struct {
+// samplesAssembler reassembles a result from its parts.
+type samplesAssembler struct {
 	all    rawdata.Result
 	budget *rawdata.Budget
 	raw    []byte
 	last   *rawdata.Series
 }
 
-func newSamplesResponse(q rawdata.Query) *samplesResponse {
-	return &samplesResponse{all: make(rawdata.Result, len(q.Selectors())), budget: q.Budget()}
+func newSamplesAssembler(q rawdata.Query) *samplesAssembler {
+	return &samplesAssembler{all: make(rawdata.Result, len(q.Selectors())), budget: q.Budget()}
 }
 
-func (a *samplesResponse) add(part *workerpb.SamplesResponse) error {
+func (a *samplesAssembler) add(part *workerpb.SamplesResponse) error {
 	for _, m := range part.GetSeries() {
 		if m.GetKey() != "" {
 			series, err := metric.ParseSeriesKey(m.GetKey())
@@ -206,7 +206,7 @@ func (a *samplesResponse) add(part *workerpb.SamplesResponse) error {
 	return nil
 }
 
-func (a *samplesResponse) column(m *workerpb.SampleColumn) (rawdata.Column, error) {
+func (a *samplesAssembler) column(m *workerpb.SampleColumn) (rawdata.Column, error) {
 	size, err := s2.DecodedLen(m.GetValues())
 	n := size / 8
 	if err != nil || n == 0 || n > partSamplesMax || size%8 != 0 || len(m.GetTimes()) != 0 && len(m.GetTimes()) != n {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// pointsOf lists the samples of a series without their division into columns, which may change on the way.
+// pointsOf lists the samples of a series, ignoring their division into columns, which may change in transit.
 func pointsOf(s rawdata.Series) (times []int64, bits []uint64) {
 	for _, c := range s.Columns {
 		times = append(times, c.Times(0, c.Len(), nil)...)
@@ -26,8 +26,8 @@ func pointsOf(s rawdata.Series) (times []int64, bits []uint64) {
 	return times, bits
 }
 
-// TestSamplesTravelInParts sends series that are longer than a part, and more series than a part holds.
-func TestSamplesTravelInParts(t *testing.T) {
+// TestSamplesAreStreamedInParts sends series that are longer than a part, and more series than a part holds.
+func TestSamplesAreStreamedInParts(t *testing.T) {
 	r := newRemote(t)
 	seriesOf := func(key string, columns ...rawdata.Column) rawdata.Series {
 		series, err := metric.ParseSeriesKey(key)

@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Report implements workerpb.WorkerHandler. A node reports about itself only.
+// Report implements workerpb.WorkerHandler. A node may only report about itself.
 func (s *Server) Report(ctx context.Context, req *workerpb.ReportRequest) (*workerpb.ReportResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	report, err := decodeReport(req)
 	if err != nil {
@@ -22,7 +22,7 @@ func (s *Server) Report(ctx context.Context, req *workerpb.ReportRequest) (*work
 		return nil, encodeFault(fault.Newf(fault.Forbidden, "foreign_report", "node %s reports as %s", peer.Node.ID(), report.Node))
 	}
 	report.Key = peer.Node.Key()
-	reply, err := s.own.Report(ctx, report)
+	reply, err := s.local.Report(ctx, report)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -31,9 +31,9 @@ func (s *Server) Report(ctx context.Context, req *workerpb.ReportRequest) (*work
 
 // ProposeMeta implements workerpb.WorkerHandler.
 func (s *Server) ProposeMeta(ctx context.Context, req *workerpb.ProposeMetaRequest) (*workerpb.ProposeMetaResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	outcome, err := s.own.ProposeMeta(ctx, req.GetCommand())
+	outcome, err := s.local.ProposeMeta(ctx, req.GetCommand())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -42,9 +42,9 @@ func (s *Server) ProposeMeta(ctx context.Context, req *workerpb.ProposeMetaReque
 
 // Reports implements workerpb.WorkerHandler.
 func (s *Server) Reports(ctx context.Context, _ *workerpb.ReportsRequest) (*workerpb.ReportsResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	reports, err := s.own.Reports(ctx)
+	reports, err := s.local.Reports(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -53,25 +53,25 @@ func (s *Server) Reports(ctx context.Context, _ *workerpb.ReportsRequest) (*work
 
 // Shards implements workerpb.WorkerHandler.
 func (s *Server) Shards(ctx context.Context, _ *workerpb.ShardsRequest) (*workerpb.ShardsResponse, error) {
-	shards, err := s.own.Shards(ctx)
+	shards, err := s.local.Shards(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
 	return &workerpb.ShardsResponse{Shards: encodeStatus(shards)}, nil
 }
 
-// Flush implements workerpb.WorkerHandler. The caller alone bounds how long a flush may take; the loss of its
-// connection ends it, too.
+// Flush implements workerpb.WorkerHandler. It has no default timeout: only the caller's deadline or the loss of its
+// connection cancels it.
 func (s *Server) Flush(ctx context.Context, _ *workerpb.FlushRequest) (*workerpb.FlushResponse, error) {
-	if err := s.own.Flush(ctx); err != nil {
+	if err := s.local.Flush(ctx); err != nil {
 		return nil, encodeFault(err)
 	}
 	return &workerpb.FlushResponse{}, nil
 }
 
-// Digest implements workerpb.WorkerHandler. Its time is bounded as Flush's is.
+// Digest implements workerpb.WorkerHandler. Like Flush, it has no default timeout.
 func (s *Server) Digest(ctx context.Context, req *workerpb.DigestRequest) (*workerpb.DigestResponse, error) {
-	digest, err := s.own.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark())
+	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark())
 	if err != nil {
 		return nil, encodeFault(err)
 	}

@@ -1,11 +1,12 @@
-// Package rpc is how nodes of a cluster call each other: protobuf over HTTP/2, on the authenticated connections of
-// package link. worker.proto lists the calls.
+// Package rpc implements the calls between the nodes of a cluster: protobuf over HTTP/2, on the authenticated
+// connections of package link. worker.proto lists the calls.
 //
-// The calling end is Peers, which has a Client for each other node; it implements the ports that reach other nodes.
-// Its proposals to shards are too many for HTTP/2 and go through package stream. A Recruiter calls nodes that are
-// no members yet. The answering end is a Server: pass it connections by Accept, and run it.
+// The client side is Peers, which has a Client for each other node and implements the ports that reach other nodes.
+// Shard proposals are too frequent for HTTP/2 and go through package stream. A Recruiter calls nodes that are not
+// members yet. The server side is a Server: run it, and pass it connections with Accept.
 //
-// Ports are encoded and decoded in codec.go, details.go and report.go, errors in fault.go. DESIGN.md has the reasons.
+// Messages are encoded and decoded in codec.go, details.go and report.go, and errors in fault.go. DESIGN.md explains
+// the design.
 package rpc
 
 import (
@@ -27,17 +28,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Bounds of calls. HTTP/2 pings notice a stopped node within PeerSilenceMax.
+// Limits of calls. HTTP/2 pings detect a stopped node within PeerSilenceMax.
 const (
 	PeerSilenceMax = pingAfter + pingMax
 
 	pingAfter = time.Second
 	pingMax   = 1500 * time.Millisecond
-	// callMax bounds a call that came without a deadline.
+	// callMax is the timeout of a call that arrives without a deadline.
 	callMax = 30 * time.Second
-	// requestBytesMax bounds a request: mostly a command.
+	// requestBytesMax bounds a request. The largest ones carry a command.
 	requestBytesMax = 48 << 20
-	// responseBytesMax bounds a response: mostly a table of aggregate.CellsMax cells.
+	// responseBytesMax bounds a response. The largest ones carry a table of aggregate.CellsMax cells.
 	responseBytesMax = 128 << 20
 	// streamsMax bounds the calls that one connection has in flight at the server.
 	streamsMax = 512
@@ -58,9 +59,9 @@ func unencryptedHTTP2() *http.Protocols {
 	return p
 }
 
-// Server answers the calls of other nodes.
+// Server serves the calls of other nodes.
 type Server struct {
-	own      outbound.Node // this node
+	local    outbound.Node // this node
 	logger   zerolog.Logger
 	listener *link.Listener
 	http     *http.Server
@@ -68,12 +69,12 @@ type Server struct {
 
 var _ workerpb.WorkerHandler = (*Server)(nil)
 
-// peerKey is the key of the calling node in a request's context.
+// peerKey is the context key of the calling node.
 type peerKey struct{}
 
-// NewServer returns a server that answers for own, this node; Run serves.
-func NewServer(own outbound.Node, logger zerolog.Logger) *Server {
-	s := &Server{own: own, logger: logger, listener: link.NewListener()}
+// NewServer returns a server that passes calls to local, this node. Run starts it.
+func NewServer(local outbound.Node, logger zerolog.Logger) *Server {
+	s := &Server{local: local, logger: logger, listener: link.NewListener()}
 	mux := http.NewServeMux()
 	mux.Handle(workerpb.NewWorkerHandler(s,
 		connect.WithReadMaxBytes(requestBytesMax), connect.WithSendMaxBytes(responseBytesMax),
@@ -94,7 +95,7 @@ func NewServer(own outbound.Node, logger zerolog.Logger) *Server {
 // Accept is the link acceptor for link.RPC.
 func (s *Server) Accept(ctx context.Context, conn *link.Conn) { s.listener.Serve(ctx, conn) }
 
-// Run serves until ctx ends. Then it gives calls in flight stopMax to finish, and returns after the last.
+// Run serves until ctx is done. It then gives the calls in flight stopMax to finish, and returns after the last one.
 func (s *Server) Run(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- s.http.Serve(s.listener) }()
@@ -106,7 +107,7 @@ func (s *Server) Run(ctx context.Context) error {
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopMax)
 	defer cancel()
 	if err := s.http.Shutdown(stopping); err != nil {
-		_ = s.http.Close() // ends the calls that are still in flight
+		_ = s.http.Close() // aborts the calls still in flight
 	}
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve calls of nodes: %w", err)
@@ -117,11 +118,11 @@ func (s *Server) Run(ctx context.Context) error {
 var errPanic = errors.New("panic")
 
 func (s *Server) recovered(_ context.Context, spec connect.Spec, _ http.Header, what any) error {
-	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().Msg("a call of another node panicked; this is a defect")
+	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().Msg("a call from another node panicked; this is a bug")
 	return encodeFault(errPanic)
 }
 
-// serverLog receives the log of net/http: broken connections, mostly.
+// serverLog receives the log of net/http, which mostly reports broken connections.
 type serverLog struct{ to zerolog.Logger }
 
 // Write implements io.Writer.
@@ -130,8 +131,8 @@ func (l serverLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// bounded adds a deadline to a call that came without one.
-func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+// withDefaultTimeout adds a deadline to a call that arrived without one.
+func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
@@ -140,7 +141,7 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // Partials implements workerpb.WorkerHandler.
 func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*workerpb.PartialsResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
@@ -150,7 +151,7 @@ func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	table, err := s.own.Partials(ctx, read, q)
+	table, err := s.local.Partials(ctx, read, q)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -159,7 +160,7 @@ func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*
 
 // Latest implements workerpb.WorkerHandler.
 func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*workerpb.LatestResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
@@ -173,7 +174,7 @@ func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*work
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	sample, found, err := s.own.Latest(ctx, read, name, matchers)
+	sample, found, err := s.local.Latest(ctx, read, name, matchers)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -186,7 +187,7 @@ func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*work
 
 // ListSeries implements workerpb.WorkerHandler.
 func (s *Server) ListSeries(ctx context.Context, req *workerpb.ListSeriesRequest) (*workerpb.ListSeriesResponse, error) {
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
 	if err != nil {
@@ -196,7 +197,7 @@ func (s *Server) ListSeries(ctx context.Context, req *workerpb.ListSeriesRequest
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	items, err := s.own.ListSeries(ctx, read, listing)
+	items, err := s.local.ListSeries(ctx, read, listing)
 	if err != nil {
 		return nil, encodeFault(err)
 	}

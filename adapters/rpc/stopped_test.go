@@ -9,8 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// TestStoppedPeerIsNoticed calls a node whose kernel accepts the bytes and whose process is stopped.
-func TestStoppedPeerIsNoticed(t *testing.T) {
+// TestStoppedPeerIsDetected calls a node whose process is stopped while its kernel still accepts bytes.
+func TestStoppedPeerIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, end := newStoppedPeer(t)
 		begin := time.Now()

@@ -11,7 +11,7 @@ import (
 
 // Targets implements workerpb.WorkerHandler.
 func (s *Server) Targets(ctx context.Context, _ *workerpb.TargetsRequest) (*workerpb.TargetsResponse, error) {
-	report, err := s.own.Targets(ctx)
+	report, err := s.local.Targets(ctx)
 	if err != nil {
 		return nil, encodeFault(err)
 	}

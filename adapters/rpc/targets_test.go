@@ -13,7 +13,7 @@ import (
 // Targets implements outbound.Node.
 func (r *remote) Targets(context.Context) (target.Report, error) { return testTargets(), nil }
 
-// testTargets has one that is down, and one that is dropped.
+// testTargets returns one target that is down and one that is dropped.
 func testTargets() target.Report {
 	at := time.UnixMicro(1764239400000001).UTC()
 	found := map[string]string{"__address__": "db:9100"}

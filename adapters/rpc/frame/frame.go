@@ -1,9 +1,8 @@
-// Package frame puts what nodes say to each other into frames: every connection between nodes carries them,
-// except those of HTTP/2.
+// Package frame implements the framing of all connections between nodes, except those that use HTTP/2.
 //
-// To send, call Begin, append the payload, and call Seal. To receive, make a Reader with the kinds and sizes
-// that the connection may carry, and call Next until it fails. Several frames may stand in one buffer, so that
-// one write sends them all.
+// To send, call Begin, append the payload and call Seal. To receive, create a Reader with the kinds and sizes that the
+// connection may carry, and call Next until it fails. One buffer may hold several frames, so that a single write sends
+// them all.
 package frame
 
 import (
@@ -15,22 +14,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// A frame is a head of HeadBytes and a payload; numbers are little endian:
+// A frame is a header of HeaderBytes followed by a payload. Numbers are little endian:
 //
-//	version 1 | kind 1 | zero 2 | payload length 4 | CRC32C of the 8 bytes before and the payload 4
+//	version 1 | kind 1 | zero 2 | payload length 4 | CRC32C of the preceding 8 bytes and the payload 4
 const (
 	version = 1
 
-	// HeadBytes is the length of a frame's head.
-	HeadBytes = 12
-	// keptBytes bounds the buffer that a Reader keeps between frames.
-	keptBytes = 4 << 20
-	// stepBytes is how much memory a Reader takes at least before the bytes for it have arrived.
+	// HeaderBytes is the length of a frame header.
+	HeaderBytes = 12
+	// retainedBytesMax bounds the buffer that a Reader retains between frames.
+	retainedBytesMax = 4 << 20
+	// stepBytes is the minimum increment in which a Reader allocates ahead of the bytes that have arrived.
 	stepBytes = 256 << 10
 )
 
-// Kind says what a frame's payload is. The numbers are unique over all protocols, so that a frame on the wrong
-// connection is refused.
+// Kind identifies a frame's payload. The numbers are unique across all protocols, so that a frame on the wrong
+// connection is rejected.
 type Kind byte
 
 // The kinds.
@@ -50,61 +49,60 @@ const (
 	ProposalOutcome
 	ProposalFailure
 	Alive
-	// The start of a connection.
+	// Connection setup.
 	Handshake
 	Adoption
-	// Snapshots that are made on request.
+	// Snapshots that are created on request.
 	SnapshotOffer
-	// Claims of idempotency keys, next to proposals.
+	// Claims of idempotency keys, on the connection for proposals.
 	Claim
 )
 
-// Limits are the kinds of frames that a connection may carry, each with the size of its largest payload.
+// Limits maps the frame kinds that a connection may carry to their maximum payload size.
 type Limits map[Kind]uint32
 
-// ErrInvalid is the error of a frame that breaks the format, was changed on its way, or has no business on its
-// connection. The connection is of no further use.
+// ErrInvalid is returned for a frame that is malformed, was corrupted in transit, or is not allowed on its connection.
+// The connection is unusable afterwards.
 var ErrInvalid = fault.New(fault.Corrupt, "invalid_frame", "a frame from another node is not valid")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Begin appends the head of a frame to b. The payload follows, then Seal.
+// Begin appends a frame header to b. Append the payload next, then call Seal.
 func Begin(b []byte, kind Kind) []byte {
 	return append(b, version, byte(kind), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)
 }
 
-// Seal completes a frame: its head from Begin and its whole payload, nothing else.
+// Seal fills in the length and checksum. frame must be exactly the header from Begin and the whole payload.
 func Seal(frame []byte) {
-	binary.LittleEndian.PutUint32(frame[4:], uint32(len(frame)-HeadBytes))
-	binary.LittleEndian.PutUint32(frame[8:], checksum(frame[:8], frame[HeadBytes:]))
+	binary.LittleEndian.PutUint32(frame[4:], uint32(len(frame)-HeaderBytes))
+	binary.LittleEndian.PutUint32(frame[8:], checksum(frame[:8], frame[HeaderBytes:]))
 }
 
-func checksum(head, payload []byte) uint32 {
-	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, payload)
+func checksum(header, payload []byte) uint32 {
+	return crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, payload)
 }
 
 // Reader reads frames into a buffer that it reuses.
 type Reader struct {
 	from   io.Reader
 	limits Limits
-	head   [HeadBytes]byte
+	header [HeaderBytes]byte
 	buf    []byte
 }
 
-// NewReader returns a reader of the frames that limits allow. It takes no byte from the source beyond the frame
-// that it returns.
+// NewReader returns a reader of the frames that limits allows. It never reads beyond the frame that it returns.
 func NewReader(from io.Reader, limits Limits) *Reader {
 	return &Reader{from: from, limits: limits}
 }
 
 // Next returns the next frame. The payload is valid until the next call.
 func (r *Reader) Next() (Kind, []byte, error) {
-	if _, err := io.ReadFull(r.from, r.head[:]); err != nil {
+	if _, err := io.ReadFull(r.from, r.header[:]); err != nil {
 		return 0, nil, fmt.Errorf("read frame: %w", err)
 	}
-	kind, n := Kind(r.head[1]), binary.LittleEndian.Uint32(r.head[4:])
-	if r.head[0] != version {
-		return 0, nil, fmt.Errorf("read frame: version %d: %w", r.head[0], ErrInvalid)
+	kind, n := Kind(r.header[1]), binary.LittleEndian.Uint32(r.header[4:])
+	if r.header[0] != version {
+		return 0, nil, fmt.Errorf("read frame: version %d: %w", r.header[0], ErrInvalid)
 	}
 	if bytesMax, known := r.limits[kind]; !known || n > bytesMax {
 		return 0, nil, fmt.Errorf("read frame: kind %d of %d bytes: %w", kind, n, ErrInvalid)
@@ -112,15 +110,15 @@ func (r *Reader) Next() (Kind, []byte, error) {
 	if err := r.fill(int(n)); err != nil {
 		return 0, nil, fmt.Errorf("read frame: %w", err)
 	}
-	if binary.LittleEndian.Uint32(r.head[8:]) != checksum(r.head[:8], r.buf) {
+	if binary.LittleEndian.Uint32(r.header[8:]) != checksum(r.header[:8], r.buf) {
 		return 0, nil, fmt.Errorf("read frame: checksum: %w", ErrInvalid)
 	}
 	return kind, r.buf, nil
 }
 
-// fill reads n bytes. Memory grows as they arrive: the head alone cannot make this end allocate much.
+// fill reads n bytes. The buffer grows as they arrive, so a header alone cannot cause a large allocation.
 func (r *Reader) fill(n int) error {
-	if cap(r.buf) > keptBytes {
+	if cap(r.buf) > retainedBytesMax {
 		r.buf = nil
 	}
 	r.buf = r.buf[:0]

@@ -37,8 +37,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestChangedFrameIsRejected flips every bit and cuts at every byte.
-func TestChangedFrameIsRejected(t *testing.T) {
+// TestCorruptFrameIsRejected flips every bit and truncates at every byte.
+func TestCorruptFrameIsRejected(t *testing.T) {
 	whole := framed(frame.Ping, []byte("some payload"))
 	for bit := range len(whole) * 8 {
 		changed := bytes.Clone(whole)
@@ -54,7 +54,7 @@ func TestChangedFrameIsRejected(t *testing.T) {
 	}
 }
 
-func TestLimitsAreKept(t *testing.T) {
+func TestLimitsAreEnforced(t *testing.T) {
 	for what, sent := range map[string][]byte{
 		"too large":       framed(frame.Ping, make([]byte, 17)),
 		"of another kind": framed(frame.Pong, nil),
@@ -65,25 +65,25 @@ func TestLimitsAreKept(t *testing.T) {
 	}
 }
 
-// greedy returns what it has and records the largest buffer that it was asked to fill.
-type greedy struct {
+// recordingReader records the largest buffer that is passed to Read.
+type recordingReader struct {
 	bytes.Reader
-	asked int
+	largest int
 }
 
-func (g *greedy) Read(b []byte) (int, error) {
-	g.asked = max(g.asked, len(b))
+func (g *recordingReader) Read(b []byte) (int, error) {
+	g.largest = max(g.largest, len(b))
 	return g.Reader.Read(b)
 }
 
-// TestMemoryGrowsWithTheBytes sends the head of a large frame and nothing else.
+// TestMemoryGrowsWithTheBytes sends only the header of a large frame.
 func TestMemoryGrowsWithTheBytes(t *testing.T) {
-	from := &greedy{}
-	from.Reset(framed(frame.SnapshotChunk, make([]byte, 64<<20))[:frame.HeadBytes])
+	from := &recordingReader{}
+	from.Reset(framed(frame.SnapshotChunk, make([]byte, 64<<20))[:frame.HeaderBytes])
 	if _, _, err := frame.NewReader(from, frame.Limits{frame.SnapshotChunk: 64 << 20}).Next(); err == nil {
 		t.Error("a frame without its payload was accepted")
 	}
-	if from.asked == 0 || from.asked > 1<<20 {
-		t.Errorf("the head alone made the reader allocate %d bytes", from.asked)
+	if from.largest == 0 || from.largest > 1<<20 {
+		t.Errorf("the header alone made the reader allocate %d bytes", from.largest)
 	}
 }

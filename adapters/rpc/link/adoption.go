@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// adoptionBytesMax bounds a message after the greeting, which is mostly the cluster's encoded state.
+	// adoptionBytesMax bounds a message after the greeting. The largest ones carry the encoded cluster state.
 	adoptionBytesMax = 8 << 20
-	// adoptionIterations is what OWASP advises for PBKDF2 with SHA-256. It takes 0.15 s of processor time.
+	// adoptionIterations is the OWASP recommendation for PBKDF2 with SHA-256. It takes 0.15 s of CPU time.
 	adoptionIterations = 600_000
 	// rejectionBytesMax bounds the reason of a rejection.
 	rejectionBytesMax = 1 << 10
 )
 
-// AdoptionKey returns the key by which nodes trust each other before they are in one cluster. People choose the secret, so
-// the key is costly to compute: a node that is called at an address that an attacker controls sends a proof by which
-// guesses can be tested. Compute it once.
+// AdoptionKey derives the key with which nodes authenticate each other before they are in the same cluster. The
+// derivation is deliberately slow, because a person chooses the secret, and a node that calls an attacker's address
+// sends a proof against which guesses can be tested. Compute it once.
 func AdoptionKey(secret string) ([]byte, error) {
 	return pbkdf2.Key(sha256.New, secret, []byte("raftmetrics adoption"), adoptionIterations, sha256.Size)
 }
@@ -41,31 +41,31 @@ type Offer struct {
 	ClusterKey []byte `json:"key"`
 }
 
-// Rejection is why a cluster, or a node that is about to found one, does not adopt a node.
+// Rejection explains why a cluster, or a node that is about to found one, does not adopt a node.
 type Rejection struct {
 	By        cluster.Node
 	ClusterID string // By's cluster; "" before it is founded
-	Reason    string // for people, at most rejectionBytesMax
+	Reason    string // human-readable, at most rejectionBytesMax
 }
 
-// Status is a node's answer to a Probe or an Offer.
+// Status is a node's response to a Probe or an Offer.
 type Status struct {
 	Node      cluster.Node
 	ClusterID string // "" while the node belongs to no cluster
 	Settings  cluster.Settings
 }
 
-// AdoptionOptions let a node be adopted.
+// AdoptionOptions allow a node to be adopted.
 type AdoptionOptions struct {
 	// Key is the AdoptionKey of this node's secret.
 	Key []byte
-	// Adopt stores a valid offer durably and calls Keyring.Join before it returns. It gets an equal offer again when
-	// the answer to the first was lost. The other end gets the *RejectionError that it returns. Calls are serial.
+	// Adopt stores a valid offer durably and calls Keyring.Join before it returns. It receives the same offer again if
+	// the first response was lost. A *RejectionError that it returns is sent to the peer. Calls are serialized.
 	Adopt func(ctx context.Context, offer Offer) error
-	// Rejected, when not nil, gets the rejections by nodes with the same secret, also when this node is a member of a
-	// cluster. It returns at once; calls may be concurrent.
+	// Rejected, if not nil, receives the rejections from nodes with the same secret, even if this node is a member of a
+	// cluster. It must not block, and may be called concurrently.
 	Rejected func(Rejection)
-	// Settings are this node's. Every node with the secret can read them.
+	// Settings are this node's settings. Every node with the secret can read them.
 	Settings cluster.Settings
 }
 
@@ -75,8 +75,8 @@ type adoptionRequest struct {
 	Rejection string `json:"rejection,omitempty"`
 }
 
-// Probe returns the identity and the cluster of the node at address. key is an AdoptionKey. A node
-// with another secret returns a WrongKey refusal.
+// Probe returns the identity and the cluster of the node at address. key is an AdoptionKey. A node with another secret
+// rejects the probe with WrongKey.
 func (d *Dialer) Probe(ctx context.Context, address string, key []byte) (Status, error) {
 	s, err := d.requestAdoption(ctx, address, key, adoptionRequest{})
 	if err != nil {
@@ -85,9 +85,9 @@ func (d *Dialer) Probe(ctx context.Context, address string, key []byte) (Status,
 	return s, nil
 }
 
-// Adopt sends the node at address the key of this node's cluster. It returns once the node has stored that
-// it is a member. Adopting a node again with an equal offer changes nothing. Refusals: AlreadyAdopted (by another
-// cluster), WrongKey (another secret), WrongNode.
+// Adopt sends the key of this node's cluster to the node at address, and returns once that node has stored its
+// membership. It is idempotent for the same offer. The node may reject it with AlreadyAdopted (by another cluster),
+// WrongKey (another secret) or WrongNode.
 func (d *Dialer) Adopt(ctx context.Context, address string, key []byte, offer Offer) (Status, error) {
 	self, member := d.Keyring.read()
 	if member == nil {
@@ -101,11 +101,10 @@ func (d *Dialer) Adopt(ctx context.Context, address string, key []byte, offer Of
 	return s, nil
 }
 
-// Reject sends the node at address the reason why it is not adopted. A reason longer than rejectionBytesMax is cut
-// off.
+// Reject tells the node at address why it is not adopted. The reason is truncated to rejectionBytesMax.
 func (d *Dialer) Reject(ctx context.Context, address string, key []byte, reason string) error {
 	if len(reason) > rejectionBytesMax {
-		// JSON would replace half a character at the end by a longer one.
+		// JSON would replace a truncated final character with a longer one.
 		reason = strings.ToValidUTF8(reason[:rejectionBytesMax], "")
 	}
 	if _, err := d.requestAdoption(ctx, address, key, adoptionRequest{Rejection: reason}); err != nil {
@@ -120,7 +119,7 @@ func (d *Dialer) requestAdoption(ctx context.Context, address string, key []byte
 	}
 	var status Status
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
-		_, err := x.ask(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())}, key)
+		_, err := x.sendHello(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())}, key)
 		if err != nil {
 			return Peer{}, err
 		}
@@ -149,7 +148,7 @@ func (x *exchange) readStatus() (Status, error) {
 	return Status{Node: node, ClusterID: reply.ClusterID, Settings: reply.Settings.settings()}, err
 }
 
-// adopt is the server's side of an adoption that hello h begins.
+// adopt is the server side of an adoption that starts with hello h.
 func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	options := s.options.Adoption
 	if options == nil || len(options.Key) == 0 {
@@ -161,7 +160,7 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	}
 	peer := Peer{ClusterID: h.ClusterID, Node: from, Purpose: adoption}
 	if x.keyOf(h, options.Key) == nil {
-		return peer, Reject(WrongKey, "AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; set the same on both. If they are equal, somebody is between the nodes", from.ID(), from.Address())
+		return peer, Reject(WrongKey, "AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; set the same on both. If they are equal, the connection is being intercepted", from.ID(), from.Address())
 	}
 	if err := writeMessage(x, greeting, verdict{Proof: x.proof(options.Key, endServer)}); err != nil {
 		return peer, err
@@ -178,14 +177,14 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 		rejection = s.reject(Rejection{By: from, ClusterID: h.ClusterID, Reason: request.Rejection})
 	}
 	self := s.options.Keyring.Self()
-	if rejection == nil && self.Key() != x.own { // The other end would take the old key for that of the new incarnation.
+	if rejection == nil && self.Key() != x.own { // the peer would mistake the old key for the new incarnation's
 		rejection = Reject(Busy, "node %s begins another incarnation; try again", self.ID())
 	}
 	reply := verdict{Settings: wireSettings(options.Settings)}
 	if reply.identity = identityOf(self, s.options.Keyring.ClusterID()); rejection != nil {
 		reply.Rejection = wireRejectionOf(rejectionOf(rejection))
 		s.log.Warn().Err(rejection).Stringer("peer", from.ID()).Str("address", from.Address()).
-			Str("cluster", h.ClusterID).Msg("refused an adoption")
+			Str("cluster", h.ClusterID).Msg("rejected an adoption")
 	}
 	return peer, writeMessage(x, adopting, reply)
 }
@@ -195,7 +194,7 @@ func (s *Server) accept(offer Offer) error {
 	defer s.adopting.Unlock()
 	self := s.options.Keyring.Self()
 	if offer.Node != self.ID().String() || offer.Incarnation != uint64(self.Incarnation()) {
-		return Reject(WrongNode, "node %s, or another incarnation of it, answers where %s was expected", self.ID(), offer.Node)
+		return Reject(WrongNode, "node %s, or another incarnation of it, responded where %s was expected", self.ID(), offer.Node)
 	}
 	if len(offer.ClusterKey) != ClusterKeyBytes || offer.ClusterID == "" || len(offer.ClusterID) > clusterIDBytesMax {
 		return Reject(Malformed, "the offer's cluster id or key is not valid")

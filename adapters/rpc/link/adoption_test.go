@@ -65,11 +65,11 @@ func TestAdoptionHandsOverTheKey(t *testing.T) {
 			}
 		}
 	}
-	// The key that it got opens links.
+	// The key that it received opens links.
 	if _, err := dial(t, &link.Dialer{Keyring: control}, s, "worker-1"); err != nil {
 		t.Fatal(err)
 	}
-	// The answer may have been lost, so a second offer changes nothing.
+	// The response may have been lost, so a repeated offer must change nothing.
 	if _, err := d.Adopt(t.Context(), s.address, secret, offer()); err != nil {
 		t.Errorf("adopt again: %v", err)
 	}
@@ -138,7 +138,7 @@ func TestAdoptionRejections(t *testing.T) {
 	})
 }
 
-func TestRejectionIsHeard(t *testing.T) {
+func TestRejectionIsDelivered(t *testing.T) {
 	ring5 := ring(t, "control", 1, key(5))
 	worker := loneRing(t, "worker-1", 3)
 	heard := make(chan link.Rejection, 4)
@@ -175,7 +175,7 @@ func TestRejectionIsHeard(t *testing.T) {
 		t.Errorf("err=%s does not say which secrets differ", text)
 	}
 	if len(heard) != 0 {
-		t.Errorf("heard %+v from a stranger", <-heard)
+		t.Errorf("received %+v from an unauthenticated node", <-heard)
 	}
 	deaf, _, _ := adoptable(t, secret)
 	if err := d.Reject(t.Context(), deaf.address, secret, reason); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// The two ends. A proof names its end, so that neither can send the other's proof back.
+// The two ends of a channel. A proof names its end, which prevents reflection attacks.
 const (
 	endClient = "client"
 	endServer = "server"
@@ -24,13 +24,14 @@ const (
 // exchange is one end of a TLS channel during the handshake.
 type exchange struct {
 	net.Conn                 // encrypted
-	binding  []byte          // secret that only the two ends of this channel have
-	key      cluster.NodeKey // of the other end, proved
-	own      cluster.NodeKey // of this end; only the server sets it
+	binding  []byte          // a secret shared only by the two ends of this channel
+	key      cluster.NodeKey // the peer's key, verified by TLS
+	own      cluster.NodeKey // this end's key; only the server sets it
 }
 
-// channelConfig returns the TLS configuration of a node for both ends. The certificate names nobody: its key is what
-// identifies the node, and no authority signs it. So certificates are checked by comparing keys, after the handshake.
+// channelConfig returns a node's TLS configuration, as both client and server. The certificate is self-signed and has
+// no subject: its key identifies the node. Certificates are therefore verified by comparing keys after the TLS
+// handshake.
 func channelConfig(private ed25519.PrivateKey) (*tls.Config, error) {
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
@@ -42,7 +43,7 @@ func channelConfig(private ed25519.PrivateKey) (*tls.Config, error) {
 		Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: private}},
 		ClientAuth:   tls.RequireAnyClientCert, InsecureSkipVerify: true, //nolint:gosec // see above
 		SessionTicketsDisabled:      true, // a resumed session would outlive a removed node
-		DynamicRecordSizingDisabled: true, // it serves browsers; here it costs processor time
+		DynamicRecordSizingDisabled: true, // it benefits browsers; here it only costs CPU time
 	}, nil
 }
 
@@ -63,8 +64,8 @@ func secure(ctx context.Context, conn *tls.Conn) (*exchange, error) {
 	return &exchange{Conn: conn, binding: binding, key: cluster.NodeKey(public)}, nil
 }
 
-// proof shows that an end of this channel holds key. Somebody who ends TLS on both sides of him has two channels with
-// different bindings, so a proof for one is not valid on the other.
+// proof shows that an end of this channel holds key. A man in the middle who terminates TLS on both sides has two
+// channels with different bindings, so a proof for one is not valid on the other.
 func (x *exchange) proof(key []byte, end string) []byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte(Protocol + " " + end + " "))

@@ -17,14 +17,14 @@ import (
 // Dialer opens links to other nodes. It is safe for concurrent use.
 type Dialer struct {
 	Keyring *Keyring
-	// DialContext, when not nil, replaces resolving and connecting; tests inject faults with it.
+	// DialContext, if not nil, replaces name resolution and connecting. Tests use it to inject faults.
 	DialContext func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Dial opens a link to the node at address (host:port), which must prove to be node; the zero NodeID accepts any
-// node of the cluster. The name is resolved each time. Dial returns within DialMax and HandshakeMax. The connection has
-// no deadlines. The error is a *RejectionError when either end refuses the link, and another one when the node does
-// not answer.
+// Dial opens a link to the node at address (host:port), which must authenticate as node; the zero NodeID accepts any
+// member of the cluster. The name is resolved on every call. Dial returns within DialMax plus HandshakeMax, and the
+// connection has no deadlines. The error is a *RejectionError if either end rejects the link, and any other error if
+// the node is unreachable.
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) { return x.connect(d.Keyring, node, purpose) })
 	if err != nil {
@@ -43,7 +43,7 @@ func (d *Dialer) run(ctx context.Context, address string, handshake func(*exchan
 	}
 	deadline, _ := ctx.Deadline()
 	_ = raw.SetDeadline(deadline) // fails only on a closed connection; the next call reports that
-	// The end of ctx must end a handshake, too.
+	// Canceling ctx must also abort a handshake.
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	var x *exchange
 	var peer Peer
@@ -80,25 +80,25 @@ func (d *Dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	return raw, nil
 }
 
-// upgrade asks the HTTP server at the other end to turn the connection into a link.
+// upgrade sends the HTTP upgrade request that turns the connection into a link.
 func upgrade(raw net.Conn, address string) error {
 	request := http.Request{
 		Method: http.MethodGet, URL: &url.URL{Path: Path}, Host: address,
 		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {Protocol}},
 	}
 	if err := request.Write(raw); err != nil {
-		return fmt.Errorf("ask for the link: %w", err)
+		return fmt.Errorf("request the link upgrade: %w", err)
 	}
 	reader := bufio.NewReader(io.LimitReader(raw, messageBytesMax))
 	resp, err := http.ReadResponse(reader, &request)
 	if err != nil {
-		return fmt.Errorf("ask for the link: %w", err)
+		return fmt.Errorf("request the link upgrade: %w", err)
 	}
-	defer func() { _ = resp.Body.Close() }() // it has no resources of its own
+	defer func() { _ = resp.Body.Close() }() // holds no resources
 	if resp.StatusCode != http.StatusSwitchingProtocols {
 		return rejectionOfResponse(resp, address)
 	}
-	// The server sends nothing more until the client begins TLS, so the reader holds nothing that follows the answer.
+	// The server sends nothing more until the client starts TLS, so nothing may be buffered after the response.
 	if reader.Buffered() > 0 || resp.Header.Get("Upgrade") != Protocol {
 		return Reject(Malformed, "the address does not speak %s", Protocol)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// scripted reads what the fuzzer wrote and drops the answers.
+// scripted reads the fuzzer's input and discards writes.
 type scripted struct {
 	net.Conn
 	io.Reader
@@ -69,7 +69,7 @@ func framed(tb testing.TB, messages ...any) []byte {
 	return b
 }
 
-// FuzzServerHandshake feeds a server what a stranger may send: it must neither panic nor accept.
+// FuzzServerHandshake feeds a server arbitrary client input. It must neither panic nor accept.
 func FuzzServerHandshake(f *testing.F) {
 	ring := fuzzRing(f, "server")
 	self := fuzzRing(f, "client").Self()
@@ -88,7 +88,7 @@ func FuzzServerHandshake(f *testing.F) {
 	})
 }
 
-// FuzzClientHandshake feeds a client what an impostor may answer: it must neither panic nor accept it.
+// FuzzClientHandshake feeds a client arbitrary server responses. It must neither panic nor accept.
 func FuzzClientHandshake(f *testing.F) {
 	ring := fuzzRing(f, "client")
 	f.Add(framed(f, verdict{Proof: make([]byte, 32), identity: identityOf(ring.Self(), "c")}))

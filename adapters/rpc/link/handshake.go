@@ -8,19 +8,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// A link is a TLS 1.3 channel. Each end shows the certificate of its node's own key. Then they prove that they hold the
-// same secret key:
+// A link is a TLS 1.3 channel in which each end presents a certificate for its node key. Both ends then prove that they
+// hold the same secret key:
 //
 //	client                                            server
 //	hello{version purpose proofs identity expects}  →
-//	                                                ←  verdict{proof identity} or refusal
+//	                                                ←  verdict{proof identity} or rejection
 //
-// A proof is only valid on its channel (see exchange.proof), so nobody between the ends can pass it on. The client proves
-// first. So a client without the key learns nothing about the node, and gets no proof to test guesses of the secret
-// against. In an adoption a request and a second verdict follow.
+// A proof is valid only on its own channel (see exchange.proof), so it cannot be relayed. The client proves first, so a
+// client without the key learns nothing about the node and gets no proof against which to test guesses of the secret.
+// In an adoption, a request and a second verdict follow.
 
-// ask introduces the client. It returns the server's identity, after the server has proved that it holds one of keys.
-func (x *exchange) ask(h hello, keys ...[]byte) (identity, error) {
+// sendHello authenticates the client. It returns the server's identity once the server has proved that it holds one of
+// keys.
+func (x *exchange) sendHello(h hello, keys ...[]byte) (identity, error) {
 	h.Version = Version
 	for _, key := range keys {
 		h.Proofs = append(h.Proofs, x.proof(key, endClient))
@@ -41,7 +42,7 @@ func (x *exchange) ask(h hello, keys ...[]byte) (identity, error) {
 	return v.identity, nil
 }
 
-// keyOf returns the key that the client has proved to hold, nil when it is none of keys.
+// keyOf returns the key that the client has proved it holds, or nil if it is none of keys.
 func (x *exchange) keyOf(h hello, keys ...[]byte) []byte {
 	for _, key := range keys {
 		want := x.proof(key, endClient)
@@ -52,7 +53,7 @@ func (x *exchange) keyOf(h hello, keys ...[]byte) []byte {
 	return nil
 }
 
-// reject sends the client this end's refusal.
+// reject sends a local rejection to the client.
 func (x *exchange) reject(err error) {
 	var r *RejectionError
 	if errors.As(err, &r) && !r.Remote {
@@ -60,15 +61,15 @@ func (x *exchange) reject(err error) {
 	}
 }
 
-// connect is the client's side of a link's handshake.
+// connect is the client side of a link's handshake.
 func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpose) (Peer, error) {
 	self, member := ring.read()
 	if member == nil {
 		return Peer{}, Reject(NotAdopted, "node %s belongs to no cluster yet", self.ID())
 	}
-	i, err := x.ask(hello{Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String()}, member.keys()...)
+	i, err := x.sendHello(hello{Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String()}, member.keys()...)
 	if err != nil {
-		return Peer{}, ring.believe(err, expects, x.key)
+		return Peer{}, ring.verifyRejection(err, expects, x.key)
 	}
 	node, err := i.node(x.key)
 	if err != nil {
@@ -78,12 +79,12 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 		return Peer{}, Reject(WrongCluster, "node %s belongs to cluster %s, this node to %s", node.ID(), i.ClusterID, member.clusterID)
 	}
 	if !expects.IsZero() && node.ID() != expects {
-		return Peer{}, Reject(WrongNode, "node %s answers where %s was expected", node.ID(), expects)
+		return Peer{}, Reject(WrongNode, "node %s responded where %s was expected", node.ID(), expects)
 	}
 	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose}, ring.admit(node)
 }
 
-// accept is the server's side of a link's handshake after hello h. admit decides whether to accept the client once it is
+// accept is the server side of a link's handshake after hello h. admit decides whether to accept the client once it is
 // authenticated.
 func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit func(Peer) error) (Peer, error) {
 	node, err := h.node(x.key)
@@ -97,7 +98,7 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 			node.ID(), node.Address(), self.ID(), member.clusterID)
 	}
 	if h.Expects != "" && h.Expects != self.ID().String() {
-		return peer, Reject(WrongNode, "node %s answers where %s was expected", self.ID(), h.Expects)
+		return peer, Reject(WrongNode, "node %s responded where %s was expected", self.ID(), h.Expects)
 	}
 	if err := admit(peer); err != nil {
 		return peer, rejectionOf(err)

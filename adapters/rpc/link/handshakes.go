@@ -7,37 +7,37 @@ import (
 	"sync"
 )
 
-// networkBits is the length of the network part of an IPv6 address: one machine may use all addresses in it.
+// networkBits is the length of an IPv6 network prefix. One machine may use all addresses under it.
 const networkBits = 64
 
-// handshakes are the connections whose other end has not yet proved its identity.
+// handshakes tracks the connections whose peer has not authenticated yet.
 type handshakes struct {
 	mu struct {
 		sync.Mutex
-		running []handshaking // oldest first
+		running []pendingHandshake // oldest first
 	}
 }
 
-type handshaking struct {
+type pendingHandshake struct {
 	conn net.Conn
 	from string // network address, without port
 }
 
-// begin counts conn until end. At the limit it closes the oldest handshake of the address that has the most. So a
-// flood from a few machines does not keep nodes out: their handshakes take milliseconds.
+// begin tracks conn until end is called. At the limit it evicts the oldest handshake of the source that has the most. A
+// flood from a few machines therefore cannot lock out nodes, whose handshakes take milliseconds.
 func (h *handshakes) begin(conn net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.mu.running) >= HandshakesMax {
-		i := h.excess()
-		_ = h.mu.running[i].conn.Close() // which ends its handshake
+		i := h.evictionIndex()
+		_ = h.mu.running[i].conn.Close() // aborts its handshake
 		h.mu.running = slices.Delete(h.mu.running, i, i+1)
 	}
-	h.mu.running = append(h.mu.running, handshaking{conn: conn, from: sourceOf(conn)})
+	h.mu.running = append(h.mu.running, pendingHandshake{conn: conn, from: sourceOf(conn)})
 }
 
-// excess returns the index of the oldest handshake of the address that has the most. The caller holds the lock.
-func (h *handshakes) excess() (index int) {
+// evictionIndex returns the index of the oldest handshake of the source that has the most. The caller holds the lock.
+func (h *handshakes) evictionIndex() (index int) {
 	count := map[string]int{}
 	for _, r := range h.mu.running {
 		count[r.from]++
@@ -50,14 +50,14 @@ func (h *handshakes) excess() (index int) {
 	return index
 }
 
-// end stops counting conn. It may be called more than once.
+// end stops tracking conn. It is idempotent.
 func (h *handshakes) end(conn net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.mu.running = slices.DeleteFunc(h.mu.running, func(r handshaking) bool { return r.conn == conn })
+	h.mu.running = slices.DeleteFunc(h.mu.running, func(r pendingHandshake) bool { return r.conn == conn })
 }
 
-// sourceOf returns what identifies the machine at the other end: an IPv4 address or the network of an IPv6 address.
+// sourceOf identifies the remote machine by its IPv4 address or its IPv6 network.
 func sourceOf(conn net.Conn) string {
 	remote := conn.RemoteAddr().String()
 	addr, err := netip.ParseAddrPort(remote)

@@ -76,7 +76,7 @@ type testServer struct {
 	*link.Server
 	ring    *link.Keyring
 	address string
-	conns   chan *link.Conn // what the acceptor of Raft got; it waits until they are closed
+	conns   chan *link.Conn // connections given to the Raft acceptor, which waits until they are closed
 }
 
 func serve(tb testing.TB, options link.ServerOptions) *testServer {
@@ -118,8 +118,8 @@ func serveOn(tb testing.TB, l net.Listener, options link.ServerOptions) *testSer
 	return s
 }
 
-// meet makes the nodes of the rings the members of one cluster.
-func meet(tb testing.TB, rings ...*link.Keyring) {
+// formCluster makes the nodes of the keyrings members of one cluster.
+func formCluster(tb testing.TB, rings ...*link.Keyring) {
 	tb.Helper()
 	var nodes []cluster.Node
 	for _, k := range rings {
@@ -153,7 +153,7 @@ func dial(tb testing.TB, d *link.Dialer, s *testServer, expects string) (*link.C
 	if expects != "" {
 		id = node(tb, expects, 1).ID()
 	}
-	meet(tb, s.ring, d.Keyring)
+	formCluster(tb, s.ring, d.Keyring)
 	c, err := d.Dial(tb.Context(), s.address, id, link.Raft)
 	if err == nil {
 		tb.Cleanup(func() { _ = c.Close() })

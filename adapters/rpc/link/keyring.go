@@ -20,11 +20,11 @@ const clusterIDBytesMax = 64
 // NewClusterKey returns a random key for a new cluster.
 func NewClusterKey() []byte {
 	key := make([]byte, ClusterKeyBytes)
-	_, _ = rand.Read(key) // never fails: it ends the process where there is no entropy
+	_, _ = rand.Read(key) // never fails: it crashes the process instead
 	return key
 }
 
-// Keyring has this node's identity with its own key and, once the node is a member of a cluster, the cluster's key. It is
+// Keyring holds this node's identity and node key and, once the node is a member of a cluster, the cluster key. It is
 // safe for concurrent use.
 type Keyring struct {
 	mu struct {
@@ -39,19 +39,19 @@ type Keyring struct {
 type membership struct {
 	clusterID string
 	key       []byte
-	state     func() *cluster.State // of Follow, nil before
+	state     func() *cluster.State // set by Follow
 }
 
-// NewKeyring returns the ring of a node that belongs to no cluster yet. seed is the node's own private key, as
-// SetSelf takes it.
+// NewKeyring returns the keyring of a node that belongs to no cluster yet. seed is the node's private key, as for
+// SetSelf.
 func NewKeyring(self cluster.Node, seed []byte) (*Keyring, error) {
 	k := &Keyring{}
 	k.mu.links = map[*Conn]struct{}{}
 	return k, k.SetSelf(self, seed)
 }
 
-// Join makes the node a member of a cluster, with a copy of its key. Links need Follow, too. A member of another cluster gets an
-// AlreadyAdopted refusal.
+// Join makes the node a member of a cluster and copies its key. Links also require Follow. A member of another cluster
+// gets an AlreadyAdopted rejection.
 func (k *Keyring) Join(clusterID string, key []byte) error {
 	if len(key) != ClusterKeyBytes || clusterID == "" || len(clusterID) > clusterIDBytesMax {
 		return fmt.Errorf("join cluster: expected an id of 1 to %d bytes and a key of %d", clusterIDBytesMax, ClusterKeyBytes)
@@ -69,8 +69,8 @@ func errAdopted(self cluster.Node, clusterID string) *RejectionError {
 	return Reject(AlreadyAdopted, "node %s belongs to cluster %s; empty its DATA_DIR to let another cluster adopt it", self.ID(), clusterID)
 }
 
-// Leave ends the node's membership, so that it can be adopted again. Call SetSelf with the next incarnation first:
-// the old one must not be adopted again. Leave closes all links.
+// Leave ends the node's membership and closes all links, so that the node can be adopted again. Call SetSelf with the
+// next incarnation first, because the old one must not be adopted again.
 func (k *Keyring) Leave() {
 	k.mu.Lock()
 	k.mu.membership = nil
@@ -86,14 +86,14 @@ func (k *Keyring) ClusterID() string {
 	return ""
 }
 
-// Self returns who this node is, with its public key.
+// Self returns this node's identity, including its public key.
 func (k *Keyring) Self() cluster.Node {
 	self, _ := k.read()
 	return self
 }
 
-// SetSelf changes this node's identity: its address may become known with adoption, and another incarnation has another
-// key. seed is the node's own private key: ed25519.SeedSize random bytes.
+// SetSelf changes this node's identity: adoption may reveal its address, and a new incarnation has a new key. seed is
+// the node's private key, ed25519.SeedSize random bytes.
 func (k *Keyring) SetSelf(self cluster.Node, seed []byte) error {
 	if len(seed) != ed25519.SeedSize {
 		return fmt.Errorf("the node's key has %d bytes, expected %d", len(seed), ed25519.SeedSize)

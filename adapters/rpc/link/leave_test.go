@@ -8,7 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 )
 
-// TestNewIncarnationIsNotIntroducedWithTheOldKey changes the node's identity amid an exchange, which has shown its old key.
+// TestNewIncarnationIsNotIntroducedWithTheOldKey changes the node's identity during an exchange in which it has
+// presented its old key.
 func TestNewIncarnationIsNotIntroducedWithTheOldKey(t *testing.T) {
 	leaving := loneRing(t, "worker-1", 3)
 	s := serve(t, link.ServerOptions{Keyring: leaving, Adoption: &link.AdoptionOptions{Key: secret, Rejected: func(link.Rejection) {
@@ -23,7 +24,7 @@ func TestNewIncarnationIsNotIntroducedWithTheOldKey(t *testing.T) {
 	}
 }
 
-func TestNodeThatLeftIsAdoptedInItsNextLife(t *testing.T) {
+func TestNodeThatLeftIsAdoptedAsNewIncarnation(t *testing.T) {
 	s, leaving, taken := adoptable(t, secret)
 	control := &link.Dialer{Keyring: ring(t, "control", 1, key(5))}
 	if _, err := control.Adopt(t.Context(), s.address, secret, offer()); err != nil {

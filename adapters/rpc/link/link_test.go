@@ -57,7 +57,7 @@ func TestRejections(t *testing.T) {
 	}{
 		{"other key", ring(t, "server", 7, key(1)), ring(t, "client", 9, key(2)), "server", link.WrongKey},
 		{"other cluster", ring(t, "server", 7, key(1)), other, "server", link.WrongCluster},
-		{"another node answers", ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1)), "expected", link.WrongNode},
+		{"another node responds", ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1)), "expected", link.WrongNode},
 		{"server without cluster", loneRing(t, "server", 7), ring(t, "client", 9, key(1)), "server", link.NotAdopted},
 		{"client without cluster", ring(t, "server", 7, key(1)), loneRing(t, "client", 9), "server", link.NotAdopted},
 		{"server's own id", ring(t, "server", 7, key(1)), ring(t, "server", 9, key(1)), "server", link.NotAMember},
@@ -67,7 +67,7 @@ func TestRejections(t *testing.T) {
 			_, err := dial(t, &link.Dialer{Keyring: c.client}, s, c.expects)
 			wantReason(t, err, c.want)
 			if len(s.conns) != 0 {
-				t.Error("the acceptor got a refused connection")
+				t.Error("the acceptor got a rejected connection")
 			}
 		})
 	}
@@ -85,15 +85,15 @@ func TestConnectionsOfOneNodeAreBounded(t *testing.T) {
 	wantReason(t, err, link.Busy)
 }
 
-func TestPurposeNobodyServes(t *testing.T) {
+func TestUnservedPurposeIsRejected(t *testing.T) {
 	s := serve(t, link.ServerOptions{Keyring: ring(t, "server", 7, key(1))})
 	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1))}
-	meet(t, s.ring, d.Keyring)
+	formCluster(t, s.ring, d.Keyring)
 	_, err := d.Dial(t.Context(), s.address, node(t, "server", 1).ID(), link.Snapshot)
 	wantReason(t, err, link.NotServed)
 }
 
-func TestOtherServersAreTold(t *testing.T) {
+func TestForeignServersAreRecognized(t *testing.T) {
 	h := httptest.NewServer(http.NotFoundHandler())
 	defer h.Close()
 	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1))}
@@ -101,7 +101,7 @@ func TestOtherServersAreTold(t *testing.T) {
 	wantReason(t, err, link.NotANode)
 }
 
-// TestAnotherReleaseIsNamed calls a server that answers as release 301cb36 does.
+// TestAnotherReleaseIsNamed calls a server that responds like release 301cb36.
 func TestAnotherReleaseIsNamed(t *testing.T) {
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Upgrade", "raftmetrics-link/1")
@@ -213,7 +213,7 @@ func awaitEnd(t *testing.T, r io.Reader, end string) {
 	}
 }
 
-// pipeListener serves in-memory connections, whose deadlines follow the fake clock of a test bubble.
+// pipeListener serves in-memory connections, whose deadlines follow the fake clock of synctest.
 type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -246,20 +246,20 @@ func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 
 func (l *pipeListener) dialFrom(address string) net.Conn {
 	near, far := net.Pipe()
-	l.conns <- distant{Conn: far, address: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))}
+	l.conns <- remoteConn{Conn: far, address: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))}
 	return near
 }
 
-// distant is a connection from another machine.
-type distant struct {
+// remoteConn is a connection from another machine.
+type remoteConn struct {
 	net.Conn
 	address net.Addr
 }
 
-func (d distant) RemoteAddr() net.Addr { return d.address }
+func (d remoteConn) RemoteAddr() net.Addr { return d.address }
 
-// silentFrom starts a handshake and sends nothing more.
-func (l *pipeListener) silentFrom(t *testing.T, address string) net.Conn {
+// stallFrom starts a handshake and sends nothing more.
+func (l *pipeListener) stallFrom(t *testing.T, address string) net.Conn {
 	t.Helper()
 	conn := l.dialFrom(address)
 	mustWrite(t, conn, []byte("GET "+link.Path+" HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: "+link.Protocol+"\r\n\r\n"))
@@ -268,15 +268,15 @@ func (l *pipeListener) silentFrom(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-func TestSilentHandshakesEndAndKeepNobodyOut(t *testing.T) {
+func TestStalledHandshakesDoNotLockOutNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newPipeListener()
 		s := serveOn(t, l, link.ServerOptions{Keyring: ring(t, "server", 7, key(1))})
 		begin := time.Now()
 		// One machine has the oldest handshake, another has the most, from several addresses of its network.
-		silent := []net.Conn{l.silentFrom(t, "192.0.2.2:1")}
+		silent := []net.Conn{l.stallFrom(t, "192.0.2.2:1")}
 		for i := 1; i < link.HandshakesMax; i++ {
-			silent = append(silent, l.silentFrom(t, fmt.Sprintf("[2001:db8::%d]:1", i)))
+			silent = append(silent, l.stallFrom(t, fmt.Sprintf("[2001:db8::%d]:1", i)))
 		}
 		d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: l.dial}
 		if _, err := dial(t, d, s, "server"); err != nil {
@@ -300,7 +300,7 @@ func TestSilentHandshakesEndAndKeepNobodyOut(t *testing.T) {
 	})
 }
 
-func TestSilentServerIsGivenUp(t *testing.T) {
+func TestUnresponsiveServerTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var far net.Conn
 		d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: func(context.Context, string, string) (net.Conn, error) {
@@ -325,7 +325,7 @@ func TestListenerAcceptsLinks(t *testing.T) {
 		Acceptors: map[link.Purpose]func(context.Context, *link.Conn){link.RPC: l.Serve},
 	})
 	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1))}
-	meet(t, s.ring, d.Keyring)
+	formCluster(t, s.ring, d.Keyring)
 	c, err := d.Dial(t.Context(), s.address, node(t, "server", 1).ID(), link.RPC)
 	if err != nil {
 		t.Fatal(err)

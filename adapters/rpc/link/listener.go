@@ -21,20 +21,20 @@ func (l *Listener) Serve(ctx context.Context, conn *Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.closed:
-		_ = conn.Close() // nothing uses it
+		_ = conn.Close() // never used
 		return
 	case <-ctx.Done():
-		_ = conn.Close() // nothing uses it
+		_ = conn.Close() // never used
 		return
 	}
 	select {
 	case <-conn.Closed():
 	case <-ctx.Done():
-		_ = conn.Close() // the server that accepted it notices
+		_ = conn.Close() // the HTTP server sees the closed connection
 	}
 }
 
-// Accept implements net.Listener; what it returns is a *Conn.
+// Accept implements net.Listener. It returns a *Conn.
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.conns:

@@ -10,10 +10,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// The frames of a handshake hold JSON. Clients may send less before they have proved to hold the key.
+// Handshake frames hold JSON. The size limit is lower until the client has authenticated.
 const (
-	greeting = frame.Handshake // hello and the verdict on it
-	adopting = frame.Adoption  // what follows in an adoption
+	greeting = frame.Handshake // the hello and its verdict
+	adopting = frame.Adoption  // the later messages of an adoption
 )
 
 var frameLimits = frame.Limits{greeting: messageBytesMax, adopting: adoptionBytesMax}
@@ -29,10 +29,10 @@ type identity struct {
 type hello struct {
 	Version int     `json:"version"`
 	Purpose Purpose `json:"purpose"`
-	// Proofs has one proof for each key that the client holds: there are two while the cluster changes its key.
+	// Proofs has one proof for each key that the client holds. There are two during a key rotation.
 	Proofs [][]byte `json:"proofs"`
 	identity
-	// Expects is the NODE_ID of the node that the client wants; "" for any.
+	// Expects is the NODE_ID of the node that the client wants to reach, or "" for any.
 	Expects string `json:"expects,omitempty"`
 }
 
@@ -63,7 +63,7 @@ func identityOf(n cluster.Node, clusterID string) identity {
 	}
 }
 
-// node returns the node of this identity, which has proved to hold key.
+// node returns the node with this identity, which has proved that it holds key.
 func (i identity) node(key cluster.NodeKey) (cluster.Node, error) {
 	if len(i.ClusterID) > clusterIDBytesMax {
 		return cluster.Node{}, Reject(Malformed, "the cluster id is too long")
@@ -91,7 +91,7 @@ func writeMessage(w io.Writer, kind frame.Kind, v any) error {
 	if len(body) > int(frameLimits[kind]) {
 		return Reject(Malformed, "a handshake message of %d bytes exceeds %d", len(body), frameLimits[kind])
 	}
-	b := append(frame.Begin(make([]byte, 0, frame.HeadBytes+len(body)), kind), body...)
+	b := append(frame.Begin(make([]byte, 0, frame.HeaderBytes+len(body)), kind), body...)
 	frame.Seal(b)
 	if _, err := w.Write(b); err != nil {
 		return fmt.Errorf("write handshake: %w", err)
@@ -99,7 +99,7 @@ func writeMessage(w io.Writer, kind frame.Kind, v any) error {
 	return nil
 }
 
-// readMessage receives one message into v. Members that v does not have are ignored: later versions may add some.
+// readMessage receives one message into v. Unknown fields are ignored, so that later versions can add some.
 func readMessage(r io.Reader, kind frame.Kind, v any) error {
 	_, body, err := frame.NewReader(r, frame.Limits{kind: frameLimits[kind]}).Next()
 	if errors.Is(err, frame.ErrInvalid) {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// TestRelayedHandshakeIsRejected puts somebody between the ends who ends TLS on both sides and passes on what they say.
+// TestRelayedHandshakeIsRejected has a man in the middle terminate TLS on both sides and relay the messages.
 func TestRelayedHandshakeIsRejected(t *testing.T) {
 	s := NewServer(ServerOptions{
 		Keyring: fuzzRing(t, "server"), Log: zerolog.New(zerolog.NewTestWriter(t)),

@@ -20,13 +20,13 @@ import (
 type ServerOptions struct {
 	Keyring *Keyring
 	Log     zerolog.Logger
-	// Acceptors get the authenticated connections, by purpose. An acceptor uses its connection until it returns,
-	// which it must do soon after ctx ends. The server then closes the connection.
+	// Acceptors receive the authenticated connections, by purpose. An acceptor uses its connection until it returns,
+	// which it must do soon after ctx is done. The server then closes the connection.
 	Acceptors map[Purpose]func(ctx context.Context, conn *Conn)
-	// Adoption, when not nil, lets a node without a cluster be adopted.
+	// Adoption, if not nil, allows a node without a cluster to be adopted.
 	Adoption *AdoptionOptions
-	// Refresh, when not nil, gets the newest list of members. It is called before a node that holds the cluster's key is
-	// refused because it is not in the list: the node may have joined a moment ago.
+	// Refresh, if not nil, fetches the latest member list. It is called before rejecting an unlisted node that holds
+	// the cluster key, because the node may have just joined.
 	Refresh func(context.Context) error
 }
 
@@ -34,7 +34,7 @@ type ServerOptions struct {
 // requests. Close it after the HTTP server has stopped listening.
 type Server struct {
 	options    ServerOptions
-	log        zerolog.Logger // sampled, because anyone can cause refusals
+	log        zerolog.Logger // sampled, because anyone can cause rejections
 	handshakes handshakes
 	adopting   sync.Mutex // one adoption at a time
 
@@ -45,7 +45,7 @@ type Server struct {
 		sync.Mutex
 		closed bool
 		conns  map[net.Conn]struct{}
-		peers  map[cluster.NodeID]int // the number of its connections
+		peers  map[cluster.NodeID]int // connections per node
 	}
 }
 
@@ -66,7 +66,7 @@ func (s *Server) Close() error {
 	s.mu.Lock()
 	s.mu.closed = true
 	for c := range s.mu.conns {
-		_ = c.Close() // its acceptor notices
+		_ = c.Close() // its acceptor sees the closed connection
 	}
 	s.mu.Unlock()
 	s.cancel()
@@ -86,32 +86,32 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.log.Warn().Err(err).Str("remote", r.RemoteAddr).Msg("cannot upgrade a node's connection")
 		return
 	}
-	defer s.forget(raw)
+	defer s.untrack(raw)
 	s.handshakes.begin(raw)
 	defer s.handshakes.end(raw)
 	s.serve(raw) //nolint:contextcheck // the connection outlives its request
 }
 
-// hijack takes the connection from the HTTP server and answers the upgrade. The deadline is that of the handshake.
+// hijack takes over the connection from the HTTP server, sets the handshake deadline and responds to the upgrade.
 func (s *Server) hijack(w http.ResponseWriter) (net.Conn, error) {
 	raw, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		rejectHTTP(w, http.StatusInternalServerError, Reject(Malformed, "this connection cannot be upgraded; use HTTP/1.1"))
 		return nil, fmt.Errorf("hijack: %w", err)
 	}
-	if err := errors.Join(raw.SetDeadline(time.Now().Add(HandshakeMax)), s.remember(raw)); err != nil {
-		_ = raw.Close() // it is not used
+	if err := errors.Join(raw.SetDeadline(time.Now().Add(HandshakeMax)), s.track(raw)); err != nil {
+		_ = raw.Close() // never used
 		return nil, err
 	}
 	if buffered.Reader.Buffered() > 0 {
-		s.forget(raw)
-		return nil, Reject(Malformed, "the other end sent data before the upgrade was answered")
+		s.untrack(raw)
+		return nil, Reject(Malformed, "the other end sent data before the upgrade was complete")
 	}
 	setKeepAlive(raw)
 	const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
 	if _, err := raw.Write([]byte(switching)); err != nil {
-		s.forget(raw)
-		return nil, fmt.Errorf("answer upgrade: %w", err)
+		s.untrack(raw)
+		return nil, fmt.Errorf("respond to upgrade: %w", err)
 	}
 	return raw, nil
 }
@@ -121,7 +121,7 @@ func (s *Server) serve(raw net.Conn) {
 	own := s.options.Keyring.Self().Key()
 	x, err := secure(s.ctx, tls.Server(raw, s.options.Keyring.channelConfig()))
 	if err != nil {
-		s.log.Warn().Err(err).Stringer("remote", raw.RemoteAddr()).Msg("refused a node's connection")
+		s.log.Warn().Err(err).Stringer("remote", raw.RemoteAddr()).Msg("rejected a node's connection")
 		return
 	}
 	x.own = own
@@ -129,17 +129,17 @@ func (s *Server) serve(raw net.Conn) {
 	if err != nil {
 		x.reject(err)
 		level := zerolog.WarnLevel
-		if ReasonOf(err) == NotAdopted { // usual while a cluster is founded
+		if ReasonOf(err) == NotAdopted { // expected while a cluster is being founded
 			level = zerolog.InfoLevel
 		}
 		s.log.WithLevel(level).Err(err).Stringer("remote", raw.RemoteAddr()).Stringer("peer", peer.Node.ID()).
-			Str("reason", string(ReasonOf(err))).Msg("refused a node's connection")
+			Str("reason", string(ReasonOf(err))).Msg("rejected a node's connection")
 		return
 	}
 	if peer.Purpose == adoption {
 		return
 	}
-	defer s.depart(peer)
+	defer s.removePeerConn(peer)
 	if err := raw.SetDeadline(time.Time{}); err != nil {
 		return
 	}
@@ -165,17 +165,17 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 	case h.ClusterID != member.clusterID:
 		return Peer{}, Reject(WrongCluster, "this node belongs to another cluster than %.*q", clusterIDBytesMax, h.ClusterID)
 	}
-	arrived := false
+	counted := false
 	peer, err := x.accept(h, self, member, func(p Peer) error {
 		err := s.admit(p.Node)
 		if err == nil {
-			err = s.arrive(p)
+			err = s.addPeerConn(p)
 		}
-		arrived = err == nil
+		counted = err == nil
 		return err
 	})
-	if err != nil && arrived {
-		s.depart(peer)
+	if err != nil && counted {
+		s.removePeerConn(peer)
 	}
 	return peer, err
 }
@@ -197,8 +197,8 @@ func (s *Server) admit(node cluster.Node) error {
 	return s.options.Keyring.admit(node)
 }
 
-// arrive counts a peer's connection, or refuses it when the node has too many.
-func (s *Server) arrive(p Peer) error {
+// addPeerConn counts a peer's connection, or rejects it if the peer has too many.
+func (s *Server) addPeerConn(p Peer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.peers[p.Node.ID()] >= ConnsPerNodeMax {
@@ -208,7 +208,7 @@ func (s *Server) arrive(p Peer) error {
 	return nil
 }
 
-func (s *Server) depart(p Peer) {
+func (s *Server) removePeerConn(p Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.peers[p.Node.ID()]--; s.mu.peers[p.Node.ID()] == 0 {
@@ -216,8 +216,8 @@ func (s *Server) depart(p Peer) {
 	}
 }
 
-// remember makes Close responsible for raw.
-func (s *Server) remember(raw net.Conn) error {
+// track registers raw, so that Close closes it.
+func (s *Server) track(raw net.Conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
@@ -228,7 +228,7 @@ func (s *Server) remember(raw net.Conn) error {
 	return nil
 }
 
-func (s *Server) forget(raw net.Conn) {
+func (s *Server) untrack(raw net.Conn) {
 	_ = raw.Close() // usually closed already
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// Follow makes the members in the cluster's state the nodes that this one trusts. state returns the newest one at once.
-// Until Follow is called, and after Leave, this node has no links. Call Revoke after each change of the members.
+// Follow makes this node trust the members in the cluster state. state must return the latest state without blocking.
+// The node has no links before Follow or after Leave. Call Revoke after each membership change.
 func (k *Keyring) Follow(state func() *cluster.State) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -17,7 +17,7 @@ func (k *Keyring) Follow(state func() *cluster.State) {
 	}
 }
 
-// Revoke closes the links to nodes that are not members any more, and returns these nodes.
+// Revoke closes the links to nodes that are no longer members, and returns those nodes.
 func (k *Keyring) Revoke() []cluster.NodeID {
 	k.mu.Lock()
 	open := slices.Collect(maps.Keys(k.mu.links))
@@ -27,7 +27,7 @@ func (k *Keyring) Revoke() []cluster.NodeID {
 		if k.admit(c.peer.Node) == nil {
 			continue
 		}
-		_ = c.Close() // who uses it notices
+		_ = c.Close() // its user sees the closed connection
 		if id := c.peer.Node.ID(); !slices.Contains(revoked, id) {
 			revoked = append(revoked, id)
 		}
@@ -35,23 +35,23 @@ func (k *Keyring) Revoke() []cluster.NodeID {
 	return revoked
 }
 
-// hold makes Revoke responsible for a link until it is closed.
-func (k *Keyring) hold(c *Conn) {
+// track registers a link until it is closed, so that Revoke can close it.
+func (k *Keyring) track(c *Conn) {
 	k.mu.Lock()
 	k.mu.links[c] = struct{}{}
 	k.mu.Unlock()
-	if k.admit(c.peer.Node) != nil { // it was removed after the handshake, perhaps before a Revoke that missed the link
+	if k.admit(c.peer.Node) != nil { // removed since the handshake, perhaps by a Revoke that missed this link
 		_ = c.Close()
 	}
 }
 
-func (k *Keyring) release(c *Conn) {
+func (k *Keyring) untrack(c *Conn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.mu.links, c)
 }
 
-// member returns the node of this id, as the cluster's state has it.
+// member looks up a node in the cluster state.
 func (k *Keyring) member(id cluster.NodeID) (cluster.Node, bool) {
 	if _, m := k.read(); m != nil && m.state != nil {
 		return m.state().Node(id)
@@ -59,16 +59,16 @@ func (k *Keyring) member(id cluster.NodeID) (cluster.Node, bool) {
 	return cluster.Node{}, false
 }
 
-// believe returns the error that the other end of a handshake, which holds key, refused the link with. Only a member can
+// verifyRejection returns the error with which the peer, which holds key, rejected a link. Only a member is trusted to
 // say that this node was removed.
-func (k *Keyring) believe(err error, from cluster.NodeID, key cluster.NodeKey) error {
+func (k *Keyring) verifyRejection(err error, from cluster.NodeID, key cluster.NodeKey) error {
 	if known, ok := k.member(from); ReasonOf(err) != Removed || ok && known.Key() == key {
 		return err
 	}
-	return Reject(NotAMember, "a stranger answers at the address of node %s and says that this node was removed", from)
+	return Reject(NotAMember, "an unknown node responds at the address of node %s and claims that this node was removed", from)
 }
 
-// keys returns the keys that the members share: two while the cluster changes its key.
+// keys returns the keys that the members share. There are two during a key rotation.
 func (m *membership) keys() [][]byte {
 	keys := [][]byte{m.key}
 	if m.state == nil {
@@ -84,7 +84,7 @@ func (m *membership) keys() [][]byte {
 	return keys
 }
 
-// admit returns nil when node, which has proved to hold its key, is a member of the cluster.
+// admit returns nil if node, which has proved that it holds its key, is a member of the cluster.
 func (k *Keyring) admit(node cluster.Node) error {
 	self, member := k.read()
 	if member == nil {
@@ -99,7 +99,7 @@ func (k *Keyring) admit(node cluster.Node) error {
 		return Reject(NotAMember, "the cluster, as node %s knows it, has no node %s; if it was removed, empty its DATA_DIR to let it join again. "+
 			"If all other members have changed while node %s did not run, empty the DATA_DIR of that one", self.ID(), node.ID(), self.ID())
 	case known.Incarnation() != node.Incarnation(), !known.Key().IsZero() && known.Key() != node.Key():
-		return Reject(NotAMember, "node %s does not show the key that the cluster knows: its NODE_ID is used twice, or its DATA_DIR is an old copy", node.ID())
+		return Reject(NotAMember, "node %s does not present the key that the cluster knows: its NODE_ID is used twice, or its DATA_DIR is an old copy", node.ID())
 	}
-	return nil // the state of release 301cb36 has no keys of nodes; then the proof of the cluster's key must do
+	return nil // the state of release 301cb36 has no node keys, so the cluster key must suffice
 }

@@ -69,8 +69,8 @@ func TestRemovedNodeLosesItsLinks(t *testing.T) {
 	}
 }
 
-// TestOnlyAMemberCanSayThatANodeWasRemoved has the cluster's newest state miss the client.
-func TestOnlyAMemberCanSayThatANodeWasRemoved(t *testing.T) {
+// TestOnlyMembersCanReportRemoval uses a latest cluster state that lacks the client.
+func TestOnlyMembersCanReportRemoval(t *testing.T) {
 	server, client := ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1))
 	follow(t, []cluster.Node{server.Self()}, server)
 	s := serve(t, link.ServerOptions{Keyring: server, Refresh: func(context.Context) error { return nil }})
@@ -80,7 +80,7 @@ func TestOnlyAMemberCanSayThatANodeWasRemoved(t *testing.T) {
 		want  link.Reason
 	}{
 		{"a member", server.Self(), link.Removed},
-		{"a stranger", server.Self().WithKey(client.Self().Key()), link.NotAMember},
+		{"an impostor", server.Self().WithKey(client.Self().Key()), link.NotAMember},
 	} {
 		follow(t, []cluster.Node{c.known, client.Self()}, client)
 		_, err := (&link.Dialer{Keyring: client}).Dial(t.Context(), s.address, server.Self().ID(), link.Raft)
@@ -90,12 +90,12 @@ func TestOnlyAMemberCanSayThatANodeWasRemoved(t *testing.T) {
 	}
 }
 
-func TestNodeThatJoinedAMomentAgoIsAccepted(t *testing.T) {
+func TestRecentlyJoinedNodeIsAccepted(t *testing.T) {
 	server, client := ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1))
-	meet(t, server, client)
+	formCluster(t, server, client)
 	follow(t, []cluster.Node{server.Self()}, server)
 	s := serve(t, link.ServerOptions{Keyring: server, Refresh: func(context.Context) error {
-		meet(t, server, client)
+		formCluster(t, server, client)
 		return nil
 	}})
 	c, err := (&link.Dialer{Keyring: client}).Dial(t.Context(), s.address, server.Self().ID(), link.Raft)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// rejectionBody has the form of every error of the client API.
+// rejectionBody has the error format of the client API.
 type rejectionBody struct {
 	Error struct {
 		Code    Reason `json:"code"`
@@ -16,7 +16,7 @@ type rejectionBody struct {
 	} `json:"error"`
 }
 
-// rejectHTTP refuses before the connection is upgraded.
+// rejectHTTP rejects a connection before it is upgraded.
 func rejectHTTP(w http.ResponseWriter, status int, r *RejectionError) {
 	var body rejectionBody
 	body.Error.Code, body.Error.Message = r.Reason, r.Message
@@ -29,7 +29,8 @@ func rejectHTTP(w http.ResponseWriter, status int, r *RejectionError) {
 	_ = json.NewEncoder(w).Encode(body) // fails when the other end is gone
 }
 
-// rejectionOfResponse reads the answer of rejectHTTP by the node at address, or of a server that is no RaftMetrics node.
+// rejectionOfResponse parses the response of rejectHTTP from the node at address, or of a server that is not a
+// RaftMetrics node.
 func rejectionOfResponse(resp *http.Response, address string) *RejectionError {
 	if protocol := resp.Header.Get("Upgrade"); protocol != Protocol && strings.HasPrefix(protocol, protocolName) {
 		release := "another release, which speaks " + protocol
@@ -42,7 +43,7 @@ func rejectionOfResponse(resp *http.Response, address string) *RejectionError {
 	if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, messageBytesMax)).Decode(&body); err == nil && body.Error.Code != "" {
 		return &RejectionError{Reason: body.Error.Code, Message: body.Error.Message, Remote: true}
 	}
-	return &RejectionError{Reason: NotANode, Message: fmt.Sprintf("the address answers HTTP status %d and does not take links", resp.StatusCode), Remote: true}
+	return &RejectionError{Reason: NotANode, Message: fmt.Sprintf("the address returns HTTP status %d and does not accept links", resp.StatusCode), Remote: true}
 }
 
 // setKeepAlive applies keepAlive to a connection that the HTTP server's listener accepted, and may have wrapped.
@@ -55,6 +56,6 @@ func setKeepAlive(c net.Conn) {
 		c = wrapper.NetConn()
 	}
 	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetKeepAliveConfig(keepAlive()) // users of the link also have messages of their own to watch it
+		_ = t.SetKeepAliveConfig(keepAlive()) // users of the link also have their own heartbeats
 	}
 }

@@ -11,19 +11,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 )
 
-// A frame of kind RaftMessages holds messages, each: number of the Raft group (uvarint), length (uvarint),
-// protobuf. The payload of a Ping is any 8 bytes, which the Pong returns.
+// A RaftMessages frame holds a sequence of messages, each encoded as Raft group (uvarint), length (uvarint) and
+// protobuf. The payload of a Ping is any 8 bytes, which the Pong echoes.
 const (
-	// batchBytesMax bounds what a receiver accepts: a single message may be as large as raft makes it.
+	// batchBytesMax bounds the frames that a receiver accepts. It must fit the largest message that raft produces.
 	batchBytesMax = 80 << 20
 	pingBytes     = 8
 )
 
 var raftLimits = frame.Limits{frame.RaftMessages: batchBytesMax, frame.Ping: pingBytes, frame.Pong: pingBytes}
 
-// sizeAtMost bounds the bytes of a message in a batch. It is quicker than proto.Size, and can be added up for messages that join.
+// sizeAtMost returns an upper bound for the size of a message in a batch. It is faster than proto.Size, and the bounds
+// can be added when messages are coalesced.
 func sizeAtMost(m *raftpb.Message) int {
-	const messageBytes, entryBytes = 128, 32 // but for their data
+	const messageBytes, entryBytes = 128, 32 // overhead without data
 	size := messageBytes + len(m.GetContext())
 	for _, e := range m.GetEntries() {
 		size += entryBytes + len(e.GetData())
@@ -45,8 +46,8 @@ func appendMessage(b []byte, group uint64, m *raftpb.Message) ([]byte, error) {
 	return b, nil
 }
 
-// decodeBatch passes each message of a batch's payload to receive and returns how many there were. It skips
-// messages that only a node itself may make: raft would mistake them for its own.
+// decodeBatch passes each message of a batch's payload to receive and returns their number. It skips node-local message
+// types, which raft would mistake for its own.
 func decodeBatch(payload []byte, receive func(group uint64, m *raftpb.Message)) (int, error) {
 	count := 0
 	for len(payload) > 0 {

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// pieceBytes is how much the other end must take within one write deadline.
+	// pieceBytes is how much the peer must accept within one write deadline.
 	pieceBytes = 256 << 10
 	// readBufferBytes is the most that one read from a connection returns.
 	readBufferBytes = 64 << 10
-	// keptBytes bounds a buffer that stays between frames.
-	keptBytes = 4 << 20
+	// retainedBytesMax bounds a buffer that is retained between frames.
+	retainedBytesMax = 4 << 20
 )
 
-// timedConn sets a new deadline for each read and for each piece of a write. So a large frame may take long on
-// a slow network, and a stopped peer is still noticed.
+// timedConn renews the deadline for each read and for each piece of a write, so a large frame may take long on a slow
+// network while a stopped peer is still detected.
 type timedConn struct {
 	net.Conn
 	silenceMax time.Duration

@@ -6,17 +6,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 )
 
-// oldClaim is what release 03c388b puts before a claim, to send it in a frame of kind Propose: the head of a command of kind 8.
-var oldClaim = []byte{4, 8, 0, 0, 0}
+// legacyClaimPrefix is the header of a command of kind 8, which release 03c388b puts before a claim to send it in a
+// Propose frame.
+var legacyClaimPrefix = []byte{4, 8, 0, 0, 0}
 
-// OldClaim returns the frame in which nodes of release 03c388b understand a claim.
-func OldClaim(claim []byte) (frame.Kind, []byte) {
-	return frame.Propose, append(bytes.Clone(oldClaim), claim...)
+// LegacyClaim encodes a claim in the form that nodes of release 03c388b understand.
+func LegacyClaim(claim []byte) (frame.Kind, []byte) {
+	return frame.Propose, append(bytes.Clone(legacyClaimPrefix), claim...)
 }
 
-// renew returns what a frame would be today.
-func renew(kind frame.Kind, data []byte) (frame.Kind, []byte) {
-	if claim, old := bytes.CutPrefix(data, oldClaim); old && kind == frame.Propose {
+// upgradeLegacyClaim converts a legacy claim to a Claim frame, and returns other frames unchanged.
+func upgradeLegacyClaim(kind frame.Kind, data []byte) (frame.Kind, []byte) {
+	if claim, old := bytes.CutPrefix(data, legacyClaimPrefix); old && kind == frame.Propose {
 		return frame.Claim, claim
 	}
 	return kind, data

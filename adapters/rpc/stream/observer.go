@@ -6,28 +6,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// Observer gets the events of a Transport, for metrics. Its methods return at once and are called concurrently.
+// Observer receives the events of a Transport, for metrics. Its methods are called concurrently and must not block.
 type Observer interface {
-	// FrameSent: a frame with this many messages and bytes went to the peer; queued messages still wait.
+	// FrameSent reports a frame sent to the peer, and the number of messages that are still queued.
 	FrameSent(peer cluster.NodeID, messages, bytes, queued int)
-	// FrameReceived: a frame with this many messages and bytes came from the peer.
+	// FrameReceived reports a frame received from the peer.
 	FrameReceived(peer cluster.NodeID, messages, bytes int)
-	// MessagesDropped: messages to the peer were dropped; the zero NodeID when it was not known.
+	// MessagesDropped reports dropped messages. peer is the zero NodeID if the destination was unknown.
 	MessagesDropped(peer cluster.NodeID, messages int)
-	// Connected: the connection to the peer was opened.
+	// Connected reports that the connection to the peer was opened.
 	Connected(peer cluster.NodeID)
-	// Disconnected: the connection to the peer ended, or could not be opened.
+	// Disconnected reports that the connection to the peer ended or could not be opened.
 	Disconnected(peer cluster.NodeID, cause error)
-	// RoundTrip: the peer answered a ping after this time.
+	// RoundTrip reports the latency of a ping.
 	RoundTrip(peer cluster.NodeID, took time.Duration)
 }
 
-// silent ignores every event.
-type silent struct{}
+// nopObserver ignores every event.
+type nopObserver struct{}
 
-func (silent) FrameSent(cluster.NodeID, int, int, int) {}
-func (silent) FrameReceived(cluster.NodeID, int, int)  {}
-func (silent) MessagesDropped(cluster.NodeID, int)     {}
-func (silent) Connected(cluster.NodeID)                {}
-func (silent) Disconnected(cluster.NodeID, error)      {}
-func (silent) RoundTrip(cluster.NodeID, time.Duration) {}
+func (nopObserver) FrameSent(cluster.NodeID, int, int, int) {}
+func (nopObserver) FrameReceived(cluster.NodeID, int, int)  {}
+func (nopObserver) MessagesDropped(cluster.NodeID, int)     {}
+func (nopObserver) Connected(cluster.NodeID)                {}
+func (nopObserver) Disconnected(cluster.NodeID, error)      {}
+func (nopObserver) RoundTrip(cluster.NodeID, time.Duration) {}

@@ -8,36 +8,36 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 )
 
-// A connection for proposals carries many at a time: an HTTP/2 call costs each end many times the work of a
-// small command. Payloads begin with the proposal's number; numbers are uvarints:
+// A proposal connection multiplexes many proposals, because an HTTP/2 call costs each end many times the work of a
+// small command. Payloads begin with the proposal's number, and all numbers are uvarints:
 //
-//	Propose          number | shard | milliseconds that it may take | command
-//	Claim            number | shard | milliseconds that it may take | claim
+//	Propose          number | shard | timeout in milliseconds | command
+//	Claim            number | shard | timeout in milliseconds | claim
 //	CancelProposal   number
-//	ProposalOutcome  number | what the proposer returned
+//	ProposalOutcome  number | the proposer's result
 //	ProposalFailure  number | workerpb.Fault
-//	Alive            nothing
+//	Alive            empty
 const (
-	// followed is set in the number of a Propose if the next frame is another one of the same write. Nodes of release 03c388b never
-	// reach such numbers, and return them as any others.
-	followed = 1 << 62
-	// togetherMax bounds the commands that are proposed together at the serving end.
-	togetherMax = 64
-	// outcomeWaitMax is how long a shard that hangs holds up the outcomes of the others.
+	// moreFollows is set in the number of a Propose frame if the next frame belongs to the same write. Nodes of release
+	// 03c388b never reach such numbers, and echo them like any others.
+	moreFollows = 1 << 62
+	// batchCommandsMax bounds the commands that the server proposes as one batch.
+	batchCommandsMax = 64
+	// outcomeWaitMax is how long a stuck shard may delay the outcomes of the others.
 	outcomeWaitMax = 100 * time.Millisecond
-	// ProposerSilenceMax is how long either end of a connection for proposals waits for the other.
+	// ProposerSilenceMax is how long either end of a proposal connection waits for the other.
 	ProposerSilenceMax = 2500 * time.Millisecond
-	// aliveInterval is how often the serving end shows that it runs.
+	// aliveInterval is the interval of the server's heartbeats.
 	aliveInterval = ProposerSilenceMax / 4
-	// proposalMax bounds a proposal that came without a deadline.
+	// proposalMax is the timeout of a proposal without a deadline.
 	proposalMax = 30 * time.Second
-	// proposalsMax bounds the claims and writes that one connection has in flight at the serving end.
+	// proposalsMax bounds the claims and writes that one connection has in flight on the server.
 	proposalsMax = 512
-	// proposalBytesMax bounds a frame, which is mostly a command.
+	// proposalBytesMax bounds a frame. The largest ones carry a command.
 	proposalBytesMax = 48 << 20
 	// claimBytesMax bounds a frame with a claim.
 	claimBytesMax = 256
-	// outboxBytesMax bounds what waits to be sent; the frames of one write may exceed it.
+	// outboxBytesMax bounds the queued bytes. The frames of a single write may exceed it.
 	outboxBytesMax = 64 << 20
 )
 
@@ -46,10 +46,10 @@ var (
 	responseLimits = frame.Limits{frame.ProposalOutcome: proposalBytesMax, frame.ProposalFailure: proposalBytesMax, frame.Alive: 0}
 )
 
-// outbox collects the frames of many callers; one goroutine flushes it, with one write for all that wait.
+// outbox queues the frames of many callers. One goroutine flushes it, with a single write for all queued frames.
 type outbox struct {
 	conn timedConn
-	wake chan struct{} // holds one value when something may be in frames
+	wake chan struct{} // signaled when frames may be non-empty
 	mu   struct {
 		sync.Mutex
 		frames []byte
@@ -61,14 +61,14 @@ func newOutbox(conn timedConn) *outbox {
 	return &outbox{conn: conn, wake: make(chan struct{}, 1)}
 }
 
-// add queues a frame of numbers and payload if there is room for it, and has it sent.
+// add queues a frame of numbers and payload if the outbox has capacity, and triggers a flush.
 func (o *outbox) add(kind frame.Kind, payload []byte, numbers ...uint64) {
 	o.put(len(payload), func(b []byte) []byte { return appendFrame(b, kind, payload, numbers...) })
-	o.rouse()
+	o.signal()
 }
 
-// put queues the frames that write appends, with payloads of so many bytes, and reports whether there was room for them. They
-// leave with the next that rouse follows.
+// put queues the frames that write appends, whose payloads total bytes, and reports whether the outbox had capacity for
+// them. They are sent after the next call of signal.
 func (o *outbox) put(bytes int, write func([]byte) []byte) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -79,7 +79,7 @@ func (o *outbox) put(bytes int, write func([]byte) []byte) bool {
 	return true
 }
 
-func (o *outbox) rouse() {
+func (o *outbox) signal() {
 	select {
 	case o.wake <- struct{}{}:
 	default:
@@ -103,7 +103,7 @@ func (o *outbox) flush() error {
 	out := o.mu.frames
 	o.mu.frames = o.spare[:0]
 	o.mu.Unlock()
-	if o.spare = out; cap(out) > keptBytes {
+	if o.spare = out; cap(out) > retainedBytesMax {
 		o.spare = nil
 	}
 	_, err := o.conn.Write(out)

@@ -13,22 +13,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// peer sends to one node. Messages are queued while a connection is open or being opened. Between attempts they
-// are dropped at once, because raft sends better ones later.
+// peer sends messages to one node. They are queued while a connection is open or being opened. Between attempts they
+// are dropped immediately, because raft will send more recent ones later.
 type peer struct {
-	t    *Transport
-	node cluster.NodeID
-	wake chan struct{} // holds one value when something may be in the queue
-	late *time.Timer   // rouses the sender for messages that can wait
-	mu   struct {
+	t          *Transport
+	node       cluster.NodeID
+	wake       chan struct{} // signaled when the queue may be non-empty
+	delayTimer *time.Timer   // wakes the sender for delayed messages
+	mu         struct {
 		sync.Mutex
 		queue   []queued
 		bytes   int
-		appends map[uint64]int // by Raft group: the place in queue of its last MsgApp, if that is known
-		due     time.Time      // when late fires; zero if it does not
-		down    bool           // the last attempt failed: nothing is queued
+		appends map[uint64]int // by Raft group: the queue index of its last MsgApp, if known
+		due     time.Time      // when delayTimer fires; zero if it is stopped
+		down    bool           // the last attempt failed, so nothing is queued
 	}
-	logged string // the last failure in the log; "" after a success
+	logged string // the last logged failure; "" after a success
 }
 
 type queued struct {
@@ -40,16 +40,16 @@ type queued struct {
 func newPeer(t *Transport, node cluster.NodeID) *peer {
 	p := &peer{t: t, node: node, wake: make(chan struct{}, 1)}
 	p.mu.appends = map[uint64]int{}
-	p.late = time.AfterFunc(time.Hour, p.rouse)
-	p.late.Stop()
+	p.delayTimer = time.AfterFunc(time.Hour, p.signal)
+	p.delayTimer.Stop()
 	return p
 }
 
-// waitingBytesMax is the size from which a queue is sent although its messages could wait.
+// waitingBytesMax is the queue size at which messages are sent even if they could wait longer.
 const waitingBytesMax = 256 << 10
 
-// offer queues a message that may wait so long, and reports whether there was room.
-func (p *peer) offer(q queued, wait time.Duration) bool {
+// enqueue queues a message that may be delayed by up to wait, and reports whether the queue accepted it.
+func (p *peer) enqueue(q queued, wait time.Duration) bool {
 	limits := &p.t.config.Limits
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,39 +59,40 @@ func (p *peer) offer(q queued, wait time.Duration) bool {
 		p.addLocked(q)
 	}
 	if !fits || wait == 0 || p.mu.bytes >= waitingBytesMax {
-		p.rouse() // also when the peer is down: this starts the next attempt to connect
+		p.signal() // if the peer is down, this starts the next connection attempt
 	} else if due := time.Now().Add(wait); p.mu.due.IsZero() || due.Before(p.mu.due) {
 		p.mu.due = due
-		p.late.Reset(wait)
+		p.delayTimer.Reset(wait)
 	}
 	return fits
 }
 
-// addLocked queues a message. Entries that follow those of a waiting message join it, so that the receiver steps and answers once.
+// addLocked queues a message. Entries that continue a queued MsgApp are coalesced with it, so that the receiver steps
+// and responds only once.
 func (p *peer) addLocked(q queued) {
 	if q.message.GetType() == raftpb.MsgApp {
 		if i, known := p.mu.appends[q.group]; known {
-			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && follows(q.message, last.message) {
+			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && isContinuation(q.message, last.message) {
 				last.message.Entries, last.message.Commit = append(last.message.Entries, q.message.GetEntries()...), q.message.Commit
 				p.mu.bytes, last.size = p.mu.bytes+q.size, last.size+q.size
 				return
 			}
 		}
 		p.mu.appends[q.group] = len(p.mu.queue)
-		q.message.Entries = slices.Clip(q.message.GetEntries()) // What follows in that memory is raft's.
+		q.message.Entries = slices.Clip(q.message.GetEntries()) // the spare capacity belongs to raft
 	}
 	p.mu.queue = append(p.mu.queue, q)
 	p.mu.bytes += q.size
 }
 
-// follows reports whether a MsgApp goes on where another one of the same leader ends.
-func follows(m, before *raftpb.Message) bool {
+// isContinuation reports whether the MsgApp m starts where before, from the same leader, ends.
+func isContinuation(m, before *raftpb.Message) bool {
 	return m.GetTo() == before.GetTo() && m.GetFrom() == before.GetFrom() && m.GetTerm() == before.GetTerm() &&
 		m.GetIndex() == before.GetIndex()+uint64(len(before.GetEntries()))
 }
 
-// rouse makes the sender look at the queue.
-func (p *peer) rouse() {
+// signal wakes the sender to check the queue.
+func (p *peer) signal() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -112,15 +113,15 @@ func (p *peer) take(batch []queued) ([]queued, int) {
 	clear(p.mu.queue[left:])
 	p.mu.queue = p.mu.queue[:left]
 	p.mu.bytes -= bytes
-	p.stopWaitingLocked() // The sender goes on until the queue is empty.
+	p.stopWaitingLocked() // the sender continues until the queue is empty
 	return batch, left
 }
 
-// stopWaitingLocked follows each removal from the queue.
+// stopWaitingLocked resets the coalescing and delay state. Call it after each removal from the queue.
 func (p *peer) stopWaitingLocked() {
 	clear(p.mu.appends)
 	p.mu.due = time.Time{}
-	p.late.Stop()
+	p.delayTimer.Stop()
 }
 
 // setDown sets whether messages are dropped from now on; going down also drops the queue.
@@ -133,12 +134,12 @@ func (p *peer) setDown(down bool) {
 		p.stopWaitingLocked()
 	}
 	p.mu.Unlock()
-	p.lose(lost)
+	p.drop(lost)
 }
 
-func (p *peer) lose(lost []queued) {
+func (p *peer) drop(lost []queued) {
 	for _, q := range lost {
-		p.t.lose(p.node, q.group, q.message)
+		p.t.drop(p.node, q.group, q.message)
 	}
 }
 
@@ -171,7 +172,7 @@ func (p *peer) run(ctx context.Context) {
 			return
 		case <-pause.C:
 		}
-		p.setDown(false) // the message that causes the next attempt waits for it
+		p.setDown(false) // queue the message that triggers the next attempt
 	}
 }
 
@@ -191,7 +192,7 @@ func (p *peer) connect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	p.rouse() // the message that woke this attempt may be in the queue
+	p.signal() // the message that triggered this attempt may be queued
 	p.t.config.Observer.Connected(p.node)
 	if p.logged != "" {
 		p.logged = ""
@@ -200,13 +201,13 @@ func (p *peer) connect(ctx context.Context) error {
 	return p.stream(ctx, conn)
 }
 
-// stream sends frames over conn until it breaks or ctx ends, and closes it.
+// stream sends frames over conn until it breaks or ctx is done, and then closes it.
 func (p *peer) stream(ctx context.Context, conn net.Conn) error {
 	s := newSender(p, conn)
-	unhook := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer unhook()
+	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopClose()
 	err := s.run()
-	_ = conn.Close() // ends readPongs, too
+	_ = conn.Close() // also stops readPongs
 	s.pongs.Wait()
 	return err
 }

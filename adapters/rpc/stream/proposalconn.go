@@ -20,11 +20,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// proposing is the serving end of one connection.
-type proposing struct {
+// proposalConn is the server side of one proposal connection.
+type proposalConn struct {
 	server *ProposalServer
 	outbox *outbox
-	room   chan struct{} // one value for each request in flight
+	slots  chan struct{} // semaphore for requests in flight
 	work   sync.WaitGroup
 	ctx    context.Context //nolint:containedctx // of the proposals in flight
 	mu     struct {
@@ -36,12 +36,12 @@ type proposing struct {
 // request is a claim, or the commands of one write.
 type request struct {
 	kind     frame.Kind
-	limit    time.Duration
+	timeout  time.Duration
 	numbers  []uint64
 	commands []outbound.ShardCommand
 }
 
-func (p *proposing) read(conn net.Conn) error {
+func (p *proposalConn) read(conn net.Conn) error {
 	r := frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), requestLimits)
 	var next request
 	for {
@@ -60,11 +60,11 @@ func (p *proposing) read(conn net.Conn) error {
 		if err := next.add(kind, number, payload[n:]); err != nil {
 			return err
 		}
-		if number&followed != 0 && len(next.numbers) < togetherMax {
+		if number&moreFollows != 0 && len(next.numbers) < batchCommandsMax {
 			continue
 		}
 		select {
-		case p.room <- struct{}{}:
+		case p.slots <- struct{}{}:
 		case <-p.ctx.Done():
 			return context.Cause(p.ctx)
 		}
@@ -73,7 +73,7 @@ func (p *proposing) read(conn net.Conn) error {
 	}
 }
 
-// add adds what follows the number in a frame.
+// add parses the part of a frame after its number and adds it to the request.
 func (r *request) add(kind frame.Kind, number uint64, payload []byte) error {
 	id, n := binary.Uvarint(payload)
 	if n <= 0 || id >= shard.CountMax || slices.ContainsFunc(r.commands, func(c outbound.ShardCommand) bool { return c.Shard == shard.ID(id) }) {
@@ -83,17 +83,17 @@ func (r *request) add(kind frame.Kind, number uint64, payload []byte) error {
 	if m <= 0 {
 		return fmt.Errorf("time: %w", frame.ErrInvalid)
 	}
-	kind, data := renew(kind, bytes.Clone(payload[n+m:])) // the log keeps commands
-	if kind == frame.Claim && (len(r.numbers) > 0 || number&followed != 0) {
+	kind, data := upgradeLegacyClaim(kind, bytes.Clone(payload[n+m:])) // cloned because the log retains commands
+	if kind == frame.Claim && (len(r.numbers) > 0 || number&moreFollows != 0) {
 		return fmt.Errorf("a claim among commands: %w", frame.ErrInvalid)
 	}
-	r.kind, r.limit = kind, time.Duration(min(millis, uint64(proposalMax.Milliseconds())))*time.Millisecond
+	r.kind, r.timeout = kind, time.Duration(min(millis, uint64(proposalMax.Milliseconds())))*time.Millisecond
 	r.numbers, r.commands = append(r.numbers, number), append(r.commands, outbound.ShardCommand{Shard: shard.ID(id), Command: data})
 	return nil
 }
 
-// cancel ends the request that a number belongs to: it has one caller.
-func (p *proposing) cancel(number uint64) {
+// cancel cancels the whole request that a number belongs to, since a request has a single caller.
+func (p *proposalConn) cancel(number uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if cancel := p.mu.cancels[number]; cancel != nil {
@@ -101,9 +101,9 @@ func (p *proposing) cancel(number uint64) {
 	}
 }
 
-// begin starts a request that has its room.
-func (p *proposing) begin(r request) {
-	ctx, cancel := context.WithTimeout(p.ctx, r.limit)
+// begin starts a request that has acquired a slot.
+func (p *proposalConn) begin(r request) {
+	ctx, cancel := context.WithTimeout(p.ctx, r.timeout)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, number := range r.numbers {
@@ -112,53 +112,54 @@ func (p *proposing) begin(r request) {
 	p.work.Go(func() {
 		defer cancel()
 		p.serve(ctx, r)
-		p.outbox.rouse()
+		p.outbox.signal()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		for _, number := range r.numbers {
 			delete(p.mu.cancels, number)
 		}
-		<-p.room
+		<-p.slots
 	})
 }
 
 var errPanic = errors.New("panic")
 
-// serve answers a request. A panic is the error of this one request; the other end ignores a second answer.
-func (p *proposing) serve(ctx context.Context, r request) {
-	answered := func(i int, outcome []byte, err error) { p.answer(r.numbers[i], outcome, err) }
+// serve handles a request. A panic fails only this request; the client ignores duplicate responses.
+func (p *proposalConn) serve(ctx context.Context, r request) {
+	onResult := func(i int, outcome []byte, err error) { p.respond(r.numbers[i], outcome, err) }
 	first := r.commands[0]
 	defer func() {
 		if what := recover(); what != nil {
-			p.server.log.Error().Stringer("shard", first.Shard).Any("panic", what).Stack().Msg("a proposal of another node panicked; this is a defect")
+			p.server.log.Error().Stringer("shard", first.Shard).Any("panic", what).Stack().Msg("a proposal from another node panicked; this is a bug")
 			for i := range r.numbers {
-				answered(i, nil, errPanic)
+				onResult(i, nil, errPanic)
 			}
 		}
 	}()
 	if len(r.commands) > 1 {
-		late := time.AfterFunc(outcomeWaitMax, p.outbox.rouse)
+		late := time.AfterFunc(outcomeWaitMax, p.outbox.signal)
 		defer late.Stop()
-		p.server.proposer.ProposeEach(ctx, r.commands, answered)
+		p.server.proposer.ProposeEach(ctx, r.commands, onResult)
 		return
 	}
-	ask := p.server.proposer.Propose
+	propose := p.server.proposer.Propose
 	if r.kind == frame.Claim {
-		ask = p.server.proposer.Claim
+		propose = p.server.proposer.Claim
 	}
-	outcome, err := ask(ctx, first.Shard, first.Command)
-	answered(0, outcome, err)
+	outcome, err := propose(ctx, first.Shard, first.Command)
+	onResult(0, outcome, err)
 }
 
-// answer queues an answer. An outcome waits for the others of its request: until that is outcomeWaitMax old, and afterwards
-// until the next sign of life at most. A failure leaves at once, for its caller has to try again.
-func (p *proposing) answer(number uint64, outcome []byte, err error) {
+// respond queues a response. A successful outcome waits for the others of its request: until the request is
+// outcomeWaitMax old, and after that at most until the next heartbeat. A failure is sent immediately, because its
+// caller has to retry.
+func (p *proposalConn) respond(number uint64, outcome []byte, err error) {
 	if err == nil {
 		p.outbox.put(len(outcome), func(b []byte) []byte { return appendFrame(b, frame.ProposalOutcome, outcome, number) })
 		return
 	}
 	message, err := proto.Marshal(workerpb.NewFault(err))
-	if err != nil { // cannot happen: it has plain values only
+	if err != nil { // cannot happen: it has only plain values
 		message = nil
 	}
 	p.outbox.add(frame.ProposalFailure, message, number)

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Proposals sends commands and claims to one node and returns their outcomes, many at a time over one connection.
+// Proposals sends commands and claims to one node and returns their outcomes, multiplexed over one connection.
 type Proposals struct {
 	conn   net.Conn
 	outbox *outbox
@@ -36,7 +36,7 @@ type Proposals struct {
 type response struct {
 	number  uint64
 	outcome []byte
-	err     error // what the other node returned, or why there is no answer
+	err     error // the other node's error, or why there is no response
 }
 
 var (
@@ -44,7 +44,7 @@ var (
 	errOutboxFull = errors.New("too many commands wait to be sent to the node")
 )
 
-// NewProposals returns the sending end of conn, which it owns: a ProposalServer is at the other.
+// NewProposals returns the client side of conn and takes ownership of it. The other end is a ProposalServer.
 func NewProposals(conn net.Conn) *Proposals {
 	timed := timedConn{conn, ProposerSilenceMax}
 	p := &Proposals{conn: conn, outbox: newOutbox(timed), ended: make(chan struct{})}
@@ -61,8 +61,8 @@ func (p *Proposals) Close() error {
 	return nil
 }
 
-// Usable reports whether the connection is open.
-func (p *Proposals) Usable() bool {
+// IsUsable reports whether the connection is open.
+func (p *Proposals) IsUsable() bool {
 	select {
 	case <-p.ended:
 		return false
@@ -71,7 +71,7 @@ func (p *Proposals) Usable() bool {
 	}
 }
 
-// fail ends the connection, for the first reason given.
+// fail closes the connection and fails all pending proposals. Only the first call has an effect.
 func (p *Proposals) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,7 +79,7 @@ func (p *Proposals) fail(err error) {
 		return
 	}
 	p.mu.err = err
-	_ = p.conn.Close() // nothing is read from it any more
+	_ = p.conn.Close() // no longer read
 	close(p.ended)
 	for number, waiting := range p.mu.pending {
 		waiting <- response{number: number, err: err}
@@ -87,9 +87,10 @@ func (p *Proposals) fail(err error) {
 	}
 }
 
-// Ask sends commands (kind frame.Propose) of different shards or a claim (frame.Claim), and calls answered with the index and
-// outcome of each. A *fault.Error there is the other node's answer. If Ask returns an error, nothing was sent or answered.
-func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, answered func(int, []byte, error)) error {
+// Submit sends commands for different shards (frame.Propose) or a claim (frame.Claim), and calls onResult with the
+// index and outcome of each. A *fault.Error passed to onResult comes from the other node. If Submit returns an error,
+// nothing was sent and onResult was not called.
+func (p *Proposals) Submit(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error)) error {
 	left := proposalMax
 	if deadline, ok := ctx.Deadline(); ok {
 		left = time.Until(deadline)
@@ -111,19 +112,19 @@ func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, commands []outboun
 		p.forget(numbers)
 		return errOutboxFull
 	}
-	p.outbox.rouse()
+	p.outbox.signal()
 	for range commands {
 		select {
 		case a := <-waiting:
 			i := slices.Index(numbers, a.number)
 			numbers[i] = 0
-			answered(i, a.outcome, a.err)
+			onResult(i, a.outcome, a.err)
 		case <-ctx.Done():
 			p.forget(numbers)
 			for i, number := range numbers {
 				if number != 0 {
 					p.outbox.add(frame.CancelProposal, nil, number)
-					answered(i, nil, ctx.Err())
+					onResult(i, nil, ctx.Err())
 				}
 			}
 			return nil
@@ -132,7 +133,7 @@ func (p *Proposals) Ask(ctx context.Context, kind frame.Kind, commands []outboun
 	return nil
 }
 
-// register returns the numbers of so many new proposals, and where their answers arrive.
+// register allocates the numbers of count new proposals, and the channel for their responses.
 func (p *Proposals) register(count int) ([]uint64, <-chan response, error) {
 	numbers, waiting := make([]uint64, count), make(chan response, count)
 	p.mu.Lock()
@@ -143,14 +144,14 @@ func (p *Proposals) register(count int) ([]uint64, <-chan response, error) {
 	for i := range numbers {
 		p.mu.last++
 		if numbers[i] = p.mu.last; i < count-1 {
-			numbers[i] |= followed
+			numbers[i] |= moreFollows
 		}
 		p.mu.pending[numbers[i]] = waiting
 	}
 	return numbers, waiting, nil
 }
 
-// forget drops the answers to proposals for which nobody waits.
+// forget unregisters abandoned proposals, so that their responses are dropped.
 func (p *Proposals) forget(numbers []uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +173,7 @@ func (p *Proposals) write() error {
 	}
 }
 
-// read delivers answers until the connection ends. The other end sends Alive when it has none.
+// read delivers responses until the connection ends. The server sends Alive frames as heartbeats.
 func (p *Proposals) read(conn timedConn) error {
 	r := frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), responseLimits)
 	for {
@@ -185,7 +186,7 @@ func (p *Proposals) read(conn timedConn) error {
 		}
 		number, n := binary.Uvarint(payload)
 		if n <= 0 {
-			return fmt.Errorf("receive an answer: number: %w", frame.ErrInvalid)
+			return fmt.Errorf("receive a response: number: %w", frame.ErrInvalid)
 		}
 		a := response{number: number}
 		if kind == frame.ProposalOutcome {
@@ -193,7 +194,7 @@ func (p *Proposals) read(conn timedConn) error {
 		} else {
 			message := &workerpb.Fault{}
 			if err := proto.Unmarshal(payload[n:], message); err != nil {
-				return fmt.Errorf("receive an answer: fault: %w", frame.ErrInvalid)
+				return fmt.Errorf("receive a response: fault: %w", frame.ErrInvalid)
 			}
 			a.err = message.Restore()
 		}

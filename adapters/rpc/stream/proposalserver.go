@@ -17,7 +17,7 @@ import (
 // stopMax bounds the wait for proposals in flight when a ProposalServer stops.
 const stopMax = 3 * time.Second
 
-// ProposalServer proposes the commands that other nodes send to this one, and answers their claims.
+// ProposalServer proposes the commands that other nodes send to this one, and serves their claims.
 type ProposalServer struct {
 	proposer outbound.BatchProposer
 	log      zerolog.Logger
@@ -30,13 +30,12 @@ type ProposalServer struct {
 	}
 }
 
-// NewProposalServer returns a server; pass it connections by Serve, and stop it by the end of Run's context.
+// NewProposalServer returns a server. Pass it connections with Serve, and stop it by canceling the context of Run.
 func NewProposalServer(proposer outbound.BatchProposer, log zerolog.Logger) *ProposalServer {
 	return &ProposalServer{proposer: proposer, log: log, stopping: make(chan struct{}), idle: make(chan struct{})}
 }
 
-// Run waits until ctx ends. Then it accepts no further proposals, gives those in flight stopMax to finish, and
-// returns.
+// Run waits until ctx is done. It then stops accepting proposals, gives those in flight stopMax to finish, and returns.
 func (s *ProposalServer) Run(ctx context.Context) error {
 	<-ctx.Done()
 	s.mu.Lock()
@@ -50,7 +49,7 @@ func (s *ProposalServer) Run(ctx context.Context) error {
 	defer timer.Stop()
 	select {
 	case <-s.idle:
-	case <-timer.C: // what is still in flight ends with its connection
+	case <-timer.C: // remaining proposals end with their connections
 	}
 	return nil
 }
@@ -74,8 +73,8 @@ func (s *ProposalServer) leave() {
 	}
 }
 
-// Serve proposes what node from sends over conn, and closes conn. It returns when the connection breaks, ctx ends,
-// or the server has stopped and answered what it had accepted.
+// Serve proposes the commands that the node from sends over conn, and closes conn. It returns when the connection
+// breaks, when ctx is done, or when the server has stopped and responded to all accepted proposals.
 func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn net.Conn) error {
 	defer func() { _ = conn.Close() }() // nothing more is sent
 	if !s.enter() {
@@ -84,9 +83,9 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 	defer s.leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	unhook := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer unhook()
-	p := &proposing{server: s, outbox: newOutbox(timedConn{conn, ProposerSilenceMax}), room: make(chan struct{}, proposalsMax), ctx: ctx}
+	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopClose()
+	p := &proposalConn{server: s, outbox: newOutbox(timedConn{conn, ProposerSilenceMax}), slots: make(chan struct{}, proposalsMax), ctx: ctx}
 	p.mu.cancels = map[uint64]context.CancelFunc{}
 	read := make(chan error, 1)
 	go func() { read <- p.read(conn) }() //nolint:contextcheck // proposals have the connection's context
@@ -94,27 +93,27 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 	defer alive.Stop()
 	var failure error
 	stopping := s.stopping
-	answered := make(chan struct{})
+	finished := make(chan struct{})
 	for {
 		select {
 		case err := <-read:
-			if stopping != nil { // the other end is gone, so nobody waits for an answer
+			if stopping != nil { // the peer is gone, so nobody waits for a response
 				failure = fmt.Errorf("proposals of node %s: %w", from, err)
 				cancel()
 			}
-			go func() { p.work.Wait(); close(answered) }()
+			go func() { p.work.Wait(); close(finished) }()
 			read = nil
-		case <-answered:
-			_ = p.outbox.flush() // the last answers; if it fails, nobody waits for them
+		case <-finished:
+			_ = p.outbox.flush() // the last responses; on failure nobody waits for them
 			return failure
 		case <-stopping:
 			stopping = nil
-			_ = conn.SetReadDeadline(time.Now()) // ends read; fails only on a closed connection
+			_ = conn.SetReadDeadline(time.Now()) // interrupts read; fails only on a closed connection
 		case <-alive.C:
 			p.outbox.add(frame.Alive, nil)
 		case <-p.outbox.wake:
 			if err := p.outbox.flush(); err != nil {
-				_ = conn.Close() // ends read, too
+				_ = conn.Close() // also stops read
 			}
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// Serve receives the messages that node from sends over conn. It closes conn and returns why when the connection
-// ends or breaks, or nothing came for PeerSilenceMax; nil when ctx ends.
+// Serve receives the messages that the node from sends over conn, and closes conn. It returns an error when the
+// connection ends or breaks, or when nothing arrives for PeerSilenceMax. It returns nil when ctx is done.
 func (t *Transport) Serve(ctx context.Context, from cluster.NodeID, conn net.Conn) error {
-	unhook := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer unhook()
+	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopClose()
 	err := t.receive(from, conn)
-	_ = conn.Close() // nothing is read from it any more
+	_ = conn.Close() // no longer read
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -25,7 +25,7 @@ func (t *Transport) Serve(ctx context.Context, from cluster.NodeID, conn net.Con
 
 func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
 	r := frame.NewReader(bufio.NewReaderSize(timedConn{conn, PeerSilenceMax}, readBufferBytes), raftLimits)
-	results := timedConn{conn, pongMax}
+	writer := timedConn{conn, pongMax}
 	var pong []byte
 	for {
 		kind, payload, err := r.Next()
@@ -39,11 +39,11 @@ func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
 			if err != nil {
 				return err
 			}
-			t.config.Observer.FrameReceived(from, messages, frame.HeadBytes+len(payload))
+			t.config.Observer.FrameReceived(from, messages, frame.HeaderBytes+len(payload))
 		case frame.Ping:
 			pong = append(frame.Begin(pong[:0], frame.Pong), payload...)
 			frame.Seal(pong)
-			if _, err := results.Write(pong); err != nil {
+			if _, err := writer.Write(pong); err != nil {
 				return err
 			}
 		default:

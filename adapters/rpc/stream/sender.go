@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 )
 
-// framesInTurnMax bounds the frames sent before the sender looks at anything else.
-const framesInTurnMax = 16
+// framesPerDrainMax bounds the frames that the sender writes before it handles other events.
+const framesPerDrainMax = 16
 
 // sender is the writing end of one connection.
 type sender struct {
@@ -21,8 +21,8 @@ type sender struct {
 	begin   time.Time
 	frame   []byte
 	batch   []queued
-	pong    chan struct{} // holds one value when the outstanding ping was answered
-	ended   chan struct{} // closed when the peer sends nothing any more
+	pong    chan struct{} // signaled when the outstanding ping gets its pong
+	ended   chan struct{} // closed when reading from the peer has ended
 	pongs   sync.WaitGroup
 	pongErr error // set before ended is closed
 }
@@ -33,7 +33,7 @@ func newSender(p *peer, conn net.Conn) *sender {
 	return s
 }
 
-// run sends what is queued, at once, and a ping every pingInterval, until the connection breaks.
+// run sends queued messages as soon as it is signaled, and a ping every pingInterval, until the connection breaks.
 func (s *sender) run() error {
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
@@ -44,7 +44,7 @@ func (s *sender) run() error {
 		case <-s.ended:
 			return s.pongErr
 		case <-s.p.wake:
-			runtime.Gosched() // Go runs a goroutine next that was just woken, before others have added their messages
+			runtime.Gosched() // Go runs a woken goroutine next; yield so that others can add their messages
 			if err := s.drain(); err != nil {
 				return err
 			}
@@ -52,8 +52,8 @@ func (s *sender) run() error {
 			awaiting = false
 		case <-ticker.C:
 			if awaiting {
-				if silent := time.Since(pinged); silent >= pongMax-pingInterval/2 {
-					return fmt.Errorf("the node did not answer a ping for %v", silent.Round(time.Millisecond))
+				if elapsed := time.Since(pinged); elapsed >= pongMax-pingInterval/2 {
+					return fmt.Errorf("the node did not respond to a ping for %v", elapsed.Round(time.Millisecond))
 				}
 				continue
 			}
@@ -65,9 +65,9 @@ func (s *sender) run() error {
 	}
 }
 
-// drain sends the queue in frames. It stops after framesInTurnMax, so that pings have their turn.
+// drain sends the queue in frames. It stops after framesPerDrainMax, so that pings are not starved.
 func (s *sender) drain() error {
-	for range framesInTurnMax {
+	for range framesPerDrainMax {
 		var left int
 		s.batch, left = s.p.take(s.batch)
 		if len(s.batch) == 0 {
@@ -75,19 +75,19 @@ func (s *sender) drain() error {
 		}
 		err := s.sendBatch(left)
 		if err != nil {
-			s.p.lose(s.batch)
+			s.p.drop(s.batch)
 		}
 		clear(s.batch)
 		if err != nil {
 			return err
 		}
 	}
-	s.p.rouse()
+	s.p.signal()
 	return nil
 }
 
 func (s *sender) sendBatch(left int) error {
-	if cap(s.frame) > keptBytes {
+	if cap(s.frame) > retainedBytesMax {
 		s.frame = nil
 	}
 	s.frame = frame.Begin(s.frame[:0], frame.RaftMessages)
@@ -97,7 +97,7 @@ func (s *sender) sendBatch(left int) error {
 			return err
 		}
 	}
-	if n := len(s.frame) - frame.HeadBytes; n > batchBytesMax {
+	if n := len(s.frame) - frame.HeaderBytes; n > batchBytesMax {
 		return fmt.Errorf("send frame: %d bytes exceed %d", n, batchBytesMax)
 	}
 	if err := s.write(); err != nil {
@@ -119,8 +119,7 @@ func (s *sender) write() error {
 	return err
 }
 
-// readPongs receives the answers to pings. It has no deadline of its own: run closes the connection when an
-// answer is late.
+// readPongs receives the responses to pings. It needs no deadline, because run fails when a pong is late.
 func (s *sender) readPongs() {
 	defer close(s.ended)
 	r := frame.NewReader(s.conn.Conn, raftLimits)

@@ -16,14 +16,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// A snapshot's data has a connection of its own. Its receiver asks for it:
+// Snapshot data is transferred on a dedicated connection, at the receiver's request:
 //
 //	receiver                           sender
 //	request{shard, manifest}  →
 //	                          ←  chunk …
 //	                          ←  end
 //
-// A backup asks for a snapshot that the sender makes first. Until it is ready, empty chunks show that the sender works:
+// A backup requests a new snapshot, which the sender has to create first. Until it is ready, empty chunks serve as
+// heartbeats:
 //
 //	request{shard, new}       →
 //	                          ←  empty chunk …
@@ -31,21 +32,22 @@ import (
 //	                          ←  chunk …
 //	                          ←  end
 //
-// The sender may send a failure instead of any of these. Every chunk has its frame's checksum; the receiver checks the
-// whole against the manifest or the offer.
+// The sender may send a failure instead of any of these. Every chunk is covered by its frame's checksum, and the
+// receiver verifies the whole snapshot against the manifest or the offer.
 const (
 	// SnapshotStallMax is how long either end waits for the other to make progress.
 	SnapshotStallMax = 30 * time.Second
-	// SnapshotsSentMax bounds the snapshots that a node sends at a time to other replicas, and again those that it sends
-	// to backups: a client that reads a backup slowly must not stop repairs. A node receives one at a time.
+	// SnapshotsSentMax bounds the snapshots that a node sends concurrently to other replicas and, separately, those
+	// that it sends to backups, so that a slow backup client cannot block repairs. A node receives one snapshot at a
+	// time.
 	SnapshotsSentMax = 4
-	// SnapshotRateDefault is how many bytes a second a node sends in all its transfers.
+	// SnapshotRateDefault is the default limit on a node's total snapshot throughput, in bytes per second.
 	SnapshotRateDefault = 64 << 20
 
-	// failureMax bounds reporting a failure to the receiver.
+	// failureMax is the timeout for reporting a failure to the receiver.
 	failureMax = time.Second
 
-	chunkBytes       = pieceBytes - frame.HeadBytes // a frame goes in one write
+	chunkBytes       = pieceBytes - frame.HeaderBytes // a frame fits in one write
 	manifestBytesMax = 1 << 20
 	failureBytesMax  = 4 << 10
 	offerBytesMax    = 4 << 10
@@ -56,41 +58,41 @@ var snapshotLimits = frame.Limits{
 	frame.SnapshotEnd: 0, frame.SnapshotFailure: failureBytesMax,
 }
 
-// SnapshotSource opens the snapshots that this node offered. An outbound.Snapshots is one.
+// SnapshotSource opens the snapshots that this node offered. outbound.Snapshots implements it.
 type SnapshotSource interface {
-	// OpenSnapshot returns the data of the shard's snapshot that manifest describes. The data stays until it is
-	// closed. The error is of kind NotFound when the snapshot was deleted; raft then offers a newer one.
+	// OpenSnapshot returns the data of the shard's snapshot that manifest describes. The data remains available until
+	// it is closed. It returns NotFound if the snapshot was deleted; raft then offers a newer one.
 	OpenSnapshot(ctx context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error)
 }
 
-// SnapshotSender sends this node's snapshots to nodes that ask for them.
+// SnapshotSender serves this node's snapshots to other nodes.
 type SnapshotSender struct {
 	source  SnapshotSource
-	own     outbound.Node
-	sending chan struct{} // to replicas
+	local   outbound.Node
+	sending chan struct{} // semaphore for transfers to replicas
 	backups chan struct{}
-	pace    pace
+	limiter rateLimiter
 }
 
-// NewSnapshotSender returns a sender of the snapshots of source, and of new ones that this node makes. All its transfers
-// together send at most bytesPerSecond, 0 for SnapshotRateDefault.
-func NewSnapshotSender(source SnapshotSource, own outbound.Node, bytesPerSecond int64) *SnapshotSender {
+// NewSnapshotSender returns a sender for the snapshots of source and for new ones that this node creates. Its total
+// throughput is limited to bytesPerSecond, where 0 selects SnapshotRateDefault.
+func NewSnapshotSender(source SnapshotSource, local outbound.Node, bytesPerSecond int64) *SnapshotSender {
 	if bytesPerSecond == 0 {
 		bytesPerSecond = SnapshotRateDefault
 	}
 	return &SnapshotSender{
-		source: source, own: own, pace: pace{bytesPerSecond: bytesPerSecond},
+		source: source, local: local, limiter: rateLimiter{bytesPerSecond: bytesPerSecond},
 		sending: make(chan struct{}, SnapshotsSentMax), backups: make(chan struct{}, SnapshotsSentMax),
 	}
 }
 
 var errSending = fault.New(fault.Exhausted, "snapshots_sent", "the node sends too many snapshots at this time; try again")
 
-// Serve answers the one request that comes over conn, then closes conn. It fails when the other end makes no
-// progress for SnapshotStallMax, or ctx ends.
+// Serve handles the single request on conn and then closes conn. It fails if the peer makes no progress for
+// SnapshotStallMax, or when ctx is done.
 func (s *SnapshotSender) Serve(ctx context.Context, conn net.Conn) error {
-	unhook := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer unhook()
+	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopClose()
 	w := &snapshotWriter{conn: timedConn{conn, SnapshotStallMax}}
 	err := s.serve(ctx, w)
 	if err != nil {
@@ -146,7 +148,7 @@ func (s *SnapshotSender) send(ctx context.Context, w *snapshotWriter, data io.Re
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		if err := s.pace.wait(ctx, int64(n)); err != nil {
+		if err := s.limiter.wait(ctx, int64(n)); err != nil {
 			return err
 		}
 		if err := w.write(frame.SnapshotChunk, buf[:n]); err != nil {
@@ -155,11 +157,11 @@ func (s *SnapshotSender) send(ctx context.Context, w *snapshotWriter, data io.Re
 	}
 }
 
-// snapshotRequest is JSON: it is small and rare.
+// snapshotRequest is encoded as JSON, since it is small and infrequent.
 type snapshotRequest struct {
 	Shard    shard.ID `json:"shard"`
 	Manifest []byte   `json:"manifest,omitempty"`
-	New      bool     `json:"new,omitempty"` // make a snapshot; there is no manifest
+	New      bool     `json:"new,omitempty"` // create a snapshot; there is no manifest
 }
 
 type snapshotWriter struct {
@@ -177,7 +179,7 @@ func (w *snapshotWriter) write(kind frame.Kind, payload []byte) error {
 	return err
 }
 
-// fail reports to the receiver why nothing more comes.
+// fail tells the receiver why the transfer is aborted.
 func (w *snapshotWriter) fail(cause error) {
 	f := fault.From(cause)
 	text, err := json.Marshal(snapshotFailure{Kind: f.Kind(), Code: f.Code(), Message: f.Message()})
@@ -194,8 +196,8 @@ type snapshotFailure struct {
 	Message string     `json:"message"`
 }
 
-// pace limits the rate of all transfers together.
-type pace struct {
+// rateLimiter limits the total throughput of all transfers.
+type rateLimiter struct {
 	bytesPerSecond int64
 	mu             struct {
 		sync.Mutex
@@ -203,8 +205,8 @@ type pace struct {
 	}
 }
 
-// wait returns when n bytes more may be sent.
-func (p *pace) wait(ctx context.Context, n int64) error {
+// wait blocks until n more bytes may be sent.
+func (p *rateLimiter) wait(ctx context.Context, n int64) error {
 	p.mu.Lock()
 	now := time.Now()
 	if p.mu.free.Before(now) {

@@ -22,35 +22,35 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// shelf offers one snapshot under the manifest "m".
-type shelf struct {
+// fakeSource offers one snapshot under the manifest "m".
+type fakeSource struct {
 	open   func() io.Reader
-	opened chan struct{} // when not nil, gets a value at each OpenSnapshot
+	opened chan struct{} // if not nil, signaled by each OpenSnapshot
 	closed atomic.Int64
 }
 
-func (s *shelf) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
+func (s *fakeSource) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
 	if id != 3 || string(manifest) != "m" {
 		return outbound.SnapshotData{}, fault.New(fault.NotFound, "snapshot_gone", "no such snapshot")
 	}
 	if s.opened != nil {
 		s.opened <- struct{}{}
 	}
-	return outbound.SnapshotData{ReadCloser: reading{s.open(), s}}, nil
+	return outbound.SnapshotData{ReadCloser: sourceReader{s.open(), s}}, nil
 }
 
-type reading struct {
+type sourceReader struct {
 	io.Reader
-	from *shelf
+	from *fakeSource
 }
 
-func (r reading) Close() error { r.from.closed.Add(1); return nil }
+func (r sourceReader) Close() error { r.from.closed.Add(1); return nil }
 
-// newShelf makes a snapshot of this size from a fixed seed.
-func newShelf(size int) (*shelf, []byte) {
+// newFakeSource generates a snapshot of the given size from a fixed seed.
+func newFakeSource(size int) (*fakeSource, []byte) {
 	content := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(content)
-	return &shelf{open: func() io.Reader { return bytes.NewReader(content) }}, content
+	return &fakeSource{open: func() io.Reader { return bytes.NewReader(content) }}, content
 }
 
 // fetcherOf returns a fetcher that reaches a sender of source over loopback.
@@ -74,10 +74,10 @@ const fast = 1 << 40
 
 func TestSnapshotArrives(t *testing.T) {
 	for _, size := range []int{0, 1, 256 << 10, 3*256<<10 + 1, 5 << 20} {
-		source, want := newShelf(size)
+		source, want := newFakeSource(size)
 		f := fetcherOf(t, source, fast)
 		for range 2 {
-			to := &kept{}
+			to := &memoryWriter{}
 			if err := f.Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), to); err != nil {
 				t.Fatal(err)
 			}
@@ -89,13 +89,13 @@ func TestSnapshotArrives(t *testing.T) {
 }
 
 func TestSnapshotFailures(t *testing.T) {
-	whole, _ := newShelf(10)
-	broken := &shelf{open: func() io.Reader {
+	whole, _ := newFakeSource(10)
+	broken := &fakeSource{open: func() io.Reader {
 		return io.MultiReader(bytes.NewReader(make([]byte, 600_000)), iotest.ErrReader(errors.New("the disk fails")))
 	}}
 	for _, c := range []struct {
 		name     string
-		source   *shelf
+		source   *fakeSource
 		manifest string
 		want     fault.Kind
 	}{
@@ -103,7 +103,7 @@ func TestSnapshotFailures(t *testing.T) {
 		{"unreadable", broken, "m", fault.Internal},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			to := &kept{}
+			to := &memoryWriter{}
 			err := fetcherOf(t, c.source, fast).Fetch(t.Context(), nodeID(t, "b"), 3, []byte(c.manifest), to)
 			if err == nil || fault.KindOf(err) != c.want || to.commits != 0 || to.aborts != 1 {
 				t.Errorf("err=%v commits=%d aborts=%d, want kind %d, aborted", err, to.commits, to.aborts, c.want)
@@ -112,14 +112,14 @@ func TestSnapshotFailures(t *testing.T) {
 	}
 }
 
-// kept is a snapshot's writer in memory.
-type kept struct {
+// memoryWriter is an in-memory snapshot writer.
+type memoryWriter struct {
 	bytes.Buffer
 	commits, aborts int
 }
 
-func (k *kept) Commit(context.Context) error { k.commits++; return nil }
-func (k *kept) Abort() error                 { k.aborts++; return nil }
+func (k *memoryWriter) Commit(context.Context) error { k.commits++; return nil }
+func (k *memoryWriter) Abort() error                 { k.aborts++; return nil }
 
 // discard counts the bytes that it gets.
 type discard struct{ bytes, commits, aborts atomic.Int64 }
@@ -140,7 +140,7 @@ func (zeros) Read(b []byte) (int, error) {
 
 func TestSnapshotMemoryIsBounded(t *testing.T) {
 	const size = 128 << 20
-	source := &shelf{open: func() io.Reader { return io.LimitReader(zeros{}, size) }}
+	source := &fakeSource{open: func() io.Reader { return io.LimitReader(zeros{}, size) }}
 	f := fetcherOf(t, source, fast)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -157,8 +157,8 @@ func TestSnapshotMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// bubble returns a fetcher of source over pipes, for the fake clock of a test bubble.
-func bubble(tb testing.TB, source stream.SnapshotSource, bytesPerSecond int64) *stream.SnapshotFetcher {
+// pipeFetcher returns a fetcher that reaches source over pipes, for use with synctest.
+func pipeFetcher(tb testing.TB, source stream.SnapshotSource, bytesPerSecond int64) *stream.SnapshotFetcher {
 	tb.Helper()
 	sender, ctx := stream.NewSnapshotSender(source, nil, bytesPerSecond), tb.Context()
 	return stream.NewSnapshotFetcher(func(context.Context, cluster.NodeID) (net.Conn, error) {
@@ -170,9 +170,9 @@ func bubble(tb testing.TB, source stream.SnapshotSource, bytesPerSecond int64) *
 
 func TestSnapshotKeepsItsRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, _ := newShelf(10 << 20)
+		source, _ := newFakeSource(10 << 20)
 		begin := time.Now()
-		if err := bubble(t, source, 1<<20).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), &discard{}); err != nil {
+		if err := pipeFetcher(t, source, 1<<20).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), &discard{}); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(begin); took < 9*time.Second || took > 10*time.Second {
@@ -199,7 +199,7 @@ func TestStalledSnapshotFails(t *testing.T) {
 	})
 	t.Run("receiver", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			source, _ := newShelf(10 << 20)
+			source, _ := newFakeSource(10 << 20)
 			sender, ctx := stream.NewSnapshotSender(source, nil, fast), t.Context()
 			sent := make(chan error, 1)
 			f := stream.NewSnapshotFetcher(func(context.Context, cluster.NodeID) (net.Conn, error) {
@@ -238,9 +238,9 @@ func (s *stuck) Write(b []byte) (int, error) {
 
 func TestOneSnapshotAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, _ := newShelf(1 << 20)
+		source, _ := newFakeSource(1 << 20)
 		source.opened = make(chan struct{}, 2)
-		f := bubble(t, source, 1<<18)
+		f := pipeFetcher(t, source, 1<<18)
 		var work sync.WaitGroup
 		for range 2 {
 			work.Go(func() {
@@ -264,11 +264,11 @@ func TestOneSnapshotAtATime(t *testing.T) {
 
 func TestSnapshotEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, _ := newShelf(1 << 20)
+		source, _ := newFakeSource(1 << 20)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		sink := &discard{}
-		err := bubble(t, source, 1<<10).Fetch(ctx, nodeID(t, "b"), 3, []byte("m"), sink)
+		err := pipeFetcher(t, source, 1<<10).Fetch(ctx, nodeID(t, "b"), 3, []byte("m"), sink)
 		if !errors.Is(err, context.DeadlineExceeded) || sink.aborts.Load() != 1 {
 			t.Errorf("err=%v aborts=%d", err, sink.aborts.Load())
 		}
@@ -277,7 +277,7 @@ func TestSnapshotEndsWithItsContext(t *testing.T) {
 
 func TestSnapshotsSentAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, _ := newShelf(1 << 20)
+		source, _ := newFakeSource(1 << 20)
 		sender := stream.NewSnapshotSender(source, nil, 1<<10)
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -302,7 +302,7 @@ func TestSnapshotsSentAreBounded(t *testing.T) {
 }
 
 func BenchmarkSnapshot(b *testing.B) {
-	source, _ := newShelf(16 << 20)
+	source, _ := newFakeSource(16 << 20)
 	f := fetcherOf(b, source, fast)
 	b.SetBytes(16 << 20)
 	for b.Loop() {

@@ -28,9 +28,9 @@ func NewSnapshotFetcher(dial func(ctx context.Context, node cluster.NodeID) (net
 	return &SnapshotFetcher{dial: dial, turn: make(chan struct{}, 1)}
 }
 
-// Fetch copies the data of the shard's snapshot that manifest describes from node to w. It commits w, and returns nil
-// once the data is durable; after an error w is aborted. It fails when ctx ends or nothing came for SnapshotStallMax.
-// Memory use does not depend on the snapshot's size.
+// Fetch copies the data of the shard's snapshot that manifest describes from node to w. It commits w and returns nil
+// once the data is durable; on an error it aborts w. It fails when ctx is done or nothing arrives for SnapshotStallMax.
+// Its memory use is independent of the snapshot's size.
 func (f *SnapshotFetcher) Fetch(ctx context.Context, node cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
 	err := f.fetch(ctx, node, id, manifest, w)
 	if err == nil {
@@ -51,7 +51,7 @@ func (f *SnapshotFetcher) fetch(ctx context.Context, node cluster.NodeID, id sha
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if len(manifest) > manifestBytesMax/2 { // it grows by a third as text
+	if len(manifest) > manifestBytesMax/2 { // base64 adds a third
 		return fmt.Errorf("a manifest of %d bytes exceeds %d", len(manifest), manifestBytesMax/2)
 	}
 	conn, done, err := connect(ctx, func(ctx context.Context) (net.Conn, error) { return f.dial(ctx, node) })
@@ -66,7 +66,8 @@ func (f *SnapshotFetcher) fetch(ctx context.Context, node cluster.NodeID, id sha
 	return err
 }
 
-// connect opens a connection to a SnapshotSender. The end of ctx closes it, and so must done.
+// connect opens a connection to a SnapshotSender. Canceling ctx closes it. The caller must call done, which also closes
+// it.
 func connect(ctx context.Context, dial func(context.Context) (net.Conn, error)) (conn timedConn, done func(), err error) {
 	dialing, cancel := context.WithTimeout(ctx, dialMax)
 	defer cancel()
@@ -74,9 +75,9 @@ func connect(ctx context.Context, dial func(context.Context) (net.Conn, error)) 
 	if err != nil {
 		return timedConn{}, nil, err
 	}
-	unhook := context.AfterFunc(ctx, func() { _ = opened.Close() })
+	stopClose := context.AfterFunc(ctx, func() { _ = opened.Close() })
 	return timedConn{opened, SnapshotStallMax}, func() {
-		unhook()
+		stopClose()
 		_ = opened.Close() // nothing more is read
 	}, nil
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// makingShownEvery is the time between two signs of a sender that is making a snapshot.
-const makingShownEvery = SnapshotStallMax / 3
+// heartbeatInterval is the interval of a sender's heartbeats while it creates a snapshot.
+const heartbeatInterval = SnapshotStallMax / 3
 
-// snapshotOffer describes a new snapshot. It is JSON: it is small and rare.
+// snapshotOffer describes a new snapshot. It is encoded as JSON, since it is small and infrequent.
 type snapshotOffer struct {
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
@@ -27,14 +27,14 @@ type snapshotOffer struct {
 	Samples int64  `json:"samples"`
 }
 
-// sendNew makes a snapshot and sends it.
+// sendNew creates a snapshot and sends it.
 func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shard.ID) error {
-	stopShowing := w.showMaking()
-	defer stopShowing()
-	return s.own.TakeSnapshot(ctx, id, func(made outbound.ShardSnapshot, data io.Reader) error {
-		stopShowing()
+	stopHeartbeats := w.startHeartbeats()
+	defer stopHeartbeats()
+	return s.local.TakeSnapshot(ctx, id, func(snapshot outbound.ShardSnapshot, data io.Reader) error {
+		stopHeartbeats()
 		offer, err := json.Marshal(snapshotOffer{
-			Index: made.State.Index, Term: made.State.Term, Bytes: made.Bytes, SHA256: made.SHA256[:], Samples: made.Samples,
+			Index: snapshot.State.Index, Term: snapshot.State.Term, Bytes: snapshot.Bytes, SHA256: snapshot.SHA256[:], Samples: snapshot.Samples,
 		})
 		if err != nil {
 			return fmt.Errorf("encode offer: %w", err)
@@ -49,13 +49,13 @@ func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shar
 	})
 }
 
-// showMaking sends empty chunks until stop is called, which waits for the last one. Nothing else may be written
+// startHeartbeats sends empty chunks until stop is called, which waits for the last one. Nothing else may be written
 // meanwhile.
-func (w *snapshotWriter) showMaking() (stop func()) {
+func (w *snapshotWriter) startHeartbeats() (stop func()) {
 	ending, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		ticker := time.NewTicker(makingShownEvery)
+		ticker := time.NewTicker(heartbeatInterval)
 		defer ticker.Stop()
 		for {
 			select {
@@ -78,8 +78,8 @@ func (w *snapshotWriter) showMaking() (stop func()) {
 	}
 }
 
-// TakeSnapshot passes use a new snapshot of a shard, as outbound.Node does. dial opens an authenticated connection to
-// the SnapshotSender of the node that makes it.
+// TakeSnapshot calls use with a new snapshot of a shard, like outbound.Node. dial opens an authenticated connection to
+// the SnapshotSender of the node that creates it.
 func TakeSnapshot(
 	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
@@ -105,11 +105,11 @@ func receiveNew(conn timedConn, id shard.ID, use func(outbound.ShardSnapshot, io
 		return err
 	}
 	r := &snapshotReader{frames: frame.NewReader(bufio.NewReaderSize(conn, readBufferBytes), snapshotLimits)}
-	made, err := r.offer()
+	snapshot, err := r.offer()
 	if err != nil {
 		return err
 	}
-	return use(made, r)
+	return use(snapshot, r)
 }
 
 // snapshotReader reads the data of a snapshot from its frames.
@@ -119,27 +119,27 @@ type snapshotReader struct {
 	ended  bool
 }
 
-// offer skips empty chunks and returns the offer behind them.
-func (r *snapshotReader) offer() (made outbound.ShardSnapshot, err error) {
+// offer skips empty chunks and returns the offer that follows them.
+func (r *snapshotReader) offer() (snapshot outbound.ShardSnapshot, err error) {
 	for {
 		kind, payload, err := r.next()
 		switch {
 		case err != nil:
-			return made, err
+			return snapshot, err
 		case kind == frame.SnapshotChunk && len(payload) == 0:
 			continue
 		case kind != frame.SnapshotOffer:
-			return made, fmt.Errorf("kind %d: %w", kind, frame.ErrInvalid)
+			return snapshot, fmt.Errorf("kind %d: %w", kind, frame.ErrInvalid)
 		}
 		var o snapshotOffer
-		if err := json.Unmarshal(payload, &o); err != nil || len(o.SHA256) != len(made.SHA256) || o.Bytes < 0 {
-			return made, fmt.Errorf("offer: %w", frame.ErrInvalid)
+		if err := json.Unmarshal(payload, &o); err != nil || len(o.SHA256) != len(snapshot.SHA256) || o.Bytes < 0 {
+			return snapshot, fmt.Errorf("offer: %w", frame.ErrInvalid)
 		}
-		made = outbound.ShardSnapshot{
+		snapshot = outbound.ShardSnapshot{
 			State: outbound.AppliedState{Index: o.Index, Term: o.Term}, Bytes: o.Bytes, Samples: o.Samples,
 		}
-		copy(made.SHA256[:], o.SHA256)
-		return made, nil
+		copy(snapshot.SHA256[:], o.SHA256)
+		return snapshot, nil
 	}
 }
 

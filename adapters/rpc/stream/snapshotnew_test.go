@@ -19,35 +19,35 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// camera makes snapshots of shard 3.
-type camera struct {
+// fakeSnapshotter creates snapshots of shard 3.
+type fakeSnapshotter struct {
 	outbound.Node
 	takes   time.Duration
 	content []byte
-	ending  error // in place of the last byte
+	ending  error // returned instead of the last byte
 }
 
-func (c camera) TakeSnapshot(_ context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (c fakeSnapshotter) TakeSnapshot(_ context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
 	time.Sleep(c.takes)
 	if id != 3 {
 		return fault.New(fault.Unavailable, "no_replica", "no such replica")
 	}
-	made := outbound.ShardSnapshot{
+	snapshot := outbound.ShardSnapshot{
 		State: outbound.AppliedState{Index: 7, Term: 2}, Samples: 5, Bytes: int64(len(c.content)), SHA256: sha256.Sum256(c.content),
 	}
 	data := io.Reader(bytes.NewReader(c.content))
 	if c.ending != nil {
 		data = io.MultiReader(bytes.NewReader(c.content[1:]), failingReader{c.ending})
 	}
-	return use(made, data)
+	return use(snapshot, data)
 }
 
 type failingReader struct{ err error }
 
 func (f failingReader) Read([]byte) (int, error) { return 0, f.err }
 
-// take asks for a new snapshot in virtual time.
-func take(t *testing.T, c camera, id shard.ID) (made outbound.ShardSnapshot, data []byte, err error) {
+// take requests a new snapshot in fake time.
+func take(t *testing.T, c fakeSnapshotter, id shard.ID) (snapshot outbound.ShardSnapshot, data []byte, err error) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		sender, ctx := stream.NewSnapshotSender(nil, c, fast), t.Context()
@@ -58,46 +58,46 @@ func take(t *testing.T, c camera, id shard.ID) (made outbound.ShardSnapshot, dat
 			return near, nil
 		}
 		err = stream.TakeSnapshot(t.Context(), dial, id, func(m outbound.ShardSnapshot, from io.Reader) (err error) {
-			made = m
+			snapshot = m
 			data, err = io.ReadAll(from)
 			return err
 		})
 		work.Wait()
 	})
-	return made, data, err
+	return snapshot, data, err
 }
 
 func TestNewSnapshotArrives(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789"), 100_000)
-	made, data, err := take(t, camera{takes: 5 * stream.SnapshotStallMax, content: content}, 3)
+	snapshot, data, err := take(t, fakeSnapshotter{takes: 5 * stream.SnapshotStallMax, content: content}, 3)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(data, content) {
 		t.Errorf("%d bytes came, want the %d that were sent", len(data), len(content))
 	}
-	if made.Bytes != int64(len(content)) || made.SHA256 != sha256.Sum256(content) {
-		t.Errorf("the manifest has %d bytes with the digest %x, want those of the content", made.Bytes, made.SHA256)
+	if snapshot.Bytes != int64(len(content)) || snapshot.SHA256 != sha256.Sum256(content) {
+		t.Errorf("the manifest has %d bytes with the digest %x, want those of the content", snapshot.Bytes, snapshot.SHA256)
 	}
-	if made.State.Index != 7 || made.State.Term != 2 || made.Samples != 5 {
-		t.Errorf("the manifest is %+v, want index 7, term 2 and 5 samples", made)
+	if snapshot.State.Index != 7 || snapshot.State.Term != 2 || snapshot.Samples != 5 {
+		t.Errorf("the manifest is %+v, want index 7, term 2 and 5 samples", snapshot)
 	}
 }
 
 func TestNewSnapshotFails(t *testing.T) {
-	if _, _, err := take(t, camera{}, 4); err == nil || fault.From(err).Code() != "no_replica" {
+	if _, _, err := take(t, fakeSnapshotter{}, 4); err == nil || fault.From(err).Code() != "no_replica" {
 		t.Errorf("err=%v, want the sender's", err)
 	}
-	if _, data, err := take(t, camera{content: []byte("data"), ending: errors.New("the disk fails")}, 3); err == nil {
+	if _, data, err := take(t, fakeSnapshotter{content: []byte("data"), ending: errors.New("the disk fails")}, 3); err == nil {
 		t.Errorf("%q was taken for the whole", data)
 	}
 }
 
-// TestSlowBackupsLeaveRoomForReplicas: backups whose clients do not read take none of the places of repairs.
-func TestSlowBackupsLeaveRoomForReplicas(t *testing.T) {
+// TestSlowBackupsDoNotBlockReplicas checks that backups whose clients do not read take no slots from repairs.
+func TestSlowBackupsDoNotBlockReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, content := newShelf(1 << 10)
-		sender := stream.NewSnapshotSender(source, camera{content: content}, fast)
+		source, content := newFakeSource(1 << 10)
+		sender := stream.NewSnapshotSender(source, fakeSnapshotter{content: content}, fast)
 		var work sync.WaitGroup
 		dial := func(context.Context) (net.Conn, error) {
 			near, far := net.Pipe()

@@ -1,12 +1,12 @@
-// Package stream carries what nodes send each other in quantity, as frames (package frame) on connections that
-// stay open (package link):
+// Package stream carries the high-volume traffic between nodes, as frames (package frame) on persistent connections
+// (package link):
 //
-//   - Raft messages: a Transport has one connection to each peer and puts the messages of all Raft groups on it.
-//   - Proposals, commands for a shard that another node leads: a Proposals is the sending end, a ProposalServer
-//     the other.
-//   - Snapshots of shards: a SnapshotFetcher pulls what a SnapshotSender serves.
+//   - Raft messages: a Transport multiplexes the messages of all Raft groups over one connection to each peer.
+//   - Proposals, which are commands for a shard that another node leads: Proposals is the client and ProposalServer the
+//     server.
+//   - Shard snapshots: a SnapshotFetcher pulls them from a SnapshotSender.
 //
-// DESIGN.md has the reasons.
+// DESIGN.md explains the design.
 package stream
 
 import (
@@ -24,15 +24,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// A peer that does not answer, because it is stopped, cut off or gone, is noticed within PeerSilenceMax: the
-// sender pings every pingInterval and waits pongMax for the answer, the receiver waits PeerSilenceMax for any
-// bytes.
+// A peer that is stopped, partitioned or gone is detected within PeerSilenceMax. The sender pings every pingInterval
+// and waits pongMax for the pong; the receiver waits PeerSilenceMax for any bytes.
 const (
 	PeerSilenceMax = pingInterval + pongMax
 
 	pingInterval = time.Second
 	pongMax      = 4 * time.Second
-	// dialMax bounds one attempt to connect, whatever the dialer's own bounds.
+	// dialMax bounds one connection attempt, regardless of the dialer's own timeouts.
 	dialMax = 10 * time.Second
 	// streamStable is how long a connection must have lasted to reset the backoff.
 	streamStable = 5 * time.Second
@@ -41,17 +40,18 @@ const (
 // reconnectBackoff is the delay after a failed attempt to connect.
 var reconnectBackoff = backoff.Exponential{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// Limits bound what waits for one peer. The zero value of a field means its default.
+// Limits bound the queue of one peer. A zero field selects its default.
 type Limits struct {
-	// QueueMessagesMax bounds the messages that wait; 0: 16,384.
+	// QueueMessagesMax bounds the queued messages. The default is 16,384.
 	QueueMessagesMax int
-	// QueueBytesMax bounds their bytes; one message may exceed it when nothing else waits; 0: 64 MiB.
+	// QueueBytesMax bounds the queued bytes. A single message may exceed it if the queue is empty. The default is 64
+	// MiB.
 	QueueBytesMax int
-	// FrameBytesTarget is the size from which a frame gets no further message; 0: 1 MiB.
+	// FrameBytesTarget is the size beyond which no further message is added to a frame. The default is 1 MiB.
 	FrameBytesTarget int
 }
 
-func (l *Limits) fill() error {
+func (l *Limits) validate() error {
 	for _, f := range []struct {
 		field *int
 		value int
@@ -66,19 +66,19 @@ func (l *Limits) fill() error {
 	return nil
 }
 
-// Config is what a Transport needs. Limits, Together, Lost and Observer may be left zero. A group is the number of a Raft
-// group, which the transport only passes on.
+// Config configures a Transport. Limits, Together, Lost and Observer are optional. A group is the number of a Raft
+// group, which is opaque to the transport.
 type Config struct {
-	// Locate returns the node that has a replica, at once; false when it is not known.
+	// Locate returns the node that hosts a replica, or false if it is unknown. It must not block.
 	Locate func(group, replica uint64) (cluster.NodeID, bool)
 	// Dial opens an authenticated connection to a node. It resolves the name each time.
 	Dial func(ctx context.Context, node cluster.NodeID) (net.Conn, error)
-	// Receive gets each message that arrives, may keep it, and returns at once.
+	// Receive is called with each incoming message and may retain it. It must not block.
 	Receive func(group uint64, m *raftpb.Message)
-	// Together calls receive, which passes the messages of one frame to Receive.
+	// Together wraps the delivery of one frame: it calls receive, which passes the frame's messages to Receive.
 	Together func(receive func())
-	// Lost, when not nil, gets the messages with entries or a snapshot that certainly or probably did not
-	// arrive. Report them to raft (Unreachable, SnapshotSent), or it waits for ever. Lost returns at once.
+	// Lost, if not nil, is called with the messages with entries or a snapshot that definitely or probably did not
+	// arrive. They must be reported to raft (Unreachable, SnapshotSent), or it waits forever. Lost must not block.
 	Lost     func(group uint64, m *raftpb.Message)
 	Entropy  outbound.Entropy
 	Observer Observer
@@ -98,16 +98,16 @@ type Transport struct {
 	}
 }
 
-// New checks config and returns a transport whose messages wait until Run.
+// New validates config and returns a transport that queues messages until Run is called.
 func New(config Config) (*Transport, error) {
 	if config.Locate == nil || config.Dial == nil || config.Receive == nil || config.Entropy == nil {
 		return nil, errors.New("check transport config: Locate, Dial, Receive and Entropy are needed")
 	}
-	if err := config.Limits.fill(); err != nil {
+	if err := config.Limits.validate(); err != nil {
 		return nil, err
 	}
 	if config.Observer == nil {
-		config.Observer = silent{}
+		config.Observer = nopObserver{}
 	}
 	if config.Together == nil {
 		config.Together = func(receive func()) { receive() }
@@ -120,7 +120,7 @@ func New(config Config) (*Transport, error) {
 	return t, nil
 }
 
-// Run sends until ctx ends and returns after the last of its goroutines. It may be called once.
+// Run sends messages until ctx is done, and returns after its last goroutine has exited. Call it once.
 func (t *Transport) Run(ctx context.Context) error {
 	t.mu.Lock()
 	t.mu.running = ctx //nolint:fatcontext // kept for the peers that Send starts
@@ -136,28 +136,28 @@ func (t *Transport) Run(ctx context.Context) error {
 	return nil
 }
 
-// Send queues a message for the node that has the replica it is addressed to, and returns at once. The message
-// belongs to the transport from then on, and may wait so long for others to go with.
+// Send queues a message for the node that hosts the destination replica, without blocking. The transport takes
+// ownership of the message, and may delay it by up to wait to batch it with others.
 func (t *Transport) Send(group uint64, m *raftpb.Message, wait time.Duration) {
 	node, ok := t.config.Locate(group, m.GetTo())
 	if !ok {
-		t.lose(cluster.NodeID{}, group, m)
+		t.drop(cluster.NodeID{}, group, m)
 		return
 	}
-	if p := t.peer(node); p == nil || !p.offer(queued{group: group, message: m, size: sizeAtMost(m)}, wait) {
-		t.lose(node, group, m)
+	if p := t.peer(node); p == nil || !p.enqueue(queued{group: group, message: m, size: sizeAtMost(m)}, wait) {
+		t.drop(node, group, m)
 	}
 }
 
-// lose counts a message that will not arrive and reports it where raft has to know.
-func (t *Transport) lose(node cluster.NodeID, group uint64, m *raftpb.Message) {
+// drop counts a message that will not arrive, and reports it to Lost if raft needs to know.
+func (t *Transport) drop(node cluster.NodeID, group uint64, m *raftpb.Message) {
 	t.config.Observer.MessagesDropped(node, 1)
 	if typ := m.GetType(); typ == raftpb.MsgApp || typ == raftpb.MsgSnap {
 		t.config.Lost(group, m)
 	}
 }
 
-// peer returns the sender to a node, nil when there are more nodes than a cluster can have.
+// peer returns the sender for a node, or nil if there are already as many peers as a cluster can have nodes.
 func (t *Transport) peer(node cluster.NodeID) *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -47,7 +47,7 @@ func nodeID(tb testing.TB, text string) cluster.NodeID {
 	return id
 }
 
-// replicas 2 and 3 are on the nodes b and c.
+// locator places replicas 2 and 3 on nodes b and c.
 func locator(tb testing.TB) func(uint64, uint64) (cluster.NodeID, bool) {
 	tb.Helper()
 	nodes := map[uint64]cluster.NodeID{2: nodeID(tb, "b"), 3: nodeID(tb, "c")}
@@ -219,7 +219,7 @@ func TestLargeMessageArrives(t *testing.T) {
 	}
 }
 
-func TestDeadPeerLosesOnlyItsOwn(t *testing.T) {
+func TestDeadPeerDoesNotAffectOthers(t *testing.T) {
 	c := newSink(t)
 	alive := c.dial(t)
 	var lost atomic.Int64
@@ -270,7 +270,7 @@ func TestQueueBoundsBytes(t *testing.T) {
 	}
 }
 
-// pipes makes in-memory connections, whose deadlines follow the fake clock of a test bubble.
+// pipes makes in-memory connections, whose deadlines follow the fake clock of synctest.
 func pipes(far chan<- net.Conn) func(context.Context, cluster.NodeID) (net.Conn, error) {
 	return func(context.Context, cluster.NodeID) (net.Conn, error) {
 		a, b := net.Pipe()
@@ -279,10 +279,10 @@ func pipes(far chan<- net.Conn) func(context.Context, cluster.NodeID) (net.Conn,
 	}
 }
 
-func TestStoppedPeerIsNoticed(t *testing.T) {
+func TestStoppedPeerIsDetected(t *testing.T) {
 	for name, freeze := range map[string]func(net.Conn){
-		"reads nothing":    func(net.Conn) {},
-		"answers no pings": func(c net.Conn) { _, _ = io.Copy(io.Discard, c) },
+		"reads nothing": func(net.Conn) {},
+		"ignores pings": func(c net.Conn) { _, _ = io.Copy(io.Discard, c) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -301,14 +301,14 @@ func TestStoppedPeerIsNoticed(t *testing.T) {
 					time.Sleep(10 * time.Millisecond)
 				}
 				if took := time.Since(begin); took > stream.PeerSilenceMax+20*time.Millisecond {
-					t.Errorf("noticed after %v, want within %v", took, stream.PeerSilenceMax)
+					t.Errorf("detected after %v, want within %v", took, stream.PeerSilenceMax)
 				}
 			})
 		})
 	}
 }
 
-func TestSilentSenderIsNoticed(t *testing.T) {
+func TestUnresponsiveSenderIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSink(t)
 		near, far := net.Pipe()
@@ -339,8 +339,8 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 	})
 }
 
-// TestMessagesWaitForOthers sends some alone, some before one that cannot wait, and many.
-func TestMessagesWaitForOthers(t *testing.T) {
+// TestMessagesAreBatched sends delayable messages alone, before an urgent one, and in bulk.
+func TestMessagesAreBatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
@@ -349,7 +349,7 @@ func TestMessagesWaitForOthers(t *testing.T) {
 		<-s.got
 		f := func(bytes int, want time.Duration, waits ...time.Duration) {
 			t.Helper()
-			synctest.Wait() // until the sender rests
+			synctest.Wait() // until the sender is idle
 			began := time.Now()
 			for i, wait := range waits {
 				m := appendTo(2, uint64(i), make([]byte, bytes))
@@ -369,8 +369,9 @@ func TestMessagesWaitForOthers(t *testing.T) {
 	})
 }
 
-// TestWaitingEntriesJoin sends entries that follow each other, a notice of their commit, and what does not follow.
-func TestWaitingEntriesJoin(t *testing.T) {
+// TestQueuedEntriesAreCoalesced sends consecutive entries, an update of their commit index, and entries that are not
+// consecutive.
+func TestQueuedEntriesAreCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
@@ -418,7 +419,7 @@ func TestReconnectsWithBackoff(t *testing.T) {
 		s.serve(t, <-far)
 		<-s.got
 		if took := time.Since(begin); took > 13*time.Second {
-			t.Errorf("connected after %v although the peer answers after 10 s", took)
+			t.Errorf("connected after %v although the peer responds after 10 s", took)
 		}
 		if n := len(attempts); n < 8 || n > 20 {
 			t.Errorf("%d attempts in 10 s, want a few with growing pauses", n)
@@ -429,7 +430,7 @@ func TestReconnectsWithBackoff(t *testing.T) {
 	})
 }
 
-func TestBrokenStreamIsOpenedAgain(t *testing.T) {
+func TestBrokenStreamIsReopened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a := start(t, stream.Config{Dial: pipes(far)})

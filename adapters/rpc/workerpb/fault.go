@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// NewFault returns the message for err: everything but its causes.
+// NewFault converts err to a message, without its causes.
 func NewFault(err error) *Fault {
 	f := outbound.FaultOf(err)
 	message := &Fault{
@@ -21,13 +21,13 @@ func NewFault(err error) *Fault {
 		RetryAfterMicros: f.RetryAfter().Microseconds(),
 	}
 	switch {
-	case errors.Is(err, outbound.ErrAmbiguous): // first: it must never be mistaken for the other
+	case errors.Is(err, outbound.ErrAmbiguous): // checked first: it must never be reported as not proposed
 		message.Outcome = Outcome_OUTCOME_AMBIGUOUS
 	case errors.Is(err, outbound.ErrNotProposed):
 		message.Outcome = Outcome_OUTCOME_NOT_PROPOSED
 	}
 	for _, d := range f.Details() {
-		if text, err := json.Marshal(d.Value); err == nil { // a value without JSON cannot be sent
+		if text, err := json.Marshal(d.Value); err == nil { // values that JSON cannot encode are skipped
 			message.Details = append(message.Details, &FaultDetail{Name: d.Name, Json: text})
 		}
 	}
@@ -61,8 +61,8 @@ func (x *Fault) Restore() *fault.Error {
 	return f
 }
 
-// restoreDetail returns strings, booleans and whole numbers as Go values, and anything else as JSON, which the
-// client API passes on as it is.
+// restoreDetail returns strings, booleans and integers as Go values, and anything else as raw JSON, which the client
+// API passes through.
 func restoreDetail(text []byte) any {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()

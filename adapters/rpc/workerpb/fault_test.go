@@ -9,7 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// TestExpiredDeadlineIsRestored: callers distinguish their own expired deadline from a timeout of the node.
+// TestExpiredDeadlineIsRestored checks that callers can distinguish their own expired deadline from a timeout on the
+// node.
 func TestExpiredDeadlineIsRestored(t *testing.T) {
 	if got := workerpb.NewFault(context.DeadlineExceeded).Restore(); got.Kind() != fault.Timeout || !errors.Is(got, context.DeadlineExceeded) {
 		t.Errorf("restored %v, want a timeout whose cause is the deadline", got)

@@ -39,7 +39,7 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 	}))
 	for name, reason := range map[string]link.Reason{"w3": link.Removed, "ghost": link.Removed, "w1": link.NotAMember} {
 		wantRejection(t, enter(t, stolen, name, control), reason)
-		expectLog(t, control, "refused a node's connection", `"peer":"`+name+`"`, `"reason":"`+string(reason)+`"`)
+		expectLog(t, control, "rejected a node's connection", `"peer":"`+name+`"`, `"reason":"`+string(reason)+`"`)
 	}
 	expectLog(t, control, "closed the connections of a node that is not a member of the cluster any more", `"peer":"w3"`)
 }
@@ -68,7 +68,7 @@ func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
 	must(t, load.Stop(t.Context()))
 	t.Logf("%d writes were acknowledged, none failed", load.Acked())
 	wantRejection(t, enter(t, stolen, "w1", control), link.WrongKey)
-	expectLog(t, control, "refused a node's connection", `"peer":"w1"`, `"reason":"wrong_key"`)
+	expectLog(t, control, "rejected a node's connection", `"peer":"w1"`, `"reason":"wrong_key"`)
 
 	// The members reach each other with the new key, also when they start again.
 	worker := f.Node("w1")

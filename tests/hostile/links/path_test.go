@@ -93,7 +93,7 @@ func TestManInTheMiddle(t *testing.T) {
 	control.Environment = []string{"WORKER_HOSTS=" + relay}
 	must(t, worker.Launch(t.Context()))
 	must(t, control.Launch(t.Context()))
-	expectLog(t, worker, "refused a node's connection", `"peer":"c1"`, `"reason":"wrong_key"`)
+	expectLog(t, worker, "rejected a node's connection", `"peer":"c1"`, `"reason":"wrong_key"`)
 	expectLog(t, control, "waiting to join a cluster", relay, "differs")
 	wantOutside(t, worker)
 	wantOutside(t, control)
@@ -145,7 +145,7 @@ func TestRecordingIsWorthless(t *testing.T) {
 		_, _ = io.ReadAll(raw) // the worker ends the connection
 		_ = raw.Close()
 	}
-	expectLog(t, worker, "refused a node's connection", `"level":"warn"`, "bad record MAC")
+	expectLog(t, worker, "rejected a node's connection", `"level":"warn"`, "bad record MAC")
 	t.Logf("%d connections were sent again", len(sent))
 }
 

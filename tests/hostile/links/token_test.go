@@ -38,7 +38,7 @@ func TestStrangerGetsNoWaitingWorker(t *testing.T) {
 	stranger.Environment = append(stranger.Environment, "CLUSTER_SECRET=") // it has AUTH_TOKEN
 	must(t, worker.Launch(t.Context()))
 	must(t, stranger.Launch(t.Context()))
-	expectLog(t, worker, "refused a node's connection", `"peer":"c1"`, `"reason":"wrong_key"`)
+	expectLog(t, worker, "rejected a node's connection", `"peer":"c1"`, `"reason":"wrong_key"`)
 	wantOutside(t, worker)
 }
 
