@@ -19,12 +19,12 @@ func (n *Node) showMetrics() {
 		return
 	}
 	t.Watch(telemetry.DiskReservedBytes, func() float64 { return duckdb.DiskFreeBytesMinDefault })
-	t.WatchEach(telemetry.DiskFreeBytes, func(show telemetry.Show) {
+	t.WatchEach(telemetry.DiskFreeBytes, func(show telemetry.Emit) {
 		if free := n.diskFree(); free != nil {
 			show(float64(*free))
 		}
 	})
-	t.WatchEach(telemetry.DataBytes, func(show telemetry.Show) {
+	t.WatchEach(telemetry.DataBytes, func(show telemetry.Emit) {
 		for part, bytes := range dataBytes(n.directory) {
 			show(float64(bytes), part)
 		}
@@ -79,7 +79,7 @@ func allocated(info fs.FileInfo) int64 {
 func (m *member) showCluster() {
 	t := m.node.metrics
 	t.Watch(telemetry.UnderReplicatedShards, func() float64 { return float64(len(m.heartbeat.UnderReplicated())) })
-	t.WatchEach(telemetry.Nodes, func(show telemetry.Show) {
+	t.WatchEach(telemetry.Nodes, func(show telemetry.Emit) {
 		silent := len(m.heartbeat.SilentNodes())
 		alive, draining := 0, 0
 		for _, n := range m.view.State().Nodes() {
@@ -95,7 +95,7 @@ func (m *member) showCluster() {
 		show(float64(silent), "silent")
 		show(float64(draining), "draining")
 	})
-	t.WatchEach(telemetry.ClockOffset, func(show telemetry.Show) {
+	t.WatchEach(telemetry.ClockOffset, func(show telemetry.Emit) {
 		show(m.heartbeat.ClockOffset().Seconds(), m.node.config.NodeID)
 	})
 	t.Watch(telemetry.MetricsAhead, func() float64 {
@@ -110,13 +110,13 @@ func (m *member) showLimits() {
 	t := m.node.metrics
 	t.Watch(telemetry.ShardSeriesLimit, func() float64 { return float64(m.node.config.SeriesPerShard) })
 	t.Watch(telemetry.MetricSeriesLimit, func() float64 { return float64(m.node.config.SeriesPerMetric) })
-	t.WatchEach(telemetry.MetricSeries, func(show telemetry.Show) {
+	t.WatchEach(telemetry.MetricSeries, func(show telemetry.Emit) {
 		for _, s := range m.replication.Shards() {
 			_, series := m.storage.shards.LargestMetric(s.Shard)
 			show(float64(series), s.Shard.String())
 		}
 	})
-	t.WatchEach(telemetry.KeysUsed, func(show telemetry.Show) {
+	t.WatchEach(telemetry.KeysUsed, func(show telemetry.Emit) {
 		for _, s := range m.replication.Shards() {
 			show(m.machine.KeysUsed(s.Shard), s.Shard.String())
 		}
@@ -125,7 +125,7 @@ func (m *member) showLimits() {
 
 // showFiles adds the gauge of files with problems.
 func (n *Node) showFiles() {
-	n.metrics.WatchEach(telemetry.FileProblems, func(show telemetry.Show) {
+	n.metrics.WatchEach(telemetry.FileProblems, func(show telemetry.Emit) {
 		show(float64(len(n.reloader.RejectedFiles())), "refused")
 		show(float64(len(n.config.ExposedFiles())), "exposed")
 	})

@@ -270,7 +270,7 @@ func (n *Node) findCertificateExpiry() string {
 func (n *Node) findTokenEnd() string {
 	now := n.clock.Now()
 	var ends []health.TokenEnd
-	for _, e := range n.tokens.Endings(now.Add(health.EndsSoon)) {
+	for _, e := range n.tokens.Expiries(now.Add(health.EndsSoon)) {
 		ends = append(ends, health.TokenEnd(e))
 	}
 	return health.TokenEnds(now, ends)

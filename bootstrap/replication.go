@@ -58,7 +58,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	m.maintainer = compaction.New(compaction.Options{
 		Machine: m.machine, Replication: m.replication,
 		Flusher: m.flushFailures.Flusher(n.metrics.Flusher(shards)),
-		Merger:  m.mergeFailures.Merger(n.metrics.Merger(shards)),
+		Merger:  m.mergeFailures.Merger(n.metrics.Compactor(shards)),
 		Short:   m.storage.memoryShort(), AgeMax: n.config.FlushEvery,
 		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})

@@ -25,7 +25,7 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
 		Shelf: &archive.Shelf{
-			Folder: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
+			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
 		},
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {

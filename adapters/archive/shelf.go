@@ -23,8 +23,8 @@ const (
 // Shelf is the directory of a node's scheduled backups, which are named raftmetrics-<node>-<time>.tar. It never touches
 // other files, including the backups of other nodes.
 type Shelf struct {
-	Folder string
-	Node   string
+	Dir  string
+	Node string
 	// Free returns the free space on the directory's disk, in bytes.
 	Free func() (int64, error)
 	// FreeBytesMin is the disk space that backups must leave free.
@@ -37,7 +37,7 @@ func (s *Shelf) prefix() string { return "raftmetrics-" + s.Node + "-" }
 
 // times returns the timestamps of this node's files whose names end in suffix, oldest first.
 func (s *Shelf) times(suffix string) ([]time.Time, error) {
-	entries, err := os.ReadDir(s.Folder)
+	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("list the backups: %w", err)
 	}
@@ -54,7 +54,7 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 }
 
 func (s *Shelf) path(at time.Time) string {
-	return filepath.Join(s.Folder, s.prefix()+at.UTC().Format(timeLayout)+backupSuffix)
+	return filepath.Join(s.Dir, s.prefix()+at.UTC().Format(timeLayout)+backupSuffix)
 }
 
 // Newest implements outbound.BackupShelf.

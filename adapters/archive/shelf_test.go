@@ -14,7 +14,7 @@ import (
 func TestShelf(t *testing.T) {
 	folder := t.TempDir()
 	free := int64(1 << 40)
-	s := &Shelf{Folder: folder, Node: "a", Free: func() (int64, error) { return free, nil }, FreeBytesMin: 1 << 30}
+	s := &Shelf{Dir: folder, Node: "a", Free: func() (int64, error) { return free, nil }, FreeBytesMin: 1 << 30}
 	others := []string{
 		"raftmetrics-a-b-20260101T000000Z.tar", "raftmetrics-a-notes.tar", "20260101T000000Z.tar",
 		"raftmetrics-a-b-20260101T000000Z.tar" + partialSuffix, // node a-b is writing it now

@@ -23,12 +23,12 @@ const (
 	RulesFailures       Metric = "raftmetrics_rules_failures_total"
 
 	// These are read when the metrics are scraped.
-	StorageMergedRows Metric = "raftmetrics_storage_merged_samples_total"
-	StorageExpired    Metric = "raftmetrics_storage_samples_expired_total"
-	StorageGoneRows   Metric = "raftmetrics_storage_dropped_samples_total"
-	StorageFreedBytes Metric = "raftmetrics_storage_freed_bytes_total"
-	CacheHits         Metric = "raftmetrics_query_cache_hits_total"
-	CacheMisses       Metric = "raftmetrics_query_cache_misses_total"
+	StorageCompactedSamples Metric = "raftmetrics_storage_merged_samples_total"
+	StorageExpired          Metric = "raftmetrics_storage_samples_expired_total"
+	StorageDroppedSamples   Metric = "raftmetrics_storage_dropped_samples_total"
+	StorageFreedBytes       Metric = "raftmetrics_storage_freed_bytes_total"
+	CacheHits               Metric = "raftmetrics_query_cache_hits_total"
+	CacheMisses             Metric = "raftmetrics_query_cache_misses_total"
 
 	TransportSentBytes     Metric = "raftmetrics_transport_sent_bytes_total"
 	TransportSentMessages  Metric = "raftmetrics_transport_sent_messages_total"
@@ -131,12 +131,12 @@ var definitions = map[Metric]definition{
 	RulesEvaluations:    {counter, "Rule group evaluations on this node.", nil, nil},
 	RulesFailures:       {counter, "Failed rule evaluations on this node.", nil, nil},
 
-	StorageMergedRows: {counter, "Samples in shard files that compactions rewrote.", nil, nil},
-	StorageExpired:    {counter, "Samples of acknowledged writes that were dropped as too old. Always 0, because such writes are rejected.", nil, nil},
-	StorageGoneRows:   {counter, "Samples of shard files that were dropped because the retention expired them.", nil, nil},
-	StorageFreedBytes: {counter, "Bytes of shard files returned to the file system.", nil, nil},
-	CacheHits:         {counter, "Query cache hits for decoded columns of shard files.", nil, nil},
-	CacheMisses:       {counter, "Query cache misses for decoded columns of shard files.", nil, nil},
+	StorageCompactedSamples: {counter, "Samples in shard files that compactions rewrote.", nil, nil},
+	StorageExpired:          {counter, "Samples of acknowledged writes that were dropped as too old. Always 0, because such writes are rejected.", nil, nil},
+	StorageDroppedSamples:   {counter, "Samples of shard files that were dropped because the retention expired them.", nil, nil},
+	StorageFreedBytes:       {counter, "Bytes of shard files returned to the file system.", nil, nil},
+	CacheHits:               {counter, "Query cache hits for decoded columns of shard files.", nil, nil},
+	CacheMisses:             {counter, "Query cache misses for decoded columns of shard files.", nil, nil},
 
 	TransportSentBytes:     {counter, "Bytes of Raft messages sent, by peer.", []string{"peer"}, nil},
 	TransportSentMessages:  {counter, "Raft messages sent, by peer.", []string{"peer"}, nil},

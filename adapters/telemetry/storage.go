@@ -49,7 +49,7 @@ type compactor struct {
 }
 
 // Compactor wraps next to measure its compactions.
-func (t *Telemetry) Merger(next outbound.ShardKeeper) outbound.ShardKeeper {
+func (t *Telemetry) Compactor(next outbound.ShardKeeper) outbound.ShardKeeper {
 	return &compactor{
 		ShardKeeper: next,
 		done:        t.Counter(StorageCompactions, "ok"),

@@ -105,7 +105,7 @@ func TestMetricsFollowPrometheusConventions(t *testing.T) {
 		case histogram:
 			tel.Histogram(m, values...).Observe(1)
 		case gauge:
-			tel.WatchEach(m, func(emit Show) { emit(1, values...) })
+			tel.WatchEach(m, func(emit Emit) { emit(1, values...) })
 		}
 	}
 	families, err := tel.registry.Gather()

@@ -25,7 +25,7 @@ var errDisk = errors.New("the disk is gone")
 func TestStorageIsMeasured(t *testing.T) {
 	tel, control, ctx := New("test"), gomock.NewController(t), t.Context()
 	flushes, merges := outboundmock.NewMockShardKeeper(control), outboundmock.NewMockShardKeeper(control)
-	flusher, compactor := tel.Flusher(flushes), tel.Merger(merges)
+	flusher, compactor := tel.Flusher(flushes), tel.Compactor(merges)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), nil)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), errDisk)
 	merges.EXPECT().Merge(gomock.Any(), shard.ID(1), true).Return(true, nil)

@@ -89,7 +89,7 @@ func (c Config) localToken(scope string) string {
 	if err != nil { // changed since it was checked
 		return ""
 	}
-	return access.ClearToken(content, scope)
+	return access.PlaintextToken(content, scope)
 }
 
 // secretFlags returns the flags that hold a secret.

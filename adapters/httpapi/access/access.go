@@ -213,7 +213,7 @@ type Expiry struct {
 }
 
 // Expiries returns the tokens that expire before the given time, including expired ones, earliest first.
-func (t *Tokens) Endings(before time.Time) (list []Expiry) {
+func (t *Tokens) Expiries(before time.Time) (list []Expiry) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, c := range t.mu.listed {

@@ -106,7 +106,7 @@ func TestReplace(t *testing.T) {
 func TestPlaintextToken(t *testing.T) {
 	f := func(before, scope, want string) {
 		t.Helper()
-		if got := ClearToken([]byte(before+file+sum("x")), scope); got != want {
+		if got := PlaintextToken([]byte(before+file+sum("x")), scope); got != want {
 			t.Errorf("ClearToken(%s)=%q, want %q", scope, got, want)
 		}
 	}

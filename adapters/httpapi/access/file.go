@@ -239,7 +239,7 @@ func parseUntil(text string) (time.Time, error) {
 
 // PlaintextToken returns the least privileged plaintext token in a token file that allows scope, or "" if there is
 // none.
-func ClearToken(text []byte, scope string) (found string) {
+func PlaintextToken(text []byte, scope string) (found string) {
 	s, least := Scope(slices.Index(scopeNames[:], scope)), 0
 	if s <= Known || s > Admin {
 		return ""

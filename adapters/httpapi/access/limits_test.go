@@ -91,10 +91,10 @@ func TestTokensExpire(t *testing.T) {
 			t.Errorf("at %s the tokens of %q are valid, want %q", at, valid, want)
 		}
 	}
-	if got := tokens.Endings(last.Add(time.Second)); len(got) != 2 || got[0].Line != 3 || got[1].Line != 2 {
+	if got := tokens.Expiries(last.Add(time.Second)); len(got) != 2 || got[0].Line != 3 || got[1].Line != 2 {
 		t.Errorf("Endings=%v, want lines 3 and 2", got)
 	}
-	if got := tokens.Endings(last.Add(-time.Hour)); len(got) != 1 {
+	if got := tokens.Expiries(last.Add(-time.Hour)); len(got) != 1 {
 		t.Errorf("Endings=%v an hour earlier, want one", got)
 	}
 }
