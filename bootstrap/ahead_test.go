@@ -24,7 +24,7 @@ func TestHealthNamesSamplesOfTheFuture(t *testing.T) {
 		write("web load", 365*24*time.Hour)
 		write("tomorrow", 20*time.Hour)
 		log.await(t, `"problem":"samples_ahead"`, "a metric has samples that are more than a day ahead")
-		names, after := n.member.Load().metricsAhead()
+		names, after := n.member.Load().health.MetricsAhead()
 		if len(names) != 1 || names[0] != "web load" {
 			t.Fatalf("metrics ahead: %q, want web load only", names)
 		}
@@ -35,7 +35,7 @@ func TestHealthNamesSamplesOfTheFuture(t *testing.T) {
 		if status, body := ask(t, n, http.MethodDelete, "/metrics/web%20load?from="+(after+1).String(), ""); status != http.StatusNoContent {
 			t.Fatalf("DELETE: %d %s", status, body)
 		}
-		if names, _ := n.member.Load().metricsAhead(); len(names) != 0 {
+		if names, _ := n.member.Load().health.MetricsAhead(); len(names) != 0 {
 			t.Errorf("after the deletion: %q", names)
 		}
 		if status, _ := ask(t, n, http.MethodGet, "/metrics/web%20load", ""); status != http.StatusOK {

@@ -155,7 +155,7 @@ func TestFilesWithProblems(t *testing.T) {
 			t.Fatal(err)
 		}
 		log.await(t, "CLUSTER_SECRET_FILE: open "+nodes)
-		if got := n.findRejectedFile(); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") || strings.Contains(got, nodes) {
+		if got := n.find("file_refused"); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") || strings.Contains(got, nodes) {
 			t.Errorf("%q, want both files without their paths", got)
 		}
 		rewrite(t, tokens, "# nobody\n")
@@ -167,7 +167,7 @@ func TestFilesWithProblems(t *testing.T) {
 		if first, second := status("first-root-token"), status("second-root-token"); first != http.StatusUnauthorized || second != http.StatusNotFound {
 			t.Errorf("after the change: %d with the first, %d with the second token, want 401 and 404", first, second)
 		}
-		if got := n.findExposedFile(); got != "" {
+		if got := n.find("secrets_exposed"); got != "" {
 			t.Errorf("%q, want no exposed file", got)
 		}
 		expose(t, root)

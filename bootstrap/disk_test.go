@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -69,21 +68,6 @@ func TestStartWaitsForDiskSpace(t *testing.T) {
 	}
 	if lines := log.count("waits for space"); lines != 1 {
 		t.Errorf("%d lines say that it waits, want 1", lines)
-	}
-}
-
-// TestFailureOnAFullDisk: a node that failed on a full disk starts anew, where it waits for space. Any other failure ends it.
-func TestFailureOnAFullDisk(t *testing.T) {
-	d, failure := &disk{}, errors.New("the log failed")
-	n := &Node{disk: d}
-	for free, want := range map[int64]bool{0: true, openFreeBytesMin - 1: true, openFreeBytesMin: false} {
-		d.free.Store(free)
-		if err := n.explain(failure); errors.Is(err, errNoSpace) != want || !errors.Is(err, failure) {
-			t.Errorf("with %d bytes free: %v, want errNoSpace: %v", free, err, want)
-		}
-		if err := n.explain(nil); err != nil {
-			t.Errorf("an orderly stop with %d bytes free: %v", free, err)
-		}
 	}
 }
 

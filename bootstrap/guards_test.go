@@ -85,7 +85,7 @@ func TestForwardedDevelopmentTokenIsAProblem(t *testing.T) {
 			r.Header.Set("Authorization", "Bearer "+token)
 			r.Header.Set(header, "192.0.2.1")
 			n.server.ServeHTTP(httptest.NewRecorder(), r)
-			if got := n.findExposedToken(); (got != "") != want {
+			if got := n.find("development_token_exposed"); (got != "") != want {
 				t.Errorf("token %s with %s: the problem is %q, want one: %v", token, header, got, want)
 			}
 		}

@@ -1,15 +1,13 @@
 package bootstrap
 
 import (
-	"net"
-	"net/netip"
 	"os"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -55,9 +53,9 @@ func (n *Node) openIdentity() error {
 	d.Rebuilt = func(record string) {
 		n.logger.Warn().Str("record", record).Msg("a record in DATA_DIR was corrupt or missing; it was rebuilt from its copy")
 	}
-	n.identity, n.directory, n.disk = d, d.Path(), n.config.Disk
-	if n.disk == nil {
-		n.disk = duckdb.FileSystem{Path: n.directory}
+	n.identity, n.directory, n.disk.Gauge = d, d.Path(), n.config.Disk
+	if n.disk.Gauge == nil {
+		n.disk.Gauge = duckdb.FileSystem{Path: n.directory}
 	}
 	if known, err := d.RetentionTime(); err != nil || known.At != 0 {
 		n.retained = known
@@ -114,36 +112,14 @@ func (n *Node) identify() error {
 	return n.keyring.Join(membership.ClusterID, membership.Key)
 }
 
-// advertised returns the address at which other nodes shall reach this one: the configured one, else the one that its
-// cluster uses, unless the node listened elsewhere then, else the address of the listener, with this host's name if it
-// listens on all addresses.
+// advertised returns the address at which other nodes should reach this one.
 func (n *Node) advertised(m outbound.Membership) string {
 	if n.config.AdvertiseAddr != "" {
 		return n.config.AdvertiseAddr
 	}
-	tcp, _ := n.listener.Addr().(*net.TCPAddr)
-	if m.Address != "" && isKept(m, tcp.String()) {
-		return m.Address
-	}
-	if !tcp.IP.IsUnspecified() {
-		return tcp.String()
-	}
-	name, err := os.Hostname()
+	hostname, err := os.Hostname()
 	if err != nil {
-		name = "localhost"
+		hostname = "localhost"
 	}
-	return net.JoinHostPort(name, strconv.Itoa(tcp.Port))
-}
-
-// isKept reports whether the address that the node had in its cluster is valid while the node listens at listen. Earlier
-// versions did not store where the node listened, and gave single nodes addresses that no other machine can reach.
-func isKept(m outbound.Membership, listen string) bool {
-	if m.Listen != "" {
-		return m.Listen == listen
-	}
-	known, err := netip.ParseAddrPort(m.Address)
-	if err != nil {
-		return true // a name
-	}
-	return m.Address == listen || !known.Addr().IsLoopback() && !known.Addr().IsUnspecified()
+	return node.AdvertisedAddress(m, n.Addr().String(), hostname)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
-	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
@@ -26,6 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
@@ -48,9 +48,9 @@ type member struct {
 	replication *multiraft.Node
 	transport   *stream.Transport
 	peers       *rpc.Peers
-	own         ownNode
+	own         *node.Local
+	health      *health.Member
 	members     route.Peers // this node and those of peers
-	registrar   *ingest.Registrar
 	rpc         *rpc.Server
 	proposals   *stream.ProposalServer
 	snapshots   *stream.SnapshotSender
@@ -115,7 +115,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	if err := m.buildReplication(bridge); err != nil {
 		return nil, err
 	}
-	n.warnOfRetention(view.State())
+	n.config.WarnOfRetention(n.logger, view.State())
 	m.buildRequests(view.State().Blueprint().Shards)
 	m.buildCluster()
 	m.buildAdministration()
@@ -123,6 +123,8 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	if err := m.buildMonitoring(); err != nil {
 		return nil, err
 	}
+	m.completeLocalNode()
+	m.buildHealth()
 	if err := m.startReplicas(ctx); err != nil {
 		return nil, err
 	}
@@ -145,18 +147,6 @@ func (m *member) startReplicas(ctx context.Context) error {
 	return err
 }
 
-// showMetrics adds the member's gauges to the node's metrics. Call it once.
-func (m *member) showMetrics() {
-	t := m.node.metrics
-	t.WatchShards(m.replication.Shards, m.replication.Meta, m.storage.shards)
-	m.showCluster()
-	m.showLimits()
-	m.showMonitoring()
-	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
-	t.Watch(telemetry.RetentionBehind, func() float64 { return m.retentionBehind().Seconds() })
-	m.storage.showMetrics(t)
-}
-
 // problem logs an error of a task that retries by itself.
 func (m *member) problem(action string, err error) {
 	m.node.events.TaskFailed(action, err)
@@ -172,7 +162,7 @@ func (m *member) nodes() (ids []cluster.NodeID) {
 
 // accept serves an authenticated connection of another node.
 func (m *member) accept(ctx context.Context, conn *link.Conn) {
-	m.learn(conn)
+	m.locator.LearnFromLink(conn.Peer().Node, conn.RemoteAddr().String())
 	var err error
 	switch peer := conn.Peer(); peer.Purpose {
 	case link.RPC:

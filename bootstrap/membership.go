@@ -3,13 +3,16 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -74,14 +77,17 @@ func (n *Node) runMember(ctx context.Context) error {
 	}
 	m.showMetrics()
 	n.health.Attach(m.replication)
+	n.inspector.Attach(m.health)
 	n.member.Store(m)
 	err := n.server.SetPorts(m.ports())
 	if err == nil {
 		err = m.run(ctx, func() {
 			n.health.Joined(m.heartbeat)
 			n.health.Opened()
-			n.welcome.ordinary(n.logger).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
-			n.welcome.show(n.config, n.Addr())
+			n.logger.WithLevel(n.config.StartLogLevel()).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
+			if n.welcome != nil {
+				n.welcome.Print(n.Addr())
+			}
 		})
 	}
 	return errors.Join(err, m.storage.close.run())
@@ -103,23 +109,24 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 	}
 	view := meta.NewView(state)
 	n.keyring.Follow(view.State)
-	if err := n.awaitDiskSpace(ctx); err != nil {
+	if err := n.disk.AwaitSpace(ctx, n.clock.Beat(), n.health, n.events); err != nil {
 		return nil, err
 	}
 	m, err := newMember(ctx, n, membership, view)
-	switch {
-	case !errors.Is(err, replicas.ErrLogLost) && !errors.Is(err, replicas.ErrLogUnreadable):
+	if !errors.Is(err, replicas.ErrLogLost) && !errors.Is(err, replicas.ErrLogUnreadable) {
 		return m, err
-	case n.config.Role() != cluster.Embedded:
+	}
+	recovery, fatal := node.RecoveryFor(n.config.Role(), n.config.RecoverWithoutLog, err)
+	switch {
+	case fatal != nil:
+		return nil, fatal
+	case recovery == node.Rejoin:
 		return nil, n.retire(err)
-	case !n.config.RecoverWithoutLog:
-		return nil, errLogNeeded.WithCause(err)
 	}
 	return n.recoverWithoutLog(ctx, membership, view, err)
 }
 
-// retire deletes the node's data and makes it wait to be adopted in a new incarnation: without the log, its replicas
-// have lost their votes and must not run again.
+// retire carries out node.Rejoin.
 func (n *Node) retire(cause error) error {
 	n.logger.Error().Err(cause).Msg("the Raft log is lost: the node deletes its replicas and waits to be adopted again")
 	if err := n.identity.Retire(); err != nil {
@@ -130,4 +137,18 @@ func (n *Node) retire(cause error) error {
 	}
 	n.keyring.Leave()
 	return nil
+}
+
+// recoverWithoutLog starts a single node with a new log that continues the data in the shard files. It keeps the old log.
+func (n *Node) recoverWithoutLog(ctx context.Context, membership outbound.Membership, view *meta.View, why error) (*member, error) {
+	n.logger.Warn().Err(why).Str("kept", filepath.Join(n.directory, datadir.DamagedLogFolder)).
+		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only it had are lost")
+	membership.LogCreated = false
+	if err := n.identity.SaveMembership(membership); err != nil {
+		return nil, err
+	}
+	if err := datadir.SetLogAside(n.directory); err != nil {
+		return nil, err
+	}
+	return newMember(ctx, n, membership, view)
 }

@@ -70,7 +70,7 @@ func (l localStatus) Status() ownership.Status {
 	s := ownership.Status{
 		Delivery: l.monitor.notifying.notifier.Delivery(),
 		Failures: l.monitor.inspector.Failures(),
-		DiskFull: n.diskIsFull.Load(),
+		DiskFull: n.disk.IsFull(),
 		Settings: map[string]string{
 			monitoring.OptionPrometheus: n.setupDigest(),
 			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),

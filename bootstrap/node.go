@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
@@ -35,23 +36,23 @@ const drainWaitOfMembers = time.Second
 
 // Node is one server. Call Run once; it also closes the node.
 type Node struct {
-	config     config.Config
-	logger     zerolog.Logger
-	events     logging.Observer
-	close      closers
-	identity   identityStore
-	directory  string                 // the data directory, "" in memory
-	disk       duckdb.DiskGauge       // of the data directory, nil in memory
-	diskIsFull atomic.Bool            // at the last health check, for callers that must not wait for the disk
-	retained   outbound.RetentionTime // when the node last ran, or started for the first time
-	clock      *system.Clock
-	metrics    *telemetry.Telemetry
-	keyring    *link.Keyring
+	config    config.Config
+	logger    zerolog.Logger
+	events    logging.Observer
+	close     closers
+	identity  identityStore
+	directory string // the data directory, "" in memory
+	disk      *health.Disk
+	retained  outbound.RetentionTime // when the node last ran, or started for the first time
+	clock     *system.Clock
+	metrics   *telemetry.Telemetry
+	keyring   *link.Keyring
 	// adoptionKey is what this node shares with others before they are in one cluster.
 	adoptionKey    []byte
 	links          *link.Server
 	listener       net.Listener
 	health         *health.Reporter
+	inspector      *health.Inspector
 	server         *httpapi.Server
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
@@ -61,11 +62,11 @@ type Node struct {
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
 	logFailed      chan error             // gets the error after which the node must end
-	dismissed      chan struct{}          // gets a value when the cluster has removed the node
+	removed        chan struct{}          // gets a value when the cluster has removed the node
 	newcomer       *join.Newcomer
 	member         atomic.Pointer[member] // nil until the node has opened its data
 	reloader       *config.Reloader
-	welcome        *welcome // nil: nobody watches the start
+	welcome        *cli.Welcome // nil: nobody watches the start
 	journal        *running.Journal
 }
 
@@ -75,8 +76,9 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 	n := &Node{
 		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()), registry: rules.NewRegistry(),
 		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
-		logFailed: make(chan error, 1), dismissed: make(chan struct{}, 1),
+		logFailed: make(chan error, 1), removed: make(chan struct{}, 1),
 	}
+	n.disk = &health.Disk{ReservedBytes: duckdb.DiskFreeBytesMinDefault, Clock: n.clock}
 	n.events = logging.Observer{Logger: logger, Clock: n.clock, BackupDir: c.BackupDir}
 	n.health = health.New(health.Node{ID: c.NodeID, Role: c.Role().String(), Version: release()}, n.clock)
 	defer func() {
@@ -100,6 +102,9 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 	c.WarnOfSecret(logger)
 	if err := errors.Join(n.buildNewcomer(), n.buildServer()); err != nil {
 		return nil, err
+	}
+	n.inspector = &health.Inspector{
+		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.server, n.tokens, n.certificate}, Clock: n.clock,
 	}
 	n.showMetrics()
 	if c.Role() == cluster.Embedded {
@@ -154,15 +159,11 @@ func (n *Node) buildServer() (err error) {
 	if err := n.buildWebhook(); err != nil {
 		return err
 	}
-	n.showFiles()
 	n.certificate, err = n.reloader.WatchCertificate()
 	if err != nil {
 		return err
 	}
-	if n.certificate != nil {
-		n.metrics.Watch(telemetry.CertificateExpiry, func() float64 { return float64(n.certificate.Expiry().Unix()) })
-	}
-	connections, err := n.boundConnections()
+	connections, err := n.config.ConnectionsMax(n.logger)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func TestOwnMetricsAreScrapedWithoutToken(t *testing.T) {
 			}
 			select {
 			case <-deadline:
-				t.Errorf("the node is not scraped: %+v", n.member.Load().ownTargets())
+				t.Errorf("the node is not scraped: %+v", n.member.Load().monitoring.scraper.Targets())
 				return
 			case <-time.After(50 * time.Millisecond):
 			}

@@ -1,9 +1,9 @@
 package bootstrap
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
-	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
@@ -42,7 +42,7 @@ func TestHealthForetellsRejectedSeries(t *testing.T) {
 				t.Fatalf("POST: %d %s", status, body)
 			}
 		}
-		if got := n.member.Load().findSeriesLimit(); !strings.Contains(got, "new series of the metric m are refused: shard 0 has 5") {
+		if got := n.find("series_limit"); !strings.Contains(got, "new series of the metric m are refused: shard 0 has 5") {
 			t.Errorf("at the limit it says %q", got)
 		}
 	}); err != nil {
@@ -65,7 +65,7 @@ func TestHealthForetellsTheEndOfACertificate(t *testing.T) {
 		if err := n.certificate.Replace(https.Files{Certificate: expired.Certificate, Key: expired.Key}); err != nil {
 			t.Fatal(err)
 		}
-		if got := n.findCertificateExpiry(); !strings.Contains(got, "clients refuse the certificate") {
+		if got := n.find("certificate_expires"); !strings.Contains(got, "clients refuse the certificate") {
 			t.Errorf("of an expired certificate it says %q", got)
 		}
 	}); err != nil {
@@ -82,7 +82,7 @@ func TestHealthForetellsTheEndOfATokenByItsLine(t *testing.T) {
 		if err := n.tokens.Replace([]byte("# clients\n" + line)); err != nil {
 			t.Fatal(err)
 		}
-		if got := n.findTokenEnd(); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "grafana") {
+		if got := n.find("token_ends"); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "grafana") {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
@@ -95,14 +95,8 @@ func TestHealthForetellsTheEndOfATokenByItsLine(t *testing.T) {
 	}
 }
 
-func TestAdviseOnRelease(t *testing.T) {
-	const advice = "stop all nodes"
-	for _, c := range []struct {
-		failure error
-		want    string
-	}{{nil, ""}, {errors.New("no answer"), ""}, {link.Reject(link.WrongKey, advice), ""}, {fmt.Errorf("link to a:1: %w", link.Reject(link.WrongVersion, advice)), advice}} {
-		if got := adviseOnRelease(c.failure); got != c.want {
-			t.Errorf("%v: %q, want %q", c.failure, got, c.want)
-		}
-	}
+// find runs the health check with a code once, and returns what it finds.
+func (n *Node) find(code string) string {
+	checks := n.checks()
+	return checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Code == code })].Find()
 }

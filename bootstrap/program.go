@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
@@ -33,8 +34,8 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 		Commands: clientCommands(getenv, alerts),
 		Serve: func(ctx context.Context, flags map[string]string) error {
 			err := serve(ctx, func() (config.Config, error) { return config.Load(flags, getenv) }, getenv, stderr)
-			if errors.Is(err, errNoSpace) && ctx.Err() == nil {
-				err = errors.Join(err, startAnew()) // to wait for space, and say so in /health
+			if errors.Is(err, health.ErrNoSpace) && ctx.Err() == nil {
+				err = errors.Join(err, system.Restart()) // After a failed write, only a new process knows what is on the disk.
 			}
 			return err
 		},
@@ -72,9 +73,11 @@ func serve(ctx context.Context, read func() (config.Config, error), getenv func(
 		defer stop()
 		pacing.Go(func() { system.PaceCollector(running, system.NewClock()) })
 	}
-	welcome := newWelcome(c, stderr)
-	c.Welcome = welcome != nil
-	welcome.ordinary(logger).Object("config", c).Str("version", version()).Msg("starting")
+	var welcome *cli.Welcome
+	if c.WantsWelcome(stderr) {
+		c.Welcome, welcome = true, c.NewWelcome(stderr, release())
+	}
+	logger.WithLevel(c.StartLogLevel()).Object("config", c).Str("version", version()).Msg("starting")
 	c.WarnOfTokens(logger)
 	c.WarnOfSizes(logger)
 	node, err := NewNode(ctx, c, logger)
@@ -84,5 +87,27 @@ func serve(ctx context.Context, read func() (config.Config, error), getenv func(
 	node.welcome = welcome
 	node.reloader.OnReload(func(c config.Config) error { return logging.SetLevel(c.LogLevel) }, "LOG_LEVEL")
 	node.reloader.ReloadOn(hangups, read)
-	return node.explain(node.Run(ctx))
+	return node.disk.Explain(node.Run(ctx))
+}
+
+// exitSignal plus the number of a signal is the exit code of a process that the signal ended, as in shells.
+const exitSignal = 128
+
+// StopOn returns a context that ends with the first signal. The second signal calls exit with the exit code for it.
+// signals must have room for two and stay registered, so that no signal is lost between the first and the second.
+func StopOn(signals <-chan os.Signal, exit func(code int)) context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() { // runs until the process ends
+		<-signals
+		cancel()
+		exit(exitCodeOf(<-signals))
+	}()
+	return ctx
+}
+
+func exitCodeOf(s os.Signal) int {
+	if number, ok := s.(syscall.Signal); ok {
+		return exitSignal + int(number)
+	}
+	return exitSignal
 }

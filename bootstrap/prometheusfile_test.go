@@ -111,7 +111,7 @@ func TestBrokenFilesCostNothingThatRan(t *testing.T) {
 		n.reloader.PollFiles()
 		jobs := n.setup.Current().Config.ScrapeConfigs
 		groups, _ := n.registry.Groups()
-		if found := n.findRejectedFile(); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
+		if found := n.find("file_refused"); len(jobs) != 1 || len(groups) != 1 || !strings.Contains(found, reason) {
 			t.Fatalf("%d jobs, %d groups, problem %q, want 1, 1 and %s", len(jobs), len(groups), found, reason)
 		}
 		got := jobs[0].HTTPClientConfig.Authorization.CredentialsFile

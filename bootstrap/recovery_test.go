@@ -1,7 +1,6 @@
 package bootstrap
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -47,7 +46,7 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			}
 			damage(t, filepath.Join(environment["DATA_DIR"], "raftlog"))
 			err := newNode(t, environment).Run(t.Context())
-			if !errors.Is(err, errLogNeeded) || !strings.Contains(fault.From(err).Message(), "RECOVER_WITHOUT_LOG=true") {
+			if err == nil || fault.From(err).Code() != "log_lost" || !strings.Contains(fault.From(err).Message(), "RECOVER_WITHOUT_LOG=true") {
 				t.Fatalf("Run=%v, want what is lost and what to do", err)
 			}
 			environment["RECOVER_WITHOUT_LOG"] = "true"
@@ -99,7 +98,7 @@ func TestSingleNodeGoesOnWithAShortenedLog(t *testing.T) {
 				t.Errorf("m%d: %d %s", metric, status, body)
 			}
 		}
-		if found := n.member.Load().findShortened(); !strings.Contains(found, "samples from just before the node ended may be missing") {
+		if found := n.find("log_shortened"); !strings.Contains(found, "samples from just before the node ended may be missing") {
 			t.Errorf("the problem is %q, want what may be missing", found)
 		}
 	})

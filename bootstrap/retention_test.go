@@ -189,7 +189,7 @@ func TestMistakenPatternInTheOption(t *testing.T) {
 			}
 			m := n.member.Load()
 			m.retention.ReviewPatterns(t.Context())
-			return m.findRetentionPattern()
+			return n.find("retention_pattern")
 		}
 		if got := problemAfter(http.MethodPost, "/metrics", `{"metric_name":"db.queries","value":1}`); got != "" {
 			t.Errorf("a good pattern and one without metrics: %s", got)

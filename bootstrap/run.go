@@ -54,7 +54,7 @@ func (n *Node) untilStopped(ctx context.Context, fail context.CancelCauseFunc) e
 		err = fmt.Errorf("the log failed: %w", err)
 		fail(err)
 		return err
-	case <-n.dismissed:
+	case <-n.removed:
 		n.logger.Warn().Str("cluster", n.keyring.ClusterID()).
 			Msg("this node was removed from the cluster, so it ends; empty its DATA_DIR to let it join again")
 		fail(nil)
@@ -76,4 +76,66 @@ func (n *Node) transferLeadership(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transferMax)
 	defer cancel()
 	m.leadership.TransferAll(ctx)
+}
+
+// task is a goroutine that runs as long as the node does.
+type task struct {
+	cancel context.CancelFunc
+	ended  chan struct{}
+	err    error
+}
+
+// startTask runs a task until its stop is called. A task that returns earlier is a failure of the node.
+func startTask(ctx context.Context, name string, run func(context.Context) error, fail context.CancelCauseFunc) *task {
+	t := &task{ended: make(chan struct{})}
+	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	t.cancel = cancel
+	go func() {
+		defer close(t.ended)
+		err := run(own)
+		if err != nil {
+			err = fmt.Errorf("%s: %w", name, err)
+		}
+		switch {
+		case own.Err() != nil || ctx.Err() != nil:
+			t.err = err
+		case err != nil:
+			fail(err)
+		default:
+			fail(fmt.Errorf("%s ended by itself", name))
+		}
+	}()
+	return t
+}
+
+// stop ends the task, waits for it, and returns its error unless that was passed to fail.
+func (t *task) stop() error {
+	t.cancel()
+	<-t.ended
+	return t.err
+}
+
+// closers are the functions that close what is open. They run in reverse order.
+type closers []closer
+
+type closer struct {
+	what  string
+	close func() error
+}
+
+func (c *closers) add(what string, closing func() error) {
+	*c = append(*c, closer{what, closing})
+}
+
+// run closes everything, once.
+func (c *closers) run() error {
+	var errs []error
+	for list := *c; len(list) > 0; list = list[:len(list)-1] {
+		last := list[len(list)-1]
+		if err := last.close(); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", last.what, err))
+		}
+	}
+	*c = nil
+	return errors.Join(errs...)
 }

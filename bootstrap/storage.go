@@ -2,8 +2,8 @@ package bootstrap
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
-	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -100,42 +99,5 @@ func (s *storage) memoryShort() <-chan struct{} {
 	return nil
 }
 
-// showMetrics adds the storage's gauges and totals to the node's metrics. Call it once.
-func (s *storage) showMetrics(t *telemetry.Telemetry) {
-	t.Watch(telemetry.MemtableBytes, func() float64 { return float64(s.shards.MemtableBytes()) })
-	files, ok := s.shards.(fileStorage)
-	if !ok {
-		return
-	}
-	t.WatchTotal(telemetry.StorageCompactedSamples, func() float64 { return float64(files.CompactionTotals().RowsCompacted) })
-	t.WatchTotal(telemetry.StorageDroppedSamples, func() float64 { return float64(files.CompactionTotals().RowsExpired) })
-	t.WatchTotal(telemetry.StorageFreedBytes, func() float64 { return float64(files.CompactionTotals().BytesFreed) })
-	t.WatchTotal(telemetry.CacheHits, func() float64 { hits, _, _ := files.CacheUse(); return float64(hits) })
-	t.WatchTotal(telemetry.CacheMisses, func() float64 { _, misses, _ := files.CacheUse(); return float64(misses) })
-	t.Watch(telemetry.CacheBytes, func() float64 { _, _, bytes := files.CacheUse(); return float64(bytes) })
-}
-
-// closers are the functions that close what is open. They run in reverse order.
-type closers []closer
-
-type closer struct {
-	what  string
-	close func() error
-}
-
-func (c *closers) add(what string, closing func() error) {
-	*c = append(*c, closer{what, closing})
-}
-
-// run closes everything, once.
-func (c *closers) run() error {
-	var errs []error
-	for list := *c; len(list) > 0; list = list[:len(list)-1] {
-		last := list[len(list)-1]
-		if err := last.close(); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", last.what, err))
-		}
-	}
-	*c = nil
-	return errors.Join(errs...)
-}
+// pauseOnFullDisk slows down the Raft log, which would retry a write on a full disk at once.
+func pauseOnFullDisk() { time.Sleep(time.Second) }

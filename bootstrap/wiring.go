@@ -1,6 +1,9 @@
 package bootstrap
 
 import (
+	"context"
+	"os"
+
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
@@ -9,7 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
@@ -20,6 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
@@ -30,10 +36,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // buildRequests builds the use cases of clients: writes and queries.
@@ -41,13 +45,12 @@ func (m *member) buildRequests(placement shard.Map) {
 	n := m.node
 	where := route.NewMap(n.self().ID(), m.view, m.replication, n.clock)
 	room := query.NewResultMemory(int64(n.config.QueryMemory))
-	m.registrar = ingest.NewRegistrar(m.replication, m.machine)
-	m.own = ownNode{query.NewLocal(m.replication, m.storage.shards, room), m}
+	m.own = &node.Local{Querier: query.NewLocal(m.replication, m.storage.shards, room)} // see completeLocalNode
 	m.members = route.Peers{Self: n.self().ID(), Own: m.own, Others: m.peers}
 	m.proposer = route.NewProposer(where, m.members)
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
-		Limits: outbound.SeriesLimits{Shard: n.config.SeriesPerShard, Metric: n.config.SeriesPerMetric},
+		Limits: n.config.SeriesLimits(),
 		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies,
 	})
@@ -84,7 +87,7 @@ func (m *member) buildCluster() {
 			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(), Address: self.Address(),
 		},
 		View: m.view, Peers: m.members, Replies: m.replies, Replicas: m.replication, Sync: m.replicaSync,
-		Leadership: m.leadership, Locator: m.locator, Witness: m.witness, Host: host{n}, Version: release(),
+		Leadership: m.leadership, Locator: m.locator, Witness: m.witness, Host: newHost(n), Version: release(),
 		Clock: n.clock, Timer: n.clock.Beat(), RepairAfter: n.config.RepairAfter, Observer: n.events,
 	})
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
@@ -181,10 +184,70 @@ type storagePort struct {
 	*backup.Maker
 }
 
-// warnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
-func (n *Node) warnOfRetention(state *cluster.State) {
-	if kept := state.Retention(); n.config.IsSet("RETENTION") && !n.config.RetentionPolicy.Equal(kept) {
-		n.logger.Warn().Stringer("configured", n.config.RetentionPolicy).Stringer("cluster", kept).
-			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
+// completeLocalNode closes the cycle between this node's outbound.Node and the use cases, which reach it through
+// m.members like any other node. Call it after all of them are built, and before any runs.
+func (m *member) completeLocalNode() {
+	mon := m.monitoring
+	*m.own = node.Local{
+		Querier: m.own.Querier, Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
+		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper, Balancer: m.balancer,
+		Journal: m.node.journal, Telemetry: m.node.metrics,
+		Monitoring: node.Monitoring{
+			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
+			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers,
+		},
 	}
+}
+
+// host implements member.Host.
+type host struct {
+	*node.Host
+	node *Node
+}
+
+func newHost(n *Node) host {
+	return host{node: n, Host: &node.Host{
+		ID: n.self().ID(), Listen: n.Addr().String(), Store: n.identity, Disk: n.disk, Health: n.health,
+		Observer: n.events, Removal: n.removed,
+	}}
+}
+
+// Setup implements member.Host.
+func (h host) Setup() string { return h.node.setupDigest() }
+
+const (
+	// backupFreeBytesMin must stay free on the disk of BACKUP_DIR. It may be that of DATA_DIR, where writes are refused
+	// earlier than that.
+	backupFreeBytesMin = 2 * duckdb.DiskFreeBytesMinDefault
+)
+
+// buildSchedule builds the use case that makes backups by schedule.
+func (m *member) buildSchedule(maker *backup.Maker) {
+	n, c := m.node, m.node.config
+	if c.BackupDir == "" {
+		return
+	}
+	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
+		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
+		Shelf: &archive.Shelf{
+			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
+		},
+	})
+	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {
+		if at := m.schedule.Newest(); !at.IsZero() {
+			return float64(at.Unix())
+		}
+		return 0
+	})
+}
+
+// runSchedule makes backups until ctx ends.
+func (m *member) runSchedule(ctx context.Context) error {
+	if m.schedule == nil {
+		<-ctx.Done()
+		return nil
+	}
+	// If it cannot be created, the first backup says so.
+	_ = os.MkdirAll(m.node.config.BackupDir, 0o700)
+	return m.schedule.Run(ctx)
 }

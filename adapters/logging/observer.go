@@ -30,6 +30,17 @@ func (o Observer) JoinWaiting(self cluster.Node, reason string) {
 	o.Logger.Info().Str("address", self.Address()).Str("reason", reason).Msg("waiting to join a cluster")
 }
 
+// DiskSpaceWaiting implements outbound.Observer.
+func (o Observer) DiskSpaceWaiting(reason string) { o.Logger.Error().Msg("the node " + reason) }
+
+// NodeUnreachable implements outbound.Observer.
+func (o Observer) NodeUnreachable(advice string) { o.Logger.Warn().Msg(advice) }
+
+// NodeReachable implements outbound.Observer.
+func (o Observer) NodeReachable(address string) {
+	o.Logger.Info().Str("address", address).Msg("other nodes reach this node again")
+}
+
 // NodeRelocated implements outbound.Observer.
 func (o Observer) NodeRelocated(node cluster.Node, address string) {
 	o.Logger.Warn().Stringer("moved", node.ID()).Str("from", node.Address()).Str("to", address).

@@ -7,7 +7,7 @@
 // conditions that cannot be looked up.
 //
 // rules.go says what is a problem, and what to do. Failures and Forecast remember what rules need: failed flushes and merges,
-// and how fast the disk fills. Package bootstrap has the table of checks, which gives the rules their values.
+// and how fast the disk fills. Inspector has the table of checks, which gives the rules their values.
 package health
 
 import (

@@ -16,7 +16,7 @@ import (
 )
 
 // The rules below say what is wrong and what to do, or "" while all is well. Each gets what it judges as values, and returns at
-// once. The table of checks in bootstrap/problems.go says where the values come from.
+// once. The table in checks.go says where the values come from.
 
 const (
 	// diskLeastLeft is how long the disk's free space must last at the pace of the last hours.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -112,4 +114,12 @@ func (c Config) Settings() cluster.Settings {
 		s.ReplicationFactor = c.ReplicationFactor
 	}
 	return s
+}
+
+// WarnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
+func (c Config) WarnOfRetention(logger zerolog.Logger, state *cluster.State) {
+	if kept := state.Retention(); c.IsSet("RETENTION") && !c.RetentionPolicy.Equal(kept) {
+		logger.Warn().Stringer("configured", c.RetentionPolicy).Stringer("cluster", kept).
+			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
+	}
 }

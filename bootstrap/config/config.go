@@ -18,10 +18,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Kinds of storage.
@@ -83,7 +83,7 @@ type Config struct {
 	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
-	Disk            duckdb.DiskGauge       // set by tests; nil: the disk of DATA_DIR
+	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR
 	Development     bool                   // no token was configured
 	Welcome         bool                   // a welcome text replaces the log lines of an ordinary start
 
@@ -283,3 +283,8 @@ const backupEveryMin = time.Minute
 
 // IsSet reports whether an option was set, and not left at its default.
 func (c Config) IsSet(option string) bool { return c.explicit[option] }
+
+// SeriesLimits returns the limits on the cardinality of a shard.
+func (c Config) SeriesLimits() outbound.SeriesLimits {
+	return outbound.SeriesLimits{Shard: c.SeriesPerShard, Metric: c.SeriesPerMetric}
+}

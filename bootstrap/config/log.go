@@ -1,12 +1,16 @@
 package config
 
 import (
+	"cmp"
 	"io"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // Values of LOG_FORMAT.
@@ -40,4 +44,36 @@ func (c Config) LogWriter(out io.Writer) io.Writer {
 		return logging.AsText(out)
 	}
 	return out
+}
+
+// WantsWelcome reports whether a person reads the log lines that go to out, and should see a welcome text instead.
+func (c Config) WantsWelcome(out io.Writer) bool {
+	return c.LogFormat == LogAuto && cli.IsTerminal(out)
+}
+
+// StartLogLevel returns the level of the log lines about an ordinary start, which the welcome text replaces.
+func (c Config) StartLogLevel() zerolog.Level {
+	if c.Welcome {
+		return zerolog.DebugLevel
+	}
+	return zerolog.InfoLevel
+}
+
+// NewWelcome returns the welcome text of a node that begins to start now.
+func (c Config) NewWelcome(out io.Writer, version string) *cli.Welcome {
+	w := &cli.Welcome{
+		Out: out, Began: time.Now(), Version: version, TLS: c.TLSCertFile != "", DefaultPort: PortDefault,
+		Node: "a single node", Data: "its data in " + c.DataDir,
+		Token: "the one in " + cmp.Or(c.AuthTokenFile, c.TokensFile, "AUTH_TOKEN") + "; commands need it as AUTH_TOKEN",
+	}
+	if c.Role() != cluster.Embedded {
+		w.Node = "node " + c.NodeID + ", " + c.NodeRole + " of a cluster"
+	}
+	if c.Storage == StorageMemory {
+		w.Data = "its data in memory only"
+	}
+	if c.Development {
+		w.Token = access.DevelopmentToken + ", for this machine only"
+	}
+	return w
 }

@@ -119,3 +119,6 @@ func (r *Reloader) WatchTokens(tokens *access.Tokens) error {
 		Use: func(contents [][]byte) error { return tokens.Replace(contents[0]) },
 	})
 }
+
+// ExposedFiles returns Config.ExposedFiles of the configuration that the node started with.
+func (r *Reloader) ExposedFiles() []string { return r.config.ExposedFiles() }

@@ -140,10 +140,19 @@ type Locator interface {
 	// Contact returns whether a member responded to the last probe, and the time since its last response or since it
 	// became unreachable. known is false if it was not probed yet.
 	Contact(id cluster.NodeID) (reachable bool, age time.Duration, known bool)
+	// Failure returns why the last probe of a member failed, or nil. The error may wrap an AdviceError.
+	Failure(id cluster.NodeID) error
 	// Relocations returns the members that are reachable only at other addresses than those in the cluster state.
 	Relocations() []Relocation
 	// Severed returns the shards whose leader other nodes follow but this one cannot reach, with the leader's node.
 	Severed() map[shard.ID]cluster.NodeID
+}
+
+// AdviceError is a failure to connect to another node that an operator may have to resolve.
+type AdviceError interface {
+	error
+	// Advice returns what the operator should do, or "" if there is nothing specific.
+	Advice() string
 }
 
 // ClockWitness compares the timestamps of clients with the cluster time. All methods return at once.

@@ -30,3 +30,9 @@ type Entropy interface {
 	// Uint64 returns 64 unpredictable bits.
 	Uint64() uint64
 }
+
+// DiskGauge measures the disk of the node's data.
+type DiskGauge interface {
+	// FreeBytes returns, at once, how many bytes can still be written.
+	FreeBytes() (int64, error)
+}

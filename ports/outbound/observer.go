@@ -19,6 +19,12 @@ type Observer interface {
 
 	// JoinWaiting reports each new reason why this node belongs to no cluster yet.
 	JoinWaiting(self cluster.Node, reason string)
+	// DiskSpaceWaiting reports, about once a minute, that this node cannot open its data for lack of disk space.
+	DiskSpaceWaiting(reason string)
+	// NodeUnreachable reports that other nodes cannot connect to this one, with advice for the operator.
+	NodeUnreachable(advice string)
+	// NodeReachable reports that they can connect to it again.
+	NodeReachable(address string)
 	// NodeRelocated reports that this node, as the meta group's leader, has changed a member's address.
 	NodeRelocated(node cluster.Node, address string)
 	// NodeNotFound reports why no node responded at an address that was to be added. Clients do not get the reason.

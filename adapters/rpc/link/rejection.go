@@ -69,3 +69,11 @@ func rejectionOf(err error) *RejectionError {
 	}
 	return &RejectionError{Reason: Rejected, Message: err.Error()}
 }
+
+// Advice implements outbound.AdviceError for a node whose release speaks another version of the protocol.
+func (r *RejectionError) Advice() string {
+	if r.Reason == WrongVersion {
+		return r.Message
+	}
+	return ""
+}

@@ -17,16 +17,10 @@ import (
 // retryAfter is the retry delay suggested to clients while flushes free memory.
 const retryAfter = time.Second
 
-// DiskGauge measures the free disk space.
-type DiskGauge interface {
-	// FreeBytes returns how many bytes can still be written. It does not block.
-	FreeBytes() (int64, error)
-}
-
-// FileSystem is the DiskGauge of the disk that holds Path.
+// FileSystem is the outbound.DiskGauge of the disk that holds Path.
 type FileSystem struct{ Path string }
 
-// FreeBytes implements DiskGauge.
+// FreeBytes implements outbound.DiskGauge.
 func (f FileSystem) FreeBytes() (int64, error) {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(f.Path, &stat); err != nil {

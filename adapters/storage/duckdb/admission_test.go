@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// disk is a DiskGauge that the test sets.
+// disk is a outbound.DiskGauge that the test sets.
 type disk struct{ free atomic.Int64 }
 
 func (d *disk) FreeBytes() (int64, error) {

@@ -79,7 +79,7 @@ type Options struct {
 	// SeriesMax bounds the series of a shard; 0 means metric.SeriesPerShardMax.
 	SeriesMax int
 	// Disk returns the free space; nil means that of the file system of Directory.
-	Disk DiskGauge
+	Disk outbound.DiskGauge
 	// DiskFreeBytesMin is the low-water mark below which writes are rejected.
 	DiskFreeBytesMin int64
 	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the process

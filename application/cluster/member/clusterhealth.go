@@ -158,3 +158,18 @@ func (h *Heartbeat) watchRepairs() {
 	}
 	h.mu.repairs = repairs
 }
+
+// CountNodes counts the members by their state. One that is unreachable does not count as draining.
+func (h *Heartbeat) CountNodes() (alive, unreachable, draining int) {
+	for _, n := range h.View.State().Nodes() {
+		switch {
+		case h.Silent(n.ID()):
+			unreachable++
+		case n.Draining():
+			draining++
+		default:
+			alive++
+		}
+	}
+	return alive, unreachable, draining
+}

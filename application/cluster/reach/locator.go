@@ -9,6 +9,7 @@ package reach
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -121,6 +122,17 @@ func (l *Locator) Learn(id cluster.NodeID, address string) {
 	}
 	p.learnt = slices.Insert(p.learnt, 0, address)
 	p.learnt = p.learnt[:min(len(p.learnt), learntMax)]
+}
+
+// LearnFromLink remembers where a member may be reachable that has connected to this node from the address remote: at the
+// address that it names, and at remote's host with the named port.
+func (l *Locator) LearnFromLink(node cluster.Node, remote string) {
+	host, _, errRemote := net.SplitHostPort(remote)
+	_, port, errNamed := net.SplitHostPort(node.Address())
+	if errRemote == nil && errNamed == nil {
+		l.Learn(node.ID(), net.JoinHostPort(host, port))
+	}
+	l.Learn(node.ID(), node.Address())
 }
 
 // Suspect records that a node may not answer. The next round looks for it.

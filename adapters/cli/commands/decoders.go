@@ -1,9 +1,8 @@
-package bootstrap
+package commands
 
 import (
 	"bytes"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
@@ -14,9 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// importDecoders returns the decoders of the HTTP API, so that import reads samples as the server does.
-func importDecoders() commands.Decoders {
-	return commands.Decoders{
+// ServerDecoders returns the decoders of the HTTP API, so that import reads samples as the server does.
+func ServerDecoders() Decoders {
+	return Decoders{
 		Rules: func(file string, text []byte) (groups, rules int, err error) {
 			// Only the server knows which features it has enabled.
 			parser := rulefile.Parser{

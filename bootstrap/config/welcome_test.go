@@ -1,4 +1,4 @@
-package bootstrap
+package config
 
 import (
 	"bytes"
@@ -8,12 +8,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
 func TestWelcome(t *testing.T) {
@@ -28,7 +26,7 @@ func TestWelcome(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		(&welcome{out: &out, began: time.Now()}).show(c, listens)
+		c.NewWelcome(&out, "v1").Print(listens)
 		for _, want := range wants {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%v: no %q in %s", environment, want, out.String())
@@ -45,7 +43,7 @@ func TestWelcome(t *testing.T) {
 
 // TestReadmeShowsTheWelcome compares the first screen in README.md with the real one.
 func TestReadmeShowsTheWelcome(t *testing.T) {
-	readme, err := os.ReadFile(filepath.Join("..", "README.md"))
+	readme, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +52,7 @@ func TestReadmeShowsTheWelcome(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	(&welcome{out: &out, began: time.Now()}).show(c, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080})
+	c.NewWelcome(&out, "v1").Print(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080})
 	screen, _, _ := strings.Cut(strings.ReplaceAll(out.String(), cli.Name(), "./bin/raftmetrics"), "\n\nCtrl-C")
 	differs := regexp.MustCompile(`RaftMetrics \S+:|after [0-9.]+ s`) // the version and the time
 	if screen = differs.ReplaceAllString(screen, ""); !strings.Contains(differs.ReplaceAllString(string(readme), ""), "$ make run"+screen+"\n```") {
@@ -64,12 +62,12 @@ func TestReadmeShowsTheWelcome(t *testing.T) {
 
 func TestWelcomeIsForTerminals(t *testing.T) {
 	var log bytes.Buffer
-	w := newWelcome(config.Config{LogFormat: config.LogAuto}, &log)
-	if w != nil {
+	c := Config{LogFormat: LogAuto}
+	if c.WantsWelcome(&log) {
 		t.Fatal("a welcome without a terminal")
 	}
-	w.show(config.Config{}, nil)
-	w.ordinary(zerolog.New(&log)).Msg("starting")
+	logger := zerolog.New(&log)
+	logger.WithLevel(c.StartLogLevel()).Msg("starting")
 	if !strings.Contains(log.String(), `"info"`) {
 		t.Errorf("without a terminal the log has %q, want the line at level info", log.String())
 	}

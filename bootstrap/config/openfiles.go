@@ -1,11 +1,10 @@
-package bootstrap
+package config
 
 import (
-	"fmt"
-
-	"golang.org/x/sys/unix"
+	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -29,16 +28,17 @@ func connectionsMax(files uint64, shards int) (int, error) {
 	return int(min((files-own)/2, httpapi.ConnectionsMaxDefault)), nil
 }
 
-// boundConnections returns connectionsMax for this process. Go has raised its soft limit to the hard one.
-func (n *Node) boundConnections() (int, error) {
-	var limit unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		return 0, fmt.Errorf("read the limit of open files: %w", err)
+// ConnectionsMax returns how many client connections fit in this process' limit of open files. It logs a warning if they
+// are fewer than usual.
+func (c Config) ConnectionsMax(logger zerolog.Logger) (int, error) {
+	files, err := system.OpenFilesMax()
+	if err != nil {
+		return 0, err
 	}
-	most, err := connectionsMax(limit.Cur, n.config.Shards)
-	if err == nil && most < httpapi.ConnectionsMaxDefault {
-		n.logger.Warn().Uint64("open_files_max", limit.Cur).Int("connections_max", most).
+	connections, err := connectionsMax(files, c.Shards)
+	if err == nil && connections < httpapi.ConnectionsMaxDefault {
+		logger.Warn().Uint64("open_files_max", files).Int("connections_max", connections).
 			Msg("few connections of clients fit in the files that this process may open; idle ones are closed for new ones")
 	}
-	return most, err
+	return connections, err
 }

@@ -1,0 +1,222 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// aheadMax is how far samples may be ahead of the cluster time before an operator should look at them: until their time
+// comes they stay the newest of their series, and retention does not reach them.
+const aheadMax = 24 * time.Hour
+
+// Membership is what a member knows of its cluster from its heartbeat. All methods return at once.
+type Membership interface {
+	Surroundings
+	outbound.LeaderReplies
+	// SilentNodes returns the members that are unreachable.
+	SilentNodes() []cluster.NodeID
+	// ClockOffset returns by how much this node's clock is ahead of the cluster time, or 0 if that is unknown.
+	ClockOffset() time.Duration
+}
+
+// Damage lists this node's damaged replicas. All methods return at once.
+type Damage interface {
+	// Corrupt returns the Raft groups whose replica is corrupt.
+	Corrupt() []cluster.RaftGroup
+	// Diverged returns those whose replica has diverged from the others.
+	Diverged() []cluster.RaftGroup
+	// TailLost returns those whose log has lost its tail.
+	TailLost() []cluster.RaftGroup
+}
+
+// Storage is the storage of this node's shards.
+type Storage interface {
+	outbound.ShardWriter
+	// MemtableBytes returns, at once, the memory that the memtables use.
+	MemtableBytes() int64
+}
+
+// Member holds the parts of a cluster member that the checks inspect. The methods that it calls return at once.
+type Member struct {
+	View      outbound.ClusterView
+	Cluster   Membership
+	Locator   outbound.Locator
+	Replicas  outbound.ReplicaStatus
+	Damage    Damage
+	Storage   Storage
+	Leader    outbound.Node // this node; it has reports only while it leads the meta group
+	Keys      *apply.StateMachine
+	Retention *retention.Admin
+	Backups   *backup.Schedule // nil without scheduled backups
+
+	FlushFailures, CompactionFailures *Failures
+
+	RepairAfter                     time.Duration
+	MemtableBytesMax                int64
+	SeriesPerShard, SeriesPerMetric int
+	// AuxiliaryMetrics hold exemplars and metadata. They are never reported as being in the future.
+	AuxiliaryMetrics []string
+}
+
+func (m *Member) findRejection() string { return NotAMember(m.Cluster.Rejection()) }
+
+func (m *Member) findCorrupt() string {
+	return ReplicaCorrupt(m.Damage.Corrupt(), m.Damage.Diverged())
+}
+
+func (m *Member) findShortened() string { return LogShortened(m.Damage.TailLost()) }
+
+// isGrowing reports whether replicas are missing only because they are new: a node has joined or is leaving.
+func (m *Member) isGrowing() bool {
+	overdue, _ := m.Cluster.Overdue()
+	return m.Cluster.HasLeader() && len(m.Cluster.SilentNodes()) == 0 && len(overdue) == 0
+}
+
+func (m *Member) findCopying() string {
+	if !m.isGrowing() {
+		return ""
+	}
+	return CopiesMade(m.Cluster.UnderReplicated(), m.Cluster.ShardCount())
+}
+
+func (m *Member) findUnderReplicated() string {
+	if m.isGrowing() {
+		return ""
+	}
+	return UnderReplicated(m.Cluster.UnderReplicated(), m.Cluster.HasLeader(), m.RepairAfter)
+}
+
+func (m *Member) findSilent() string {
+	var silent []cluster.Node
+	for _, id := range m.Cluster.SilentNodes() {
+		if err, ok := errors.AsType[outbound.AdviceError](m.Locator.Failure(id)); ok && err.Advice() != "" {
+			return err.Advice()
+		}
+		if n, known := m.View.State().Node(id); known {
+			silent = append(silent, n)
+		}
+	}
+	return NodesSilent(silent, m.Cluster.HasLeader())
+}
+
+// findMixedVersions finds something on the leader of the meta group only, which gets the reports of all nodes.
+func (m *Member) findMixedVersions() string {
+	reports, err := m.Leader.Reports(context.Background())
+	if err != nil {
+		return ""
+	}
+	return MixedVersions(reports)
+}
+
+func (m *Member) findClockOffset() string { return ClockOffset(m.Cluster.ClockOffset()) }
+
+func (m *Member) findClockJump() string {
+	now := m.Cluster.Times().Cluster
+	return ClockJumped(now, m.RetentionBehind())
+}
+
+func (m *Member) findRetentionPattern() string {
+	if mistake := m.Retention.MistakenPattern(); mistake != "" {
+		return "a retention rule does not apply to the metrics that it was meant for: " + mistake +
+			"; correct it with raftmetrics retention set"
+	}
+	return ""
+}
+
+// RetentionBehind returns by how much the retention time is behind the cluster's clocks. It is 0 if either is unknown, and if
+// the time is behind where everything is kept.
+func (m *Member) RetentionBehind() time.Duration {
+	times := m.Cluster.Times()
+	now, retained := times.Cluster, times.Retention.At
+	if now == 0 || retained == 0 {
+		return 0
+	}
+	if now > retained && m.View.State().Retention().IsZero() {
+		return 0
+	}
+	return now.Time().Sub(retained.Time())
+}
+
+func (m *Member) findMemtableFull() string {
+	return MemtableFull(m.Storage.MemtableBytes(), m.MemtableBytesMax)
+}
+
+// findSeriesLimit looks for the metric and the shard with most series.
+func (m *Member) findSeriesLimit() string {
+	var name metric.Metric
+	ofMetric, ofShard := 0, 0
+	var metricIn, full shard.ID
+	for _, s := range m.Replicas.Shards() {
+		if largest, series := m.Storage.LargestMetric(s.Shard); series > ofMetric {
+			name, ofMetric, metricIn = largest, series, s.Shard
+		}
+		if stored := m.Storage.CountSeries(s.Shard).Stored; stored > ofShard {
+			ofShard, full = stored, s.Shard
+		}
+	}
+	if found := SeriesOfMetric(name, metricIn, ofMetric, m.SeriesPerMetric); found != "" {
+		return found
+	}
+	return SeriesOfShard(full, ofShard, m.SeriesPerShard)
+}
+
+// findKeysFull looks for a shard that can't remember more idempotency keys.
+func (m *Member) findKeysFull() string {
+	for _, s := range m.Replicas.Shards() {
+		if found := KeysFull(s.Shard, m.Keys.KeysUsed(s.Shard)); found != "" {
+			return found
+		}
+	}
+	return ""
+}
+
+func (m *Member) findFlushFailed() string {
+	if failed := m.FlushFailures.Describe(m.Replicas); failed != "" {
+		return "recent samples can't be written to their files, and fill the memory and the Raft log: " + failed
+	}
+	return ""
+}
+
+func (m *Member) findMergeFailed() string {
+	if failed := m.CompactionFailures.Describe(m.Replicas); failed != "" {
+		return "files can't be merged, and expired samples keep their space: " + failed
+	}
+	return ""
+}
+
+// MetricsAhead returns the metrics whose newest sample in this node's replicas is after the returned time, which is aheadMax ahead
+// of the latest time that it may be: setting the clocks back must not put samples into the future.
+func (m *Member) MetricsAhead() (names []string, after metric.Timestamp) {
+	now, known := m.Cluster.Times().Latest()
+	if !known {
+		return nil, 0
+	}
+	after = now + metric.Timestamp(aheadMax.Microseconds())
+	for _, s := range m.Replicas.Shards() {
+		for _, name := range m.Storage.MetricsAfter(s.Shard, after) {
+			if text := name.String(); !slices.Contains(m.AuxiliaryMetrics, text) {
+				names = append(names, text)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), after
+}
+
+// findBackupFailed returns why the last scheduled backup failed.
+func (m *Member) findBackupFailed() string {
+	if m.Backups == nil {
+		return ""
+	}
+	return m.Backups.Problem()
+}

@@ -1,0 +1,51 @@
+package bootstrap
+
+import (
+	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
+)
+
+// showMetrics adds the gauges that a node has before it joins a cluster. Call it once.
+func (n *Node) showMetrics() {
+	t := n.metrics
+	t.Watch(telemetry.QueriesInFlight, func() float64 { return float64(n.journal.Running()) })
+	t.WatchFiles(n.reloader)
+	if n.certificate != nil {
+		t.Watch(telemetry.CertificateExpiry, func() float64 { return float64(n.certificate.Expiry().Unix()) })
+	}
+	if n.directory != "" {
+		t.WatchDisk(n.disk.ReservedBytes, n.disk.Free, func() map[string]int64 { return datadir.Usage(n.directory) })
+	}
+}
+
+// showMetrics adds the member's gauges to the node's metrics. Call it once.
+func (m *member) showMetrics() {
+	t := m.node.metrics
+	t.WatchShards(m.replication.Shards, m.replication.Meta, m.storage.shards)
+	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
+	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
+	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableMax) })
+	t.Watch(telemetry.MetricsAhead, func() float64 {
+		names, _ := m.health.MetricsAhead()
+		return float64(len(names))
+	})
+	m.showMonitoring()
+	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
+	t.Watch(telemetry.RetentionBehind, func() float64 { return m.health.RetentionBehind().Seconds() })
+	m.storage.showMetrics(t)
+}
+
+// showMetrics adds the storage's gauges and totals to the node's metrics. Call it once.
+func (s *storage) showMetrics(t *telemetry.Telemetry) {
+	t.Watch(telemetry.MemtableBytes, func() float64 { return float64(s.shards.MemtableBytes()) })
+	files, ok := s.shards.(fileStorage)
+	if !ok {
+		return
+	}
+	t.WatchTotal(telemetry.StorageCompactedSamples, func() float64 { return float64(files.CompactionTotals().RowsCompacted) })
+	t.WatchTotal(telemetry.StorageDroppedSamples, func() float64 { return float64(files.CompactionTotals().RowsExpired) })
+	t.WatchTotal(telemetry.StorageFreedBytes, func() float64 { return float64(files.CompactionTotals().BytesFreed) })
+	t.WatchTotal(telemetry.CacheHits, func() float64 { hits, _, _ := files.CacheUse(); return float64(hits) })
+	t.WatchTotal(telemetry.CacheMisses, func() float64 { _, misses, _ := files.CacheUse(); return float64(misses) })
+	t.Watch(telemetry.CacheBytes, func() float64 { _, _, bytes := files.CacheUse(); return float64(bytes) })
+}
