@@ -1,66 +1,96 @@
 package dashboards_test
 
 import (
-	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
-// one keeps the last document that was put.
-type one struct {
-	outbound.Documents
-	document outbound.Document
-	fenced   int
+const kind = "dashboard"
+
+func newService(t *testing.T) (*dashboards.Service, *outboundmock.MockDocumentsMockRecorder) {
+	t.Helper()
+	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+	return dashboards.New(documents), documents.EXPECT()
 }
 
-func (o *one) Fence(context.Context) error { o.fenced++; return nil }
+// The stored form is released, so it is spelled out.
+var (
+	team = inbound.Dashboard{
+		Name: "team", Revision: 7,
+		Charts: []inbound.Chart{{Title: "Load <b>", Queries: "metric=load&by=host"}, {Queries: "metric=ü"}},
+	}
+	stored = outbound.Document{Kind: kind, Name: "team", Revision: 7, Content: []byte(
+		`{"charts":[{"title":"Load \u003cb\u003e","questions":"metric=load\u0026by=host"},` +
+			`{"title":"","questions":"metric=ü"}]}`)}
+)
 
-func (o *one) Get(string, string) (outbound.Document, error) { return o.document, nil }
-
-func (o *one) List(string) ([]outbound.Document, error) {
-	return []outbound.Document{o.document}, nil
+func TestSetDashboardIsConditionalOnTheRevision(t *testing.T) {
+	s, documents := newService(t)
+	conflict := fault.New(fault.Conflict, "document_changed", "changed")
+	documents.Put(gomock.Any(), stored).Return(outbound.Document{Revision: 8}, nil)
+	documents.Put(gomock.Any(), stored).Return(outbound.Document{}, conflict)
+	want := team
+	want.Revision = 8
+	if got, err := s.SetDashboard(t.Context(), team); err != nil || !cmp.Equal(got, want) {
+		t.Errorf("SetDashboard = %+v, %v, want %+v", got, err, want)
+	}
+	if _, err := s.SetDashboard(t.Context(), team); !errors.Is(err, conflict) {
+		t.Errorf("SetDashboard = %v, want %v", err, conflict)
+	}
 }
 
-func (o *one) Put(_ context.Context, d outbound.Document) (outbound.Document, error) {
-	d.Revision = 7
-	o.document = d
-	return d, nil
+func TestReadsAreFenced(t *testing.T) {
+	s, documents := newService(t)
+	noLeader := fault.New(fault.Unavailable, "no_leader", "no leader")
+	gomock.InOrder(
+		documents.Fence(gomock.Any()), documents.Get(kind, "team").Return(stored, nil),
+		documents.Fence(gomock.Any()), documents.List(kind).Return([]outbound.Document{stored}, nil),
+		documents.Fence(gomock.Any()).Return(noLeader).Times(2),
+	)
+	if got, err := s.Dashboard(t.Context(), "team"); err != nil || !cmp.Equal(got, team) {
+		t.Errorf("Dashboard = %+v, %v, want %+v", got, err, team)
+	}
+	if got, err := s.Dashboards(t.Context()); err != nil || !cmp.Equal(got, []inbound.Dashboard{team}) {
+		t.Errorf("Dashboards = %+v, %v, want only %+v", got, err, team)
+	}
+	_, errOne := s.Dashboard(t.Context(), "team")
+	_, errAll := s.Dashboards(t.Context())
+	if !errors.Is(errOne, noLeader) || !errors.Is(errAll, noLeader) {
+		t.Errorf("without a leader: %v and %v, want %v", errOne, errAll, noLeader)
+	}
 }
 
-func TestWhatIsKeptComesBack(t *testing.T) {
-	o := &one{}
-	s := dashboards.New(o)
-	d := inbound.Dashboard{Name: "team", Charts: []inbound.Chart{{Title: "Load <b>", Queries: "metric=load&by=host"}, {Queries: "metric=ü"}}}
-	kept, err := s.SetDashboard(t.Context(), d)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.Revision = 7
-	got, err := s.Dashboard(t.Context(), "team")
-	if diff := cmp.Diff([]inbound.Dashboard{d, d}, []inbound.Dashboard{kept, got}); err != nil || diff != "" {
-		t.Errorf("Dashboard: %v %s", err, diff)
-	}
-	all, err := s.Dashboards(t.Context())
-	if diff := cmp.Diff([]inbound.Dashboard{d}, all); err != nil || diff != "" || o.fenced != 2 {
-		t.Errorf("Dashboards: %v %s; waited %d times for what was acknowledged, want 2", err, diff, o.fenced)
-	}
-	if o.document.Content = []byte(`{"charts":[{"title":"a","questions":"b","color":"red"}],"columns":2}`); o.document.Kind != "dashboard" {
-		t.Errorf("the kind is %q", o.document.Kind)
-	}
+func TestFieldsOfLaterReleasesAreIgnored(t *testing.T) {
+	s, documents := newService(t)
+	documents.Fence(gomock.Any())
+	documents.Get(kind, "team").Return(
+		outbound.Document{Content: []byte(`{"charts":[{"title":"a","questions":"b","color":"red"}],"columns":2}`)}, nil)
 	if got, err := s.Dashboard(t.Context(), "team"); err != nil || len(got.Charts) != 1 {
-		t.Errorf("written by a later release: %v %v", got, err)
+		t.Errorf("Dashboard = %+v, %v, want one chart", got, err)
+	}
+}
+
+func TestRemoveDashboard(t *testing.T) {
+	s, documents := newService(t)
+	documents.Delete(gomock.Any(), kind, "team", outbound.AnyRevision)
+	if err := s.RemoveDashboard(t.Context(), "team"); err != nil {
+		t.Error(err)
 	}
 }
 
 func TestLimits(t *testing.T) {
-	s := dashboards.New(&one{})
+	s, documents := newService(t)
+	documents.Put(gomock.Any(), gomock.Any())
 	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x", inbound.ChartQueriesBytesMax)}
 	set := func(change func(*inbound.Dashboard)) error {
 		d := inbound.Dashboard{Name: "x", Charts: make([]inbound.Chart, inbound.DashboardChartsMax)}
@@ -75,13 +105,13 @@ func TestLimits(t *testing.T) {
 		t.Errorf("the most that is allowed: %v", err)
 	}
 	for what, change := range map[string]func(*inbound.Dashboard){
-		"charts":       func(d *inbound.Dashboard) { d.Charts = append(d.Charts, chart) },
-		"title":        func(d *inbound.Dashboard) { d.Charts[1].Title += "x" },
-		"questions":    func(d *inbound.Dashboard) { d.Charts[1].Queries += "x" },
-		"no questions": func(d *inbound.Dashboard) { d.Charts[1].Queries = "" },
+		"charts":     func(d *inbound.Dashboard) { d.Charts = append(d.Charts, chart) },
+		"title":      func(d *inbound.Dashboard) { d.Charts[1].Title += "x" },
+		"queries":    func(d *inbound.Dashboard) { d.Charts[1].Queries += "x" },
+		"no queries": func(d *inbound.Dashboard) { d.Charts[1].Queries = "" },
 	} {
 		if err := set(change); fault.KindOf(err) != fault.Invalid {
-			t.Errorf("%s: %v, want it refused", what, err)
+			t.Errorf("%s: %v, want it rejected", what, err)
 		}
 	}
 }

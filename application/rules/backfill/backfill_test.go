@@ -2,9 +2,13 @@ package backfill_test
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -101,6 +105,141 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 			if got, want := len(s.samples[name]), int(g.Slot(now).Sub(e.first[name])/time.Minute)+1; got != want {
 				t.Errorf("%s has %d results, want %d", name, got, want)
 			}
+		}
+	})
+}
+
+var errNoLeader = fault.New(fault.Unavailable, "no_leader", "an election")
+
+// TestSeriesThatEndAreMarkedStale has a series that ends within a slice, and again with the first slice of 120 steps.
+func TestSeriesThatEndAreMarkedStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		start = start.Add(-5 * time.Hour)
+		minute := func(n time.Duration) time.Time { return start.Add(n * time.Minute) }
+		r := newRig(t, g)
+		r.noForeign()
+		result := r.resultAt(minute(0), minute(1), minute(119), minute(130))
+		r.expectRange(minute(0), minute(119)).DoAndReturn(result)
+		r.expectRange(minute(120), minute(130)).Return(errNoLeader)
+		r.expectRange(minute(120), minute(130)).DoAndReturn(result)
+		written := r.logWrites(start)
+		reply, err := r.backfill(request(start, minute(130)))
+		want := []string{"0=1", "1=1", "2=stale", "119=1", "130=1", "120=stale"}
+		if err != nil || !reply.Complete || reply.Samples != len(want) || !slices.Equal(*written, want) {
+			t.Errorf("Backfill = %+v, %v and wrote %q, want %q", reply, err, *written, want)
+		}
+	})
+}
+
+func TestTheFutureIsNotBackfilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		r := newRig(t, g)
+		r.noForeign()
+		r.expectRange(start, start.Add(time.Hour))
+		if reply, err := r.backfill(request(start, time.Now().Add(time.Hour))); err != nil || !reply.Complete {
+			t.Errorf("Backfill = %+v, %v, want it complete", reply, err)
+		}
+	})
+}
+
+func TestForeignSamplesMustBeConfirmed(t *testing.T) {
+	for confirmed, accepted := range map[int64]bool{0: false, 1: false, 2: true} {
+		synctest.Test(t, func(t *testing.T) {
+			g, start := oneRule()
+			r := newRig(t, g)
+			page := func(at ...int64) []rawdata.Series {
+				column := rawdata.NewColumn(at, make([]float64, len(at)))
+				return []rawdata.Series{{Series: r.output(), Columns: []rawdata.Column{column}}}
+			}
+			own, next := start.UnixMicro(), start.Add(2*time.Second)
+			r.queries.SamplesPage(anything, anything).
+				Return(inbound.Page{Series: page(own, own+1e6), More: true, Next: stamp(next), Skip: 3}, func() {}, nil)
+			r.queries.SamplesPage(anything, gomock.Cond(func(req inbound.PageRequest) bool {
+				return req.Selector.Range.From() == stamp(next) && req.Skip == 3
+			})).Return(inbound.Page{Series: page(next.UnixMicro())}, func() {}, nil)
+			if accepted {
+				r.expectRange(anything, anything)
+			}
+			req := request(start, time.Now())
+			req.Overwrite = confirmed
+			if _, err := r.backfill(req); accepted != (err == nil) || err != nil && fault.From(err).Code() != "samples_of_others" {
+				t.Errorf("with %d of 2 foreign samples confirmed: %v", confirmed, err)
+			}
+		})
+	}
+}
+
+func TestPermanentErrorsAreNotRetried(t *testing.T) {
+	for _, want := range []error{
+		fault.New(fault.DiskFull, "disk_full", "the disk is full"),
+		fault.New(fault.Unprocessable, "bad_query", "many-to-many matching"),
+		fault.New(fault.Conflict, "query_ended", "ended by an operator"),
+		context.Canceled,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, start := oneRule()
+			r := newRig(t, g)
+			r.noForeign()
+			r.expectRange(anything, anything).Return(want)
+			if _, err := r.backfill(request(start, time.Now())); !errors.Is(err, want) {
+				t.Errorf("Backfill = %v, want %v", err, want)
+			}
+		})
+	}
+}
+
+// TestDeadlineReportsProgress also starts a second backfill during the first, and a third after it.
+func TestDeadlineReportsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		start = start.Add(-5 * time.Hour)
+		r := newRig(t, g)
+		r.noForeign()
+		r.expectRange(start, anything).Times(2)
+		r.expectRange(start.Add(2*time.Hour), anything).Return(errNoLeader).MinTimes(2).MaxTimes(11)
+		b := backfill.New(r.config)
+		time.AfterFunc(time.Second, func() {
+			if _, err := b.Backfill(t.Context(), request(start, start)); !errors.Is(err, backfill.ErrBusy) {
+				t.Errorf("a concurrent Backfill = %v, want %v", err, backfill.ErrBusy)
+			}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		reply, err := b.Backfill(ctx, request(start, time.Now()))
+		if want := stamp(start.Add(2 * time.Hour)); err != nil || reply.Complete || reply.Next != want {
+			t.Errorf("Backfill = %+v, %v, want it to continue at %v", reply, err, want)
+		}
+		if _, err := b.Backfill(t.Context(), request(start, start)); err != nil {
+			t.Errorf("the next Backfill = %v", err)
+		}
+	})
+}
+
+func TestRulesAreSelectedByFileAndGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		group := func(file, name string) rule.Group {
+			return rule.Group{File: file, Name: name, Interval: time.Minute, Rules: []rule.Rule{g.Rules[0], {Alert: "A"}}}
+		}
+		r := newRig(t)
+		r.noForeign()
+		r.config.Registry.Set("files", []rule.Group{group("x.yml", "g"), group("y.yml", "g"), group("y.yml", "h")})
+		isWanted := gomock.Cond(func(g *rule.Group) bool { return g.Key() == rule.Key{File: "y.yml", Name: "g"} })
+		r.engine.RecordRange(anything, isWanted, &g.Rules[0], anything, anything, anything)
+		req := request(start, time.Now())
+		req.File, req.Group = "y.yml", "g"
+		if _, err := r.backfill(req); err != nil {
+			t.Errorf("Backfill = %v", err)
+		}
+		req.Group = "missing"
+		if _, err := r.backfill(req); fault.KindOf(err) != fault.NotFound {
+			t.Errorf("for an unknown group: %v, want NotFound", err)
+		}
+		r.fenceErr = errNoLeader
+		if _, err := r.backfill(req); !errors.Is(err, errNoLeader) {
+			t.Errorf("without a leader: %v, want %v", err, errNoLeader)
 		}
 	})
 }

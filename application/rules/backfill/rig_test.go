@@ -2,6 +2,7 @@ package backfill_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -61,4 +63,83 @@ func (r *rig) retain(pattern string, keep time.Duration) {
 		r.t.Fatal(err)
 	}
 	r.config.View = meta.NewView(state)
+}
+
+var anything = gomock.Any()
+
+// oneRule returns a group that records the metric a, and its timestamp of an hour ago.
+func oneRule() (rule.Group, time.Time) {
+	g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Record: "a", Expression: "raw"}}}
+	return g, g.Slot(time.Now().Add(-time.Hour))
+}
+
+func stamp(at time.Time) metric.Timestamp { return metric.Timestamp(at.UnixMicro()) }
+
+// request returns a request for the file "f".
+func request(from, to time.Time) inbound.BackfillRequest {
+	return inbound.BackfillRequest{
+		File: "f", From: stamp(from), To: stamp(to),
+		Watch: func(ctx context.Context, _, _ metric.Timestamp) (context.Context, func(error) error) {
+			return ctx, func(err error) error { return err }
+		},
+	}
+}
+
+func (r *rig) backfill(req inbound.BackfillRequest) (inbound.BackfillReply, error) {
+	return backfill.New(r.config).Backfill(r.t.Context(), req)
+}
+
+// noForeign lets the output metrics be empty.
+func (r *rig) noForeign() {
+	r.queries.SamplesPage(anything, anything).Return(inbound.Page{}, func() {}, nil).AnyTimes()
+}
+
+// expectRange expects a range query of any rule between two timestamps, or matchers of them.
+func (r *rig) expectRange(from, to any) *outboundmock.MockBackfillEngineRecordRangeCall {
+	return r.engine.RecordRange(anything, anything, anything, from, to, anything)
+}
+
+// output returns the series that oneRule records.
+func (r *rig) output() metric.Series {
+	s, err := metric.ParseSeriesKey("a")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return s
+}
+
+// resultAt returns a RecordRange whose series has the value 1 at those of the timestamps that are in the range.
+func (r *rig) resultAt(times ...time.Time) recordRange {
+	return func(_ context.Context, _ *rule.Group, _ *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
+		result := rule.SeriesResult{Series: r.output()}
+		for _, at := range times {
+			if !at.Before(from) && !at.After(to) {
+				result.Points = append(result.Points, rule.Point{At: stamp(at), Value: 1})
+			}
+		}
+		return use(result)
+	}
+}
+
+type recordRange = func(context.Context, *rule.Group, *rule.Rule, time.Time, time.Time, func(rule.SeriesResult) error) error
+
+// logWrites accepts all writes, and returns their samples as "minutes since start=value".
+func (r *rig) logWrites(start time.Time) *[]string {
+	var log []string
+	record := func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+		if !req.Replace {
+			r.t.Error("a write is not idempotent")
+		}
+		for _, o := range req.Observations {
+			s := o.At(0)
+			value := fmt.Sprint(s.Value())
+			if metric.IsStale(s.Value()) {
+				value = "stale"
+			}
+			log = append(log, fmt.Sprint(s.Timestamp().Time().Sub(start).Minutes(), "=", value))
+		}
+		return inbound.RecordReply{}, nil
+	}
+	r.recorder.Record(anything, anything).DoAndReturn(record).AnyTimes()
+	return &log
 }

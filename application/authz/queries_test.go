@@ -1,0 +1,165 @@
+package authz_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/authz"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+var anything = gomock.Any()
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// teamA returns the series with the tag team="a".
+func teamA(t *testing.T) metric.Part {
+	t.Helper()
+	return part(t, metric.Matcher{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}})
+}
+
+// catalog lists series as storage does.
+type catalog []string
+
+func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+	l := req.Listing
+	var items []string
+	for _, key := range c {
+		s, err := metric.ParseSeriesKey(key)
+		if err != nil {
+			return inbound.Listed{}, err
+		}
+		if !l.Covers(s.Name()) || !l.Matchers().Match(s.Tags()) {
+			continue
+		}
+		if l.Kind() == metric.ListMetrics {
+			key = s.Name().String()
+		}
+		items = append(items, key)
+	}
+	items = l.Merge([][]string{nil, items})
+	return inbound.Listed{Items: items[:min(len(items), l.Limit())], Truncated: len(items) > l.Limit()}, nil
+}
+
+func part(t *testing.T, list ...metric.Matcher) metric.Part {
+	t.Helper()
+	p, err := metric.NewPart(list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// TestListingsByName lists all metrics for a caller who may read some of them by name. Each listing queries the cluster
+// once.
+func TestListingsByName(t *testing.T) {
+	stored := inboundmock.NewMockQueries(gomock.NewController(t))
+	stored.EXPECT().ListSeries(anything, anything).
+		DoAndReturn(catalog{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}.ListSeries).Times(4)
+	upgraded := true
+	q := authz.NewQueries(stored, states.Gate(cluster.ListedNames, func() bool { return upgraded }))
+	reads := part(t, metric.Matcher{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}})
+	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: reads})
+	f := func(kind metric.ListingKind, limit int, truncated bool, want ...string) {
+		t.Helper()
+		listing, err := metric.NewListing(metric.ListingSpec{Kind: kind, Limit: limit})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := q.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+		if err != nil || got.Truncated != truncated || !slices.Equal(got.Items, want) {
+			t.Errorf("%v, %v, want %q truncated=%v", got, err, want, truncated)
+		}
+	}
+	f(metric.ListMetrics, 9, false, "app_a", "app_b")
+	f(metric.ListMetrics, 1, true, "app_a")
+	f(metric.ListSeries, 9, false, `app_a{x="1"}`, `app_a{x="2"}`, "app_b")
+	f(metric.ListSeries, 2, true, `app_a{x="1"}`, `app_a{x="2"}`)
+	upgraded = false
+	all, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagKeys})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := q.ListSeries(ctx, inbound.ListRequest{Listing: all}); fault.From(err).Code() != "format_level" {
+		t.Errorf("next to earlier versions: %v, want format_level", err)
+	}
+	ranking, err := metric.NewListing(metric.ListingSpec{Kind: metric.RankMetrics})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := q.ListSeries(ctx, inbound.ListRequest{Listing: ranking}); fault.KindOf(err) != fault.Forbidden {
+		t.Errorf("a ranking of all series: %v", err)
+	}
+}
+
+// TestQueriesAreNarrowed sends each kind of query for a whole metric. Only unrestricted callers may select team b.
+func TestQueriesAreNarrowed(t *testing.T) {
+	for name, reads := range map[string]metric.Part{"restricted": teamA(t), "unrestricted": {}} {
+		t.Run(name, func(t *testing.T) {
+			own, other := must(metric.ParseSeriesKey(`m{team="a"}`)), must(metric.ParseSeriesKey(`m{team="b"}`))
+			allowed := func(m metric.Matchers) bool { return m.Match(own.Tags()) && m.Match(other.Tags()) == reads.IsAll() }
+			next := inboundmock.NewMockQueries(gomock.NewController(t))
+			expect := next.EXPECT()
+			expect.Latest(anything, gomock.Cond(func(r inbound.LatestRequest) bool { return allowed(r.Matchers) }))
+			expect.Aggregate(anything, gomock.Cond(func(r inbound.AggregateRequest) bool { return allowed(r.Query.Matchers()) }))
+			expect.SamplesPage(anything, gomock.Cond(func(r inbound.PageRequest) bool { return allowed(r.Selector.Matchers) }))
+			expect.Samples(anything, gomock.Cond(func(r inbound.SamplesRequest) bool {
+				return allowed(r.Query.Selectors()[0].Matchers)
+			}))
+			expect.Pushdown(anything, gomock.Cond(func(r inbound.PushdownRequest) bool {
+				return allowed(r.Query.Parts()[0].Matchers)
+			}))
+			expect.ListSeries(anything, gomock.Cond(func(r inbound.ListRequest) bool { return allowed(r.Listing.Matchers()) })).
+				Return(inbound.Listed{Items: []string{"m"}}, nil).MinTimes(1)
+
+			q := authz.NewQueries(next, cluster.ListedNames.Level())
+			ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: reads})
+			m := own.Name()
+			selector := rawdata.Selector{Metric: m}
+			sum := rangefunc.Part{Metric: m, Function: rangefunc.Newest, Aggregation: rangefunc.Sum, Range: time.Minute}
+			listing := must(metric.NewListing(metric.ListingSpec{Kind: metric.ListSeries, Metric: m}))
+			var errs [6]error
+			_, errs[0] = q.Latest(ctx, inbound.LatestRequest{Metric: m})
+			_, errs[1] = q.Aggregate(ctx, aggregateOf(m))
+			_, _, errs[2] = q.SamplesPage(ctx, inbound.PageRequest{Selector: selector})
+			_, _, errs[3] = q.Samples(ctx, inbound.SamplesRequest{Query: must(rawdata.NewQuery(selector))})
+			_, errs[4] = q.Pushdown(ctx, inbound.PushdownRequest{Query: must(rangefunc.NewQuery(0, 1, sum))})
+			_, errs[5] = q.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+			if err := errors.Join(errs[:]...); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func aggregateOf(m metric.Metric) inbound.AggregateRequest {
+	return inbound.AggregateRequest{Request: aggregate.Request{Query: must(aggregate.NewQuery(aggregate.QuerySpec{Metric: m}))}}
+}
+
+func TestMetricOfOthersAppearsNotToExist(t *testing.T) {
+	next := inboundmock.NewMockQueries(gomock.NewController(t))
+	next.EXPECT().ListSeries(anything, anything).DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.ListSeries)
+	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
+	_, err := authz.NewQueries(next, cluster.ListedNames.Level()).Aggregate(ctx, aggregateOf(must(metric.New("m"))))
+	if fault.KindOf(err) != fault.NotFound {
+		t.Errorf("Aggregate = %v, want NotFound", err)
+	}
+}

@@ -1,0 +1,95 @@
+package monitoring_test
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/monitoring"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+// known is what the other use cases of a node know.
+type known struct {
+	groups []rule.GroupStatus
+	live   []ownership.Report
+	heard  []outbound.HeardReport
+}
+
+func (k known) Local() []rule.GroupStatus                               { return k.groups }
+func (k known) View() *ownership.View                                   { return ownership.NewView(ownership.Reports{Live: k.live}) }
+func (k known) Reports(context.Context) ([]outbound.HeardReport, error) { return k.heard, nil }
+
+// inspect returns the inspector of node a, whose only source of failures is the scraper.
+func inspect(t *testing.T, k known) (*monitoring.Inspector, *outboundmock.MockScraperMockRecorder) {
+	t.Helper()
+	scraper := outboundmock.NewMockScraper(gomock.NewController(t))
+	return &monitoring.Inspector{
+		Self: states.ID(t, "a"), Evaluator: k, Owners: k, Leader: k, Scraper: scraper,
+		Sources: []outbound.FailureSource{scraper},
+	}, scraper.EXPECT()
+}
+
+func report(t *testing.T, node, option, digest string) ownership.Report {
+	t.Helper()
+	return ownership.Report{Node: states.ID(t, node), Status: ownership.Status{Settings: map[string]string{option: digest}}}
+}
+
+func TestClusterFailuresHaveTheCurrentOnesOfThisNode(t *testing.T) {
+	i, scraper := inspect(t, known{live: []ownership.Report{
+		report(t, "a", monitoring.OptionPrometheus, "1"), report(t, "b", monitoring.OptionPrometheus, ""),
+		{Node: states.ID(t, "old"), Legacy: true},
+	}})
+	scraper.Failures().Return(slices.Repeat([]target.Failure{{Part: target.PartJob}}, 100)).Times(2)
+	got := i.ClusterFailures()
+	if len(got) != 2 || len(got[0].Failures) != 32 || !got[0].Configured || len(got[1].Failures) != 0 || got[1].Configured {
+		t.Errorf("ClusterFailures = %+v, want 32 of a, none of b, and no entry for the old release", got)
+	}
+	if counts := i.FailuresByPart(); len(counts) != 4 || counts[target.PartJob] != 32 {
+		t.Errorf("FailuresByPart = %v, want all parts, and 32 of jobs", counts)
+	}
+}
+
+func TestDifferingSettings(t *testing.T) {
+	f := func(k known, prometheus, receivers bool, gauge float64) {
+		t.Helper()
+		i, _ := inspect(t, k)
+		if (i.PrometheusDiffers() != "") != prometheus || (i.ReceiversDiffer() != "") != receivers || i.SettingsDiffer() != gauge {
+			t.Errorf("got %q, %q, %v; want %v, %v, %v",
+				i.PrometheusDiffers(), i.ReceiversDiffer(), i.SettingsDiffer(), prometheus, receivers, gauge)
+		}
+	}
+	pair := func(option, a, b string) known {
+		return known{live: []ownership.Report{report(t, "a", option, a), report(t, "b", option, b)}}
+	}
+	f(pair(monitoring.OptionPrometheus, "1", "1"), false, false, 0)
+	f(pair(monitoring.OptionPrometheus, "1", "2"), true, false, 1)
+	for _, option := range []string{monitoring.OptionWebhook, monitoring.OptionTemplate, monitoring.OptionHeartbeat} {
+		f(pair(option, "1", ""), false, true, 1)
+	}
+	k := pair(monitoring.OptionPrometheus, "1", "1")
+	k.live[1] = ownership.Report{Node: states.ID(t, "b"), Legacy: true}
+	f(k, false, false, 0)
+	k.heard = []outbound.HeardReport{{Node: states.ID(t, "b"), Version: "old", Setup: "2"}}
+	f(k, true, false, 0)
+}
+
+func TestGauges(t *testing.T) {
+	i, scraper := inspect(t, known{groups: []rule.GroupStatus{{Node: "a", Missing: 2}, {Node: "a", Missing: 1}, {Missing: 9}}})
+	if got := i.OverdueEvaluations(); got != 3 {
+		t.Errorf("OverdueEvaluations = %v, want the 3 of this node's groups", got)
+	}
+	scraper.Targets().Return(target.Report{Active: []target.Status{{Health: target.Up}, {Health: target.Up}}})
+	want := map[target.Health]int{target.Up: 2, target.Down: 0, target.Unknown: 0}
+	if got := i.TargetsByHealth(); !maps.Equal(got, want) {
+		t.Errorf("TargetsByHealth = %v, want %v", got, want)
+	}
+}

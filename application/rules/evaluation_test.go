@@ -1,0 +1,118 @@
+package rules_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// recording matches the recording rule of a metric.
+func recording(name string) gomock.Matcher {
+	return gomock.Cond(func(r *rule.Rule) bool { return r.Record == name })
+}
+
+func TestStagesAreStoredInOrderBeforeTheJournal(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		r.acceptWrites()
+		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b"), nil)
+		r.engine.Record(anything, anything, recording("c"), anything).DoAndReturn(
+			func(context.Context, *rule.Group, *rule.Rule, time.Time) ([]rule.Sample, error) {
+				r.wantWrites("a=1 b=1")
+				return r.samples("c"), nil
+			})
+		r.evaluate(groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"}, rule.Rule{Record: "c", Expression: "a"}), nil)
+		r.wantWrites("c=1", "__rules__")
+	})
+}
+
+// TestRetryableErrorsFailTheEvaluation sets no expectation on the recorder: nothing may be stored.
+func TestRetryableErrorsFailTheEvaluation(t *testing.T) {
+	for _, want := range []error{errAway, errDiskFull, errTooSlow, context.Canceled} {
+		inRig(t, func(t *testing.T, r *rig) {
+			r.engine.Record(anything, anything, anything, anything).Return(nil, want)
+			if _, _, err := r.Evaluate(t.Context(), groupOf(rule.Rule{Record: "a"}), nil, time.Now()); !errors.Is(err, want) {
+				t.Errorf("Evaluate = %v, want %v", err, want)
+			}
+		})
+	}
+}
+
+func TestFailingRuleKeepsItsSeries(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.acceptWrites()
+		g := groupOf(rule.Rule{Record: "a"})
+		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, anything, anything).Return(nil, errPermanent)
+		r.engine.Record(anything, anything, anything, anything).Return(nil, nil)
+		state, _ := r.evaluate(g, nil)
+		state, status := r.evaluate(g, state)
+		if status[0].Error != errPermanent.Message() {
+			t.Errorf("the rule's error is %q, want %q", status[0].Error, errPermanent.Message())
+		}
+		r.wantWrites("a=1", "__rules__", "__rules__")
+		r.evaluate(g, state)
+		r.wantWrites("a=stale", "__rules__")
+	})
+}
+
+func TestLimitOfSeries(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.acceptWrites()
+		g := groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"})
+		g.Limit = 1
+		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b", `b{x="1"}`), nil)
+		if _, status := r.evaluate(g, nil); status[0].Error != "" || !strings.Contains(status[1].Error, "limit of 1") {
+			t.Errorf("status %+v, want only b over the limit", status)
+		}
+		r.wantWrites("a=1", "__rules__")
+	})
+}
+
+func TestRepeatedEvaluationDoesNotCountTwice(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		r.acceptWrites()
+		r.store("total", time.Now(), 7)
+		r.engine.Record(anything, anything, anything, anything).Return(r.samples("total"), nil)
+		r.evaluate(groupOf(rule.Rule{Record: "total", Expression: "total"}), nil)
+		r.wantWrites("total=7", "__rules__")
+	})
+}
+
+func TestRejectedSampleIsTheErrorOfItsRule(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b"), nil)
+		r.recorder.Record(anything, anything).DoAndReturn(
+			func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+				req.Rejections.Note(errPermanent, 1)
+				return inbound.RecordReply{}, nil
+			})
+		r.acceptWrites()
+		_, status := r.evaluate(groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"}), nil)
+		if status[0].Error != "" || status[1].Error == "" {
+			t.Errorf("status %+v, want an error for b only", status)
+		}
+	})
+}
+
+func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
+	for file, want := range map[string]bool{"f": false, rule.FileOfAPI(rule.MonitorName): true} {
+		inRig(t, func(_ *testing.T, r *rig) {
+			g := groupOf(rule.Rule{Record: "a"})
+			g.File = file
+			r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
+			r.recorder.Record(anything, gomock.Cond(func(req inbound.RecordRequest) bool { return req.UseReserve == want })).
+				Times(2)
+			r.evaluate(g, nil)
+		})
+	}
+}

@@ -1,0 +1,96 @@
+package rules_test
+
+import (
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+func TestNothingIsEvaluatedWithoutOwnershipOrClusterTime(t *testing.T) {
+	for _, owner := range []bool{false, true} {
+		inRig(t, func(_ *testing.T, r *rig) {
+			r.notOwner.Store(!owner)
+			r.unsynchronized.Store(owner)
+			slot := r.run(groupOf(rule.Rule{Record: "a"}))
+			pass(2 * time.Minute)
+
+			r.acceptWrites()
+			r.engine.Record(anything, anything, anything, slot.Add(2*time.Minute))
+			r.observer.Evaluated(anything)
+			r.notOwner.Store(false)
+			r.unsynchronized.Store(false)
+			pass(time.Second)
+		})
+	}
+}
+
+func TestFullDiskRetriesTheSameTimestamp(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		slot := r.run(groupOf(rule.Rule{Record: "a"}))
+		r.engine.Record(anything, anything, anything, slot).Return(r.samples("a"), nil)
+		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).Times(3)
+		r.acceptWrites()
+		gomock.InOrder(r.observer.TaskFailed(anything, errDiskFull), r.observer.Evaluated(anything))
+		pass(10 * time.Second)
+		r.wantWrites("a=1", "__rules__")
+	})
+}
+
+func TestCatchUpNotifiesOnlyOfTheLatestEvaluation(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		slot := r.run(groupOf(rule.Rule{Alert: "A"}))
+		r.store(journal, slot.Add(-3*time.Minute), 0)
+		r.acceptWrites()
+		gomock.InOrder(
+			r.engine.Alert(anything, anything, anything, slot.Add(-2*time.Minute)).DoAndReturn(active),
+			r.engine.Alert(anything, anything, anything, slot.Add(-time.Minute)).DoAndReturn(active),
+			r.engine.Alert(anything, anything, anything, slot).DoAndReturn(active),
+			r.notifier.Notify(anything, slot, gomock.Len(1)),
+		)
+		r.observer.Evaluated(anything).Times(3)
+		pass(time.Second)
+	})
+}
+
+// TestStalledOwnerDoesNotNotify sets no expectation on the notifier.
+func TestStalledOwnerDoesNotNotify(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		r.run(groupOf(rule.Rule{Alert: "A"}))
+		r.acceptWrites()
+		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active)
+		r.observer.Evaluated(anything).Do(func(rule.GroupStatus) { r.store(journal, time.Now(), 0) })
+		pass(time.Second)
+	})
+}
+
+func TestPendingAlertsAreNotNotified(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		slot := r.run(groupOf(rule.Rule{Alert: "A", For: time.Minute}))
+		r.acceptWrites()
+		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).Times(2)
+		r.observer.Evaluated(anything).Times(2)
+		r.notifier.Notify(anything, slot, gomock.Len(0))
+		r.notifier.Notify(anything, slot.Add(time.Minute), gomock.Len(1))
+		pass(time.Minute)
+	})
+}
+
+func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		g := groupOf(rule.Rule{Record: "a"})
+		g.Interval = time.Hour
+		slot := r.run(g)
+		r.store(journal, slot.Add(-30*time.Hour), 0)
+		r.acceptWrites()
+		r.engine.Record(anything, anything, anything, anything).AnyTimes()
+		r.observer.Evaluated(anything).Times(24)
+		pass(time.Second)
+		if got := r.Local()[0]; got.Skipped != 6 || !got.LastEvaluation.Equal(slot) {
+			t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
+		}
+	})
+}
