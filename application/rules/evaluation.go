@@ -229,7 +229,11 @@ func (v *evaluation) holdAlerts(ctx context.Context, i int, found, held rule.Ale
 // isRetryable reports whether an evaluation that failed with err must be repeated. That includes a full disk: the
 // results are stored once there is space again, and notifications do not wait for them.
 func isRetryable(err error) bool {
-	return fault.IsTransient(err) || fault.KindOf(err) == fault.DiskFull
+	if err == nil {
+		return false
+	}
+	known := outbound.FaultOf(err)
+	return fault.IsTransient(known) || known.Kind() == fault.DiskFull
 }
 
 // isHeavy reports whether an error may be caused by the cost of the rule, or by other load.

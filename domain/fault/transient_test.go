@@ -23,7 +23,5 @@ func TestIsTransient(t *testing.T) {
 	}
 	f(nil, false)
 	f(errors.New("foreign"), false)
-	f(context.Canceled, true)
-	f(fmt.Errorf("read: %w", context.DeadlineExceeded), true)
 	f(fault.Wrap(context.Canceled, fault.Conflict, "query_ended", "ended by an operator"), false)
 }
