@@ -25,8 +25,8 @@ import (
 
 const alertsFile = "../deploy/alerts.yml"
 
-// causes make the condition of each alert true: they name series that a real node shows, and the value to which each moves
-// within an hour.
+// causes make the condition of each alert true. They name series that a real node exposes, and the value that each
+// reaches within an hour.
 var causes = map[string]map[string]float64{
 	"RaftMetricsDown":               {`up{`: 0},
 	"RaftMetricsShardWithoutLeader": {`raftmetrics_shard_serving{shard="meta"}`: 0},
@@ -66,8 +66,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsScrapedSamplesDropped": {`raftmetrics_scrape_samples_dropped_total`: 60},
 }
 
-// TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires while all is well, and each one does
-// when the series change that it is about. So no alert names a metric or a label that does not exist.
+// TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires on a healthy node, and each fires
+// when its series change. So no alert names a metric or a label that does not exist.
 func TestEachAlertFires(t *testing.T) {
 	promtool := tool.Find(t, "promtool", "prometheus")
 	rules, err := os.ReadFile(alertsFile)
@@ -97,7 +97,7 @@ func run(t *testing.T, input, command string, args ...string) {
 	}
 }
 
-// scrapeMetrics returns the metrics of a node that has answered requests with 201, 422 and 507.
+// scrapeMetrics returns the metrics of a node that has responded with 201, 422 and 507.
 func scrapeMetrics(t *testing.T) string {
 	t.Helper()
 	environment := certified(t, certs.New(t, "localhost", time.Now().Add(365*24*time.Hour), nil))
@@ -110,7 +110,7 @@ func scrapeMetrics(t *testing.T) string {
 	d := &disk{}
 	d.free.Store(1 << 40)
 	c.Disk = d
-	book := newLogbook()
+	book := newTestLog()
 	n, err := NewNode(t.Context(), c, zerolog.New(book))
 	if err != nil {
 		t.Fatal(err)
@@ -162,7 +162,7 @@ func seriesOf(text, rules string) map[string]float64 {
 			series[line[:at]] = value
 		}
 	}
-	series["raftmetrics_metric_series_limit"] = metric.SeriesPerShardMax // the node had 1, to refuse a series
+	series["raftmetrics_metric_series_limit"] = metric.SeriesPerShardMax // the node had 1, to reject a series
 	return series
 }
 

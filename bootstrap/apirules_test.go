@@ -14,18 +14,18 @@ func TestRulesOverTheAPI(t *testing.T) {
 	const file = "groups:\n- name: web\n  interval: 1s\n  rules:\n  - record: load:max\n    expr: max(load)\n"
 	n := newNode(t, environment)
 	err := during(t, n, func() {
-		if status, body := ask(t, n, http.MethodPut, "/rules/a", strings.Replace(file, "expr", "exp", 1)); status != http.StatusBadRequest ||
+		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", strings.Replace(file, "expr", "exp", 1)); status != http.StatusBadRequest ||
 			!strings.Contains(body, "line 6: field exp not found") {
 			t.Errorf("a wrong file: %d %s", status, body)
 		}
-		if status, body := ask(t, n, http.MethodPut, "/rules/a", file); status != created {
+		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", file); status != created {
 			t.Fatalf("%d %s", status, body)
 		}
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"load","value":7}`); status != created {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"load","value":7}`); status != created {
 				t.Fatalf("%d %s", status, body)
 			}
-			status, body := ask(t, n, http.MethodGet, "/metrics/load:max", "")
+			status, body := doRequest(t, n, http.MethodGet, "/metrics/load:max", "")
 			if status == ok && strings.Contains(body, `"value":7`) {
 				break
 			}
@@ -33,7 +33,7 @@ func TestRulesOverTheAPI(t *testing.T) {
 				t.Fatalf("nothing is recorded: %d %s", status, body)
 			}
 		}
-		if status, body := ask(t, n, http.MethodGet, "/api/v1/rules", ""); status != ok || !strings.Contains(body, `"file":"api/a"`) {
+		if status, body := doRequest(t, n, http.MethodGet, "/api/v1/rules", ""); status != ok || !strings.Contains(body, `"file":"api/a"`) {
 			t.Errorf("%d %s", status, body)
 		}
 	})
@@ -42,10 +42,10 @@ func TestRulesOverTheAPI(t *testing.T) {
 	}
 	n = newNode(t, environment)
 	err = during(t, n, func() {
-		if status, body := ask(t, n, http.MethodGet, "/rules/a", ""); status != ok || body != file {
+		if status, body := doRequest(t, n, http.MethodGet, "/rules/a", ""); status != ok || body != file {
 			t.Errorf("after the restart: %d %s", status, body)
 		}
-		if status, body := ask(t, n, http.MethodDelete, "/rules/a", ""); status != done {
+		if status, body := doRequest(t, n, http.MethodDelete, "/rules/a", ""); status != done {
 			t.Errorf("%d %s", status, body)
 		}
 	})
@@ -62,7 +62,7 @@ func TestStoredRulesThatDoNotLoad(t *testing.T) {
 	}
 	n := newNode(t, environment)
 	if err := during(t, n, func() {
-		if status, body := ask(t, n, http.MethodPut, "/rules/a", experimentalRules); status != created {
+		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", experimentalRules); status != created {
 			t.Fatalf("%d %s", status, body)
 		}
 	}); err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/bootstrap/offline"
 )
 
-// clientCommands returns all commands but serve and version.
+// clientCommands returns all commands except serve and version.
 func clientCommands(getenv func(string) string, alerts []byte) []cli.Command {
 	list := commands.All(func(call cli.Call) (client.Server, error) { return config.ServerOf(call, getenv) }, commands.ServerDecoders(), alerts)
 	for _, c := range append(offlineCommands(getenv), healthCommand(getenv)) {
@@ -27,8 +27,8 @@ func clientCommands(getenv func(string) string, alerts []byte) []cli.Command {
 	return list
 }
 
-// healthCommand returns the command for the health checks of containers. It takes all options of the server, because it
-// finds the server by them.
+// healthCommand returns the command for container health checks. It takes all options of the server, because they
+// determine its address.
 func healthCommand(getenv func(string) string) cli.Command {
 	shown := []string{config.FileOption, "PORT", "BIND_ADDR", "AUTH_TOKEN"}
 	all := config.Options()
@@ -36,7 +36,7 @@ func healthCommand(getenv func(string) string) cli.Command {
 		all[i].Hidden = !slices.Contains(shown, all[i].Name)
 	}
 	return cli.Command{
-		Name: "health", Short: "show the health of the server on this machine; exit code 0 unless it refuses requests", Options: all,
+		Name: "health", Short: "show the health of the server on this machine; exit code 0 unless it rejects requests", Options: all,
 		Run: func(ctx context.Context, call cli.Call) error {
 			c, err := config.LoadForCommand(call.Flags, getenv)
 			if err != nil {
@@ -51,7 +51,7 @@ func healthCommand(getenv func(string) string) cli.Command {
 	}
 }
 
-// offlineCommands returns the commands that make the data directory of a new node while none runs.
+// offlineCommands returns the commands that create the data directory of a new node while no node runs on it.
 func offlineCommands(getenv func(string) string) []cli.Command {
 	return offline.Commands(offline.Program{
 		Options: func(names ...string) []cli.Option {
@@ -64,15 +64,15 @@ func offlineCommands(getenv func(string) string) []cli.Command {
 				DataDir: c.DataDir, NodeID: c.NodeID, Storage: c.Storage,
 				Shards: c.Shards, MetricSpread: c.MetricSpread, ReplicationFactor: c.ReplicationFactor,
 				MemoryBytesMax: int64(c.DuckDBMemory), MemtableBytesMax: int64(c.MemtableMemory), Threads: c.Threads(),
-				Chosen: func(option string) bool { return c.IsSet(option) },
-				Found:  func(s offline.Settings, dir *datadir.Dir) error { return found(c, s, dir) },
+				IsSet: c.IsSet,
+				Found: func(s offline.Settings, dir *datadir.Dir) error { return initDataDir(c, s, dir) },
 			}, err
 		},
 	})
 }
 
-// found makes dir that of a single node, as its first start would.
-func found(c config.Config, s offline.Settings, dir *datadir.Dir) error {
+// initDataDir initializes dir for a single node, as the node's first start would.
+func initDataDir(c config.Config, s offline.Settings, dir *datadir.Dir) error {
 	c.DataDir, c.Shards, c.MetricSpread, c.ReplicationFactor = s.DataDir, s.Shards, s.MetricSpread, s.ReplicationFactor
 	c.ShardMap = s.ShardMap
 	c.NodeRole, c.WorkerHosts, c.ControlHosts = "", nil, nil

@@ -19,7 +19,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
-// TestQuotesOfEarlierReleases: they took the quotes of CONFIG_FILE as a part of the value.
+// TestQuotesOfEarlierReleases checks compatibility with releases that took the quotes in CONFIG_FILE as part of the
+// value.
 func TestQuotesOfEarlierReleases(t *testing.T) {
 	folder := t.TempDir()
 	t.Chdir(folder)
@@ -36,7 +37,7 @@ func TestQuotesOfEarlierReleases(t *testing.T) {
 		}
 		for _, token := range []string{`s3cret-token`, `"s3cret-token"`} {
 			if _, known := n.tokens.Find(token, time.Now); !known {
-				t.Errorf("the token %s is refused", token)
+				t.Errorf("the token %s is rejected", token)
 			}
 		}
 		if err := n.close.run(); err != nil {
@@ -96,21 +97,21 @@ func rewrite(t *testing.T, path, content string) {
 	}
 }
 
-// TestTokensAreReadAgain changes TOKENS_FILE of a running node: a broken file keeps the tokens.
-func TestTokensAreReadAgain(t *testing.T) {
+// TestTokensAreReloaded changes TOKENS_FILE of a running node. An invalid file leaves the tokens as they are.
+func TestTokensAreReloaded(t *testing.T) {
 	path := write(t, "grafana read first-token\n")
 	c, err := load(map[string]string{"STORAGE": "memory", "DATA_DIR": t.TempDir(), "TOKENS_FILE": path, "BIND_ADDR": "127.0.0.1"}, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	book := newLogbook()
+	book := newTestLog()
 	n, err := NewNode(t.Context(), c, zerolog.New(book))
 	if err != nil {
 		t.Fatal(err)
 	}
 	status := func(token string) int {
 		t.Helper()
-		status, _ := askWith(t, n, token, http.MethodGet, "/metrics/none", "")
+		status, _ := doRequestWith(t, n, token, http.MethodGet, "/metrics/none", "")
 		return status
 	}
 	err = during(t, n, func() {
@@ -136,8 +137,8 @@ func TestTokensAreReadAgain(t *testing.T) {
 	}
 }
 
-// TestFilesWithProblems breaks files of a running node: it goes on with what they held, and /health says so until they are
-// mended.
+// TestFilesWithProblems breaks files of a running node. It keeps their previous content, and /health reports the
+// problem until they are fixed.
 func TestFilesWithProblems(t *testing.T) {
 	tokens, root, nodes := write(t, "grafana read grafana-token\n"), write(t, "first-root-token\n"), write(t, "secret-of-the-nodes")
 	n, log := logged(t, map[string]string{
@@ -145,7 +146,7 @@ func TestFilesWithProblems(t *testing.T) {
 	})
 	status := func(token string) int {
 		t.Helper()
-		status, _ := askWith(t, n, token, http.MethodGet, "/metrics/none", "")
+		status, _ := doRequestWith(t, n, token, http.MethodGet, "/metrics/none", "")
 		return status
 	}
 	if err := during(t, n, func() {
@@ -177,7 +178,7 @@ func TestFilesWithProblems(t *testing.T) {
 	}
 }
 
-// expose lets everybody read a file in a folder of the test.
+// expose makes a file in a directory of the test world-readable.
 func expose(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Chmod(path, 0o644); err != nil {
@@ -190,7 +191,7 @@ func expose(t *testing.T, path string) {
 	}
 }
 
-// TestExposedFiles has files that everybody may read, alone and in a folder that nobody else may enter.
+// TestExposedFiles checks a world-readable file, also in a directory that other users cannot enter.
 func TestExposedFiles(t *testing.T) {
 	path := write(t, "AUTH_TOKEN=a-secret-token\n")
 	expose(t, path)
@@ -206,8 +207,7 @@ func TestExposedFiles(t *testing.T) {
 	}
 }
 
-// TestReload sends a node its signals: each makes the parts use the configuration as it is then, and a wrong one changes
-// nothing.
+// TestReload signals a node. Each signal applies the current configuration, and an invalid one changes nothing.
 func TestReload(t *testing.T) {
 	file := write(t, "STORAGE=memory\nNODE_ID=a\n")
 	read := func() (config.Config, error) {
@@ -217,7 +217,7 @@ func TestReload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	book := newLogbook()
+	book := newTestLog()
 	n, err := NewNode(t.Context(), c, zerolog.New(book))
 	if err != nil {
 		t.Fatal(err)

@@ -19,14 +19,14 @@ type disk struct{ free atomic.Int64 }
 func (d *disk) FreeBytes() (int64, error) { return d.free.Load(), nil }
 
 // runOn runs a node on folder with this disk until the test ends or stop is called.
-func runOn(t *testing.T, folder string, d *disk) (n *Node, log *logbook, stop func()) {
+func runOn(t *testing.T, folder string, d *disk) (n *Node, log *testLog, stop func()) {
 	t.Helper()
 	c, err := load(map[string]string{"DATA_DIR": folder, "SHARDS": "1"}, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.Disk = d
-	log = newLogbook()
+	log = newTestLog()
 	if n, err = NewNode(t.Context(), c, zerolog.New(log)); err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestStartWaitsForDiskSpace(t *testing.T) {
 
 	n, log, _ := runOn(t, folder, d)
 	log.await(t, "waits for space")
-	if status, body := ask(t, n, http.MethodGet, "/livez", ""); status != http.StatusOK {
+	if status, body := doRequest(t, n, http.MethodGet, "/livez", ""); status != http.StatusOK {
 		t.Errorf("/livez: %d %s", status, body)
 	}
 	h := n.health.Health(t.Context())
@@ -63,7 +63,7 @@ func TestStartWaitsForDiskSpace(t *testing.T) {
 	}
 	d.free.Store(1 << 40)
 	log.await(t, "member of the cluster")
-	if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
 		t.Errorf("POST: %d %s", status, body)
 	}
 	if lines := log.count("waits for space"); lines != 1 {
@@ -75,14 +75,14 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 	d := &disk{}
 	d.free.Store(1 << 40)
 	n, log, _ := runOn(t, t.TempDir(), d)
-	if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
 		t.Fatalf("POST: %d %s", status, body)
 	}
 	log.await(t, "member of the cluster") // until then /health says "starting"
 	// Each round sends a report. The leader keeps it, with the free space, once it knows that it leads.
 	for deadline := time.Now().Add(30 * time.Second); ; {
 		err := n.member.Load().heartbeat.Refresh(t.Context())
-		status, body := ask(t, n, http.MethodGet, "/cluster", "")
+		status, body := doRequest(t, n, http.MethodGet, "/cluster", "")
 		if status == http.StatusOK && strings.Contains(body, `"disk_free_bytes":1099511627776`) {
 			break
 		}
@@ -92,10 +92,10 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 	}
 	d.free.Store(200 << 20)
 	log.await(t, "writes are refused")
-	if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusInsufficientStorage {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusInsufficientStorage {
 		t.Errorf("POST: %d %s", status, body)
 	}
-	if status, body := ask(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK {
+	if status, body := doRequest(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK {
 		t.Errorf("GET: %d %s", status, body)
 	}
 	h := n.health.Health(t.Context())

@@ -1,13 +1,15 @@
-// Package bootstrap builds a node from its configuration, runs it and stops it.
+// Package bootstrap builds a node from its configuration, runs it and stops it. It decides nothing: the node's behavior
+// is in package application and in the adapters, and its options are in package config.
 //
 // Read it in this order:
 //
-//   - config.go: config.Load reads and checks the options of Config.
-//   - node.go: NewNode opens the data directory, binds the address and builds the servers.
-//   - member.go: once the node belongs to a cluster, newMember opens its data. wiring.go connects the use cases of
-//     package application with their adapters.
-//   - run.go: Run starts the tasks, waits, and stops them in order.
+//   - program.go: Run is the entry point for package main; commands.go adds the commands.
+//   - node.go: NewNode opens the data directory (identity.go), binds the address and builds the servers.
+//   - run.go: Node.Run starts the tasks, waits, and stops them in order.
+//   - membership.go: the node waits until it belongs to a cluster.
+//   - member.go: newMember then builds the use cases in dependency order, from storage.go, replication.go, cluster.go,
+//     api.go and monitoring.go.
+//   - problems.go and metrics.go connect the parts to /health and to the node's own metrics.
 //
-// program.go is the entry for package main. The node's behaviour is elsewhere: what it does for clients and for the
-// cluster is in package application, and how it starts and stops replicas in adapters/raft/replicas.
+// Three dependency cycles are closed explicitly: by raftBridge, by reach.Locator.Connect and by completeLocalNode.
 package bootstrap

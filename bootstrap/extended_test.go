@@ -53,7 +53,7 @@ func TestExtendedSeriesAreStoredAndSelected(t *testing.T) {
 			if len(query) > 1000 {
 				path = "/api/v1/query?" + url.Values{"query": {`m{a=~"long.*"}`}}.Encode()
 			}
-			_, body := ask(t, n, http.MethodGet, path, "")
+			_, body := doRequest(t, n, http.MethodGet, path, "")
 			var response struct {
 				Data struct {
 					Result []struct{ Metric map[string]string }
@@ -64,7 +64,7 @@ func TestExtendedSeriesAreStoredAndSelected(t *testing.T) {
 				t.Errorf("series %d: %.300s, %v", i, body, err)
 			}
 		}
-		_, body := ask(t, n, http.MethodGet, "/aggregate?metric=m&group_by=a,b&agg=count", "")
+		_, body := doRequest(t, n, http.MethodGet, "/aggregate?metric=m&group_by=a,b&agg=count", "")
 		if got := strings.Count(body, `"count":1`); got != 5 {
 			t.Errorf("%d groups of one sample, want 5: %.300s", got, body)
 		}
@@ -74,7 +74,7 @@ func TestExtendedSeriesAreStoredAndSelected(t *testing.T) {
 		n := newNode(t, environment)
 		err := during(t, n, func() {
 			if !restarted {
-				if status, body := ask(t, n, http.MethodPost, "/api/v1/write", remoteWrite(t, sets...)); status != done {
+				if status, body := doRequest(t, n, http.MethodPost, "/api/v1/write", remoteWrite(t, sets...)); status != done {
 					t.Errorf("write: %d %s", status, body)
 				}
 			}
@@ -92,7 +92,7 @@ func TestOnlyAdminWritesClusterState(t *testing.T) {
 	err := during(t, n, func() {
 		f := func(token, method, path, body string, want int) {
 			t.Helper()
-			if status, text := askWith(t, n, token, method, path, body); status != want {
+			if status, text := doRequestWith(t, n, token, method, path, body); status != want {
 				t.Errorf("%s: %s %s: %d %s, want %d", token, method, path, status, text, want)
 			}
 		}

@@ -21,7 +21,7 @@ func inMemory(t *testing.T, use func(n *Node, expect func(method, path, body str
 	err := during(t, n, func() {
 		use(n, func(method, path, body string, status int, part string) {
 			t.Helper()
-			if got, text := ask(t, n, method, path, body); got != status || !strings.Contains(text, part) {
+			if got, text := doRequest(t, n, method, path, body); got != status || !strings.Contains(text, part) {
 				t.Errorf("%s %s %.150q: %d %.400s, want %d with %q", method, path, body, got, text, status, part)
 			}
 		})
@@ -111,16 +111,16 @@ func TestAlertsAreStoredBeyondLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = during(t, n, func() {
-			ask(t, n, http.MethodPost, "/write", "first value=1")
+			doRequest(t, n, http.MethodPost, "/write", "first value=1")
 			d.free.Store(freeBytes)
-			if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"second","value":1}`); status != rejected {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"second","value":1}`); status != rejected {
 				t.Errorf("a client's write: %d %s, want %d", status, body, rejected)
 			}
-			ask(t, n, http.MethodPut, "/rules/"+file, "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
+			doRequest(t, n, http.MethodPut, "/rules/"+file, "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 			poll := time.NewTicker(20 * time.Millisecond)
 			defer poll.Stop()
 			for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); <-poll.C {
-				_, body := ask(t, n, http.MethodGet, "/api/v1/query?query=ALERTS+and+on()+__alerts__+and+on()+__rules__", "")
+				_, body := doRequest(t, n, http.MethodGet, "/api/v1/query?query=ALERTS+and+on()+__alerts__+and+on()+__rules__", "")
 				if strings.Contains(body, "firing") {
 					return
 				}

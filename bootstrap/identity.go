@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// identityStore keeps who the node is and which cluster it belongs to: datadir.Dir or datadir.Memory.
+// identityStore stores the node's identity and cluster membership: datadir.Dir or datadir.Memory.
 type identityStore interface {
 	outbound.StateStore
 	// Identify returns the stored identity, or stores a new one with this incarnation.
@@ -27,7 +27,7 @@ type identityStore interface {
 	// State returns the newest stored cluster state, nil when there is none.
 	State() ([]byte, error)
 	ForgetMeta() error
-	// RetentionTime returns the retention time when the node last ran, or zero before it is a member of a cluster.
+	// RetentionTime returns the retention time at the node's last run, or zero before it is a member of a cluster.
 	RetentionTime() (outbound.RetentionTime, error)
 	SaveRetentionTime(r outbound.RetentionTime) error
 	// Retire deletes everything. The next Identify begins a new incarnation.
@@ -36,13 +36,13 @@ type identityStore interface {
 
 // openIdentity opens the data directory, or an identity store in memory.
 func (n *Node) openIdentity() error {
-	// A new node may found a cluster. Its clock counts from now on, and not only when that works.
+	// A new node may found a cluster. Its retention time runs from now, even if founding takes a while.
 	if now, err := metric.TimestampOf(n.clock.Now()); err == nil {
-		n.retained = outbound.RetentionTime{At: now, Young: true}
+		n.retentionTime = outbound.RetentionTime{At: now, Young: true}
 	}
 	if n.config.Storage == config.StorageMemory {
 		n.identity = &datadir.Memory{}
-		n.warnOfStored()
+		n.warnOfIgnoredData()
 		return nil
 	}
 	d, err := datadir.Open(n.config.DataDir)
@@ -58,23 +58,24 @@ func (n *Node) openIdentity() error {
 		n.disk.Gauge = duckdb.FileSystem{Path: n.directory}
 	}
 	if known, err := d.RetentionTime(); err != nil || known.At != 0 {
-		n.retained = known
+		n.retentionTime = known
 		return err
 	}
 	return nil
 }
 
-// warnOfStored logs a warning when STORAGE=memory leaves a data directory aside: the node looks healthy and empty.
-func (n *Node) warnOfStored() {
+// warnOfIgnoredData logs a warning when STORAGE=memory ignores a data directory, because the node then looks healthy
+// but empty.
+func (n *Node) warnOfIgnoredData() {
 	if used, err := datadir.Used(n.config.DataDir); err != nil || used {
 		n.logger.Warn().Err(err).Str("data_dir", n.config.DataDir).
 			Msg("STORAGE is memory, so this node starts empty; DATA_DIR holds stored samples, which STORAGE=duckdb opens")
 	}
 }
 
-// identify reads the node's identity, or creates one, and checks that the configuration matches its cluster. From then on
-// the node says which cluster it belongs to. It must do so before it listens: a cluster that has removed it, and lists its
-// address in WORKER_HOSTS, would take it for a new node.
+// identify reads or creates the node's identity, and checks that the configuration matches its cluster. From then on
+// the node announces which cluster it belongs to. That must precede serving: otherwise a cluster that has removed the
+// node, and lists its address in WORKER_HOSTS, would take it for a new one.
 func (n *Node) identify() error {
 	identity, err := n.identity.Identify(n.config.NodeID, n.config.Storage, system.Entropy{}.Uint64()|1)
 	if err != nil {
@@ -89,7 +90,7 @@ func (n *Node) identify() error {
 		return err
 	}
 	if member {
-		if err := n.config.Matches(membership); err != nil {
+		if err := n.config.CheckMembership(membership); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
-	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -38,64 +37,69 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// member is a node as a member of its cluster: its open data, and the use cases that work on it.
+// member is a node that belongs to a cluster: its open data, and the use cases that work on it.
 type member struct {
-	node        *Node
-	storage     *storage
-	view        *meta.View
-	founding    []byte // the encoded state that the cluster was founded with
-	replicas    *replicas.Manager
-	replication *multiraft.Node
-	transport   *stream.Transport
-	peers       *rpc.Peers
-	own         *node.Local
-	health      *health.Member
-	members     route.Peers // this node and those of peers
-	rpc         *rpc.Server
-	proposals   *stream.ProposalServer
-	snapshots   *stream.SnapshotSender
-	machine     *apply.StateMachine
-	maintainer  *compaction.Maintainer
-	proposer    *route.Proposer
-	writer      *ingest.Recorder
-	intake      *intake.Filter
-	witness     *retention.Witness
-	timekeeper  *retention.Timekeeper
-	keeper      *retention.Keeper
-	cleaner     *retention.Pruner
-	queries     *query.Service
-	questions   *authz.Queries
-	analysis    *analysis.Service
-	sandboxes   *process.Engine
+	node     *Node
+	view     *meta.View
+	founding []byte // the encoded state that the cluster was founded with
+	replies  *clustermember.Replies
+	clock    *clustermember.Clock
+	witness  *retention.Witness
+	locator  *reach.Locator
 
-	replicaSync *clustermember.ReplicaSync
-	leadership  *clustermember.Leadership
+	// Built in storage.go and replication.go.
+	storage                           *storage
+	machine                           *apply.StateMachine
+	peers                             *rpc.Peers
+	transport                         *stream.Transport
+	replicas                          *replicas.Manager
+	replication                       *multiraft.Node
+	maintainer                        *compaction.Maintainer
+	flushFailures, compactionFailures health.Failures
+
+	// Built in api.go.
+	local             *node.Local
+	members           route.Peers // all nodes, including this one
+	proposer          *route.Proposer
+	writer            *ingest.Recorder
+	queries           *query.Service
+	authorizedQueries *authz.Queries
+	sandboxes         *process.Engine
+	analysis          *analysis.Service
+	admin             *admin.Service
+	documents         *admin.Documents
+	ruleFiles         *rulefiles.Service
+	queryAdmin        *running.Admin
+	silences          *notify.Silences
+	monitors          *rules.Overview
+	verifier          *lead.Verifier
+	backup            *backup.Maker
+	schedule          *backup.Schedule // nil without BACKUP_DIR
+
+	// Built in cluster.go.
 	balancer    *lead.Balancer
-	locator     *reach.Locator
+	timekeeper  *retention.Timekeeper
+	replicaSync *clustermember.ReplicaSync
 	owners      *owners.Tracker
-	replies     *clustermember.Replies
+	leadership  *clustermember.Leadership
 	heartbeat   *clustermember.Heartbeat
-	clock       *clustermember.Clock
 	recruiter   *join.Recruiter
-	admin       *admin.Service
-	documents   *admin.Documents
-	ruleFiles   *rulefiles.Service
+	rpc         *rpc.Server
+	snapshots   *stream.SnapshotSender
+	proposals   *stream.ProposalServer
 	retention   *retention.Admin
-	verifier    *lead.Verifier
-	backup      *backup.Maker
-	schedule    *backup.Schedule // nil without BACKUP_DIR
-	queryAdmin  *running.Admin
-	monitoring  *monitor
-	monitors    *rules.Overview
-	silences    *notify.Silences
+	intake      *intake.Filter
+	keeper      *retention.Keeper
+	pruner      *retention.Pruner
 
-	flushFailures, mergeFailures health.Failures
+	health     *health.Member
+	monitoring *monitor
 }
 
 // newMember opens the node's data, builds the use cases and starts the replicas. Call run next.
 func newMember(ctx context.Context, n *Node, membership outbound.Membership, view *meta.View) (_ *member, err error) {
 	m := &member{node: n, view: view, founding: membership.Founding}
-	m.replies = clustermember.NewReplies(n.clock, n.retained)
+	m.replies = clustermember.NewReplies(n.clock, n.retentionTime)
 	m.clock = &clustermember.Clock{Clock: n.clock, Replies: m.replies}
 	m.witness = retention.NewWitness(retention.WitnessConfig{Clock: n.clock, Replies: m.replies})
 	m.locator = reach.New(reach.Config{
@@ -118,7 +122,9 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	n.config.WarnOfRetention(n.logger, view.State())
 	m.buildRequests(view.State().Blueprint().Shards)
 	m.buildCluster()
+	m.buildPeerServers()
 	m.buildAdministration()
+	m.buildRetention()
 	m.buildBackup()
 	if err := m.buildMonitoring(); err != nil {
 		return nil, err
@@ -135,9 +141,9 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	return m, n.identity.SaveMembership(membership)
 }
 
-// startReplicas starts the replicas that the cluster state places on this node. A member of a cluster also starts
-// without some of them: they are retried or replaced. It must not start with a corrupt log, because then all its
-// replicas have lost their votes. A single node starts with all replicas or not at all.
+// startReplicas starts the replicas that the cluster state places on this node. A cluster member also starts if some of
+// them fail, since they are retried or replaced, but not with a corrupt log, because then all its replicas have lost
+// their votes. A single node starts with all replicas or not at all.
 func (m *member) startReplicas(ctx context.Context) error {
 	err := m.replicaSync.Reconcile(ctx)
 	if err != nil && m.node.config.Role() != cluster.Embedded && !errors.Is(err, replicas.ErrLogUnreadable) {
@@ -147,40 +153,13 @@ func (m *member) startReplicas(ctx context.Context) error {
 	return err
 }
 
-// problem logs an error of a task that retries by itself.
+// problem logs the failure of a task that retries by itself.
 func (m *member) problem(action string, err error) {
 	m.node.events.TaskFailed(action, err)
 }
 
-// nodes returns the nodes of the cluster.
-func (m *member) nodes() (ids []cluster.NodeID) {
-	for _, n := range m.view.State().Nodes() {
-		ids = append(ids, n.ID())
-	}
-	return ids
-}
-
-// accept serves an authenticated connection of another node.
-func (m *member) accept(ctx context.Context, conn *link.Conn) {
-	m.locator.LearnFromLink(conn.Peer().Node, conn.RemoteAddr().String())
-	var err error
-	switch peer := conn.Peer(); peer.Purpose {
-	case link.RPC:
-		m.rpc.Accept(ctx, conn)
-	case link.Proposals:
-		err = m.proposals.Serve(ctx, peer.Node.ID(), conn)
-	case link.Raft:
-		err = m.transport.Serve(ctx, peer.Node.ID(), conn)
-	case link.Snapshot:
-		err = m.snapshots.Serve(ctx, conn)
-	}
-	if err != nil && ctx.Err() == nil {
-		m.node.logger.Debug().Err(err).Stringer("peer", conn.Peer().Node.ID()).Msg("connection ended")
-	}
-}
-
-// run runs the tasks of the member until ctx ends or one of them fails. Then it stops them in reverse order, because
-// the later ones need the earlier ones. serving is called when all tasks have started.
+// run runs the member's tasks until ctx ends or one of them fails. Then it stops them in reverse order, because the
+// later ones depend on the earlier ones. serving is called once the node can serve requests.
 func (m *member) run(ctx context.Context, serving func()) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -203,7 +182,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"ownership", m.runOwnership},
 		{"retention", m.keeper.Run},
 		{"retention patterns", m.retention.WatchPatterns},
-		{"series", m.cleaner.Run},
+		{"series", m.pruner.Run},
 		{"recruiter", m.recruiter.Run},
 		{"SQL sandboxes", m.sandboxes.Run},
 		{"scheduled backups", m.runSchedule},
@@ -223,20 +202,4 @@ func (m *member) run(ctx context.Context, serving func()) error {
 	}
 	m.peers.Close()
 	return errors.Join(errs...)
-}
-
-// closeFormerPeers closes the connections to nodes that have left the cluster.
-func (m *member) closeFormerPeers(ctx context.Context) error {
-	for {
-		changed := m.view.Changed()
-		m.peers.Retain(func(id cluster.NodeID) bool { _, ok := m.view.State().Node(id); return ok })
-		for _, id := range m.node.keyring.Revoke() {
-			m.node.logger.Info().Stringer("peer", id).Msg("closed the connections of a node that is not a member of the cluster any more")
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-changed:
-		}
-	}
 }

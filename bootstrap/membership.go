@@ -56,7 +56,7 @@ func (n *Node) rejected(r link.Rejection) {
 		event.Str("own_cluster", own).Msg("a node of another cluster asked to adopt this node; it stays in its own")
 		return
 	}
-	event.Msg("this node was refused")
+	event.Msg("this node was rejected")
 }
 
 // runMember waits until the node is a member of a cluster, opens its data and runs it until ctx ends.
@@ -70,12 +70,12 @@ func (n *Node) runMember(ctx context.Context) error {
 		n.health.Waits(nil)
 		if m, err = n.openMember(ctx); err != nil {
 			if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-				return nil // it was stopped while it opened its data
+				return nil // stopped while opening its data
 			}
 			return err
 		}
 	}
-	m.showMetrics()
+	m.registerMetrics()
 	n.health.Attach(m.replication)
 	n.inspector.Attach(m.health)
 	n.member.Store(m)
@@ -93,14 +93,14 @@ func (n *Node) runMember(ctx context.Context) error {
 	return errors.Join(err, m.storage.close.run())
 }
 
-// openMember opens the data of the node, which is a member of a cluster. It returns nil when the data is lost and the
-// node has to join again.
+// openMember opens the data of a node that belongs to a cluster. It returns nil if the data is lost and the node has to
+// join again.
 func (n *Node) openMember(ctx context.Context) (*member, error) {
 	membership, _, err := n.identity.Membership()
 	if err != nil {
 		return nil, err
 	}
-	if err := n.identify(); err != nil { // the cluster may use another address than the node did before
+	if err := n.identify(); err != nil { // The cluster may know the node by another address than before.
 		return nil, err
 	}
 	state, err := meta.StoredState(membership.Founding, n.identity.State)
@@ -139,7 +139,7 @@ func (n *Node) retire(cause error) error {
 	return nil
 }
 
-// recoverWithoutLog starts a single node with a new log that continues the data in the shard files. It keeps the old log.
+// recoverWithoutLog carries out node.NewLog. The old log is kept in another directory.
 func (n *Node) recoverWithoutLog(ctx context.Context, membership outbound.Membership, view *meta.View, why error) (*member, error) {
 	n.logger.Warn().Err(why).Str("kept", filepath.Join(n.directory, datadir.DamagedLogFolder)).
 		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only it had are lost")

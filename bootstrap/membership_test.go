@@ -20,8 +20,8 @@ const (
 	rejectionHeardMax = 15 * time.Second
 )
 
-// logbook is a log that can be waited on.
-type logbook struct {
+// testLog is a log that tests can wait on.
+type testLog struct {
 	mu struct {
 		sync.Mutex
 		text    bytes.Buffer
@@ -29,13 +29,13 @@ type logbook struct {
 	}
 }
 
-func newLogbook() *logbook {
-	b := &logbook{}
+func newTestLog() *testLog {
+	b := &testLog{}
 	b.mu.changed = make(chan struct{})
 	return b
 }
 
-func (b *logbook) Write(line []byte) (int, error) {
+func (b *testLog) Write(line []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	close(b.mu.changed)
@@ -43,14 +43,14 @@ func (b *logbook) Write(line []byte) (int, error) {
 	return b.mu.text.Write(line)
 }
 
-func (b *logbook) read() (string, <-chan struct{}) {
+func (b *testLog) read() (string, <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.text.String(), b.mu.changed
 }
 
 // await returns once the log has a line with all parts.
-func (b *logbook) await(t *testing.T, parts ...string) {
+func (b *testLog) await(t *testing.T, parts ...string) {
 	t.Helper()
 	deadline := time.After(rejectionHeardMax)
 	for {
@@ -67,7 +67,7 @@ func (b *logbook) await(t *testing.T, parts ...string) {
 }
 
 // count returns how many lines have all parts.
-func (b *logbook) count(parts ...string) int {
+func (b *testLog) count(parts ...string) int {
 	text, _ := b.read()
 	lines := 0
 	for line := range strings.Lines(text) {
@@ -83,7 +83,7 @@ func (b *logbook) count(parts ...string) int {
 }
 
 // runLogged runs a node of a cluster on loopback until the test ends.
-func runLogged(t *testing.T, id string, role cluster.Role, environment ...string) (*Node, *logbook) {
+func runLogged(t *testing.T, id string, role cluster.Role, environment ...string) (*Node, *testLog) {
 	t.Helper()
 	merged := map[string]string{
 		"NODE_ID": id, "NODE_ROLE": role.String(), "STORAGE": "memory", "BIND_ADDR": "127.0.0.1", "SHARDS": "1",
@@ -96,7 +96,7 @@ func runLogged(t *testing.T, id string, role cluster.Role, environment ...string
 	if err != nil {
 		t.Fatal(err)
 	}
-	book := newLogbook()
+	book := newTestLog()
 	n, err := NewNode(t.Context(), c, zerolog.New(book))
 	if err != nil {
 		t.Fatal(err)
@@ -120,10 +120,10 @@ func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 	second, rejectedLog := runLogged(t, "worker-1", cluster.Worker)
 	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", fmt.Sprintf("%s,%s", first.Addr(), second.Addr()))
 	reason := fmt.Sprintf("NODE_ID worker-1 at %s belongs to the living node at %s", second.Addr(), first.Addr())
-	rejectedLog.await(t, `"level":"warn"`, "this node was refused", `"by":"control-1"`, reason)
+	rejectedLog.await(t, `"level":"warn"`, "this node was rejected", `"by":"control-1"`, reason)
 	controlLog.await(t, "refuses a node: "+reason)
 	if got := second.message(); !strings.Contains(got, "waits to be adopted by a control node; refused: "+reason) {
-		t.Errorf("the refused node says %q", got)
+		t.Errorf("the rejected node says %q", got)
 	}
 	if got := first.message(); strings.Contains(got, "refused") {
 		t.Errorf("the first node says %q", got)
@@ -141,8 +141,8 @@ func TestWrongTokenIsLoggedOnBothNodes(t *testing.T) {
 	}
 }
 
-// stranger is a node that belongs to the cluster named, or to none, and holds the secret.
-func stranger(t *testing.T, clusterID string) *link.Dialer {
+// outsider is a node that knows the secret and belongs to the named cluster, or to none.
+func outsider(t *testing.T, clusterID string) *link.Dialer {
 	t.Helper()
 	id, err := cluster.NewNodeID("stranger")
 	if err != nil {
@@ -168,7 +168,7 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	worker, workerLog := runLogged(t, "worker-1", cluster.Worker)
 	reject := func(clusterID, reason string) {
 		t.Helper()
-		if err := stranger(t, clusterID).Reject(t.Context(), worker.Addr().String(), worker.adoptionKey, reason); err != nil {
+		if err := outsider(t, clusterID).Reject(t.Context(), worker.Addr().String(), worker.adoptionKey, reason); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -178,9 +178,9 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	workerLog.await(t, "waits to be adopted")
 	reject("", "for another")
 	if got := worker.message(); !strings.HasSuffix(got, "; refused: for another") {
-		t.Errorf("the refused node says %q", got)
+		t.Errorf("the rejected node says %q", got)
 	}
-	if once, twice := workerLog.count("this node was refused", "for a reason"), workerLog.count("this node was refused"); once != 1 || twice != 2 {
+	if once, twice := workerLog.count("this node was rejected", "for a reason"), workerLog.count("this node was rejected"); once != 1 || twice != 2 {
 		t.Errorf("%d lines of the first reason and %d in all, want 1 and 2", once, twice)
 	}
 	runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", worker.Addr().String())
@@ -202,9 +202,9 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	}
 }
 
-// TestAMemberSaysSoBeforeItListens starts a node twice. A cluster that has removed it must not take it for a new one while it
-// opens its data.
-func TestAMemberSaysSoBeforeItListens(t *testing.T) {
+// TestMembershipIsKnownBeforeServing starts a node twice. A cluster that has removed it must not take it for a new one
+// while it opens its data.
+func TestMembershipIsKnownBeforeServing(t *testing.T) {
 	c, err := load(map[string]string{
 		"NODE_ID": "one", "DATA_DIR": t.TempDir(), "BIND_ADDR": "127.0.0.1", "SHARDS": "1", "AUTH_TOKEN": clusterToken,
 	}, map[string]string{"PORT": "0"})

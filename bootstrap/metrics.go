@@ -5,8 +5,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 )
 
-// showMetrics adds the gauges that a node has before it joins a cluster. Call it once.
-func (n *Node) showMetrics() {
+// registerMetrics adds the gauges that a node has before it joins a cluster. Call it once.
+func (n *Node) registerMetrics() {
 	t := n.metrics
 	t.Watch(telemetry.QueriesInFlight, func() float64 { return float64(n.journal.Running()) })
 	t.WatchFiles(n.reloader)
@@ -18,13 +18,13 @@ func (n *Node) showMetrics() {
 	}
 }
 
-// showMetrics adds the member's gauges to the node's metrics. Call it once.
-func (m *member) showMetrics() {
+// registerMetrics adds the member's gauges. Call it once.
+func (m *member) registerMetrics() {
 	t := m.node.metrics
 	t.WatchShards(m.replication.Shards, m.replication.Meta, m.storage.shards)
 	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
 	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
-	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableMax) })
+	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableBytesMax) })
 	t.Watch(telemetry.MetricsAhead, func() float64 {
 		names, _ := m.health.MetricsAhead()
 		return float64(len(names))
@@ -32,11 +32,11 @@ func (m *member) showMetrics() {
 	m.showMonitoring()
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.health.RetentionBehind().Seconds() })
-	m.storage.showMetrics(t)
+	m.storage.registerMetrics(t)
 }
 
-// showMetrics adds the storage's gauges and totals to the node's metrics. Call it once.
-func (s *storage) showMetrics(t *telemetry.Telemetry) {
+// registerMetrics adds the storage's gauges and counters. Call it once.
+func (s *storage) registerMetrics(t *telemetry.Telemetry) {
 	t.Watch(telemetry.MemtableBytes, func() float64 { return float64(s.shards.MemtableBytes()) })
 	files, ok := s.shards.(fileStorage)
 	if !ok {

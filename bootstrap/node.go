@@ -30,24 +30,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// drainWaitOfMembers is how long a stopping member of a cluster still serves while it reports that it is not ready, so
-// that clients switch to other nodes. A single node has no other nodes.
-const drainWaitOfMembers = time.Second
+// memberDrainWait is how long a stopping cluster member keeps serving while it reports that it is not ready, so that
+// clients fail over to other nodes. A single node does not wait.
+const memberDrainWait = time.Second
 
 // Node is one server. Call Run once; it also closes the node.
 type Node struct {
-	config    config.Config
-	logger    zerolog.Logger
-	events    logging.Observer
-	close     closers
-	identity  identityStore
-	directory string // the data directory, "" in memory
-	disk      *health.Disk
-	retained  outbound.RetentionTime // when the node last ran, or started for the first time
-	clock     *system.Clock
-	metrics   *telemetry.Telemetry
-	keyring   *link.Keyring
-	// adoptionKey is what this node shares with others before they are in one cluster.
+	config        config.Config
+	logger        zerolog.Logger
+	events        logging.Observer
+	close         closers
+	identity      identityStore
+	directory     string // the data directory, "" in memory
+	disk          *health.Disk
+	retentionTime outbound.RetentionTime // at the node's last run, or at its first start
+	clock         *system.Clock
+	metrics       *telemetry.Telemetry
+	keyring       *link.Keyring
+	// adoptionKey authenticates nodes to each other before they are in one cluster.
 	adoptionKey    []byte
 	links          *link.Server
 	listener       net.Listener
@@ -57,16 +57,16 @@ type Node struct {
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
-	setupFiles     *config.Files      // likewise
+	setupFiles     *config.Files      // nil without PROMETHEUS_CONFIG
 	registry       *rules.Registry
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
-	logFailed      chan error             // gets the error after which the node must end
-	removed        chan struct{}          // gets a value when the cluster has removed the node
+	logFailed      chan error             // receives the error that ends the node
+	removed        chan struct{}          // receives a value when the cluster has removed the node
 	newcomer       *join.Newcomer
 	member         atomic.Pointer[member] // nil until the node has opened its data
 	reloader       *config.Reloader
-	welcome        *cli.Welcome // nil: nobody watches the start
+	welcome        *cli.Welcome // nil unless the node starts in a terminal
 	journal        *running.Journal
 }
 
@@ -106,7 +106,7 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 	n.inspector = &health.Inspector{
 		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.server, n.tokens, n.certificate}, Clock: n.clock,
 	}
-	n.showMetrics()
+	n.registerMetrics()
 	if c.Role() == cluster.Embedded {
 		return n, n.newcomer.FoundAlone()
 	}
@@ -118,11 +118,11 @@ func (n *Node) self() cluster.Node { return n.keyring.Self() }
 // Addr returns where the node listens.
 func (n *Node) Addr() net.Addr { return n.listener.Addr() }
 
-// failLog ends the node after a failed write of the Raft log: the content of the disk is unknown then.
+// failLog ends the node after a failed write to the Raft log, since the content of the disk is unknown then.
 func (n *Node) failLog(err error) {
 	select {
 	case n.logFailed <- err:
-	default: // it has failed before
+	default: // It has failed before.
 	}
 }
 
@@ -147,7 +147,7 @@ func (n *Node) buildServer() (err error) {
 	n.journal = running.NewJournal(n.config.NodeID, n.clock)
 	drainWait := time.Duration(0)
 	if n.config.Role() != cluster.Embedded {
-		drainWait = drainWaitOfMembers
+		drainWait = memberDrainWait
 	}
 	if err := n.reloader.WatchTokens(n.tokens); err != nil {
 		return err
@@ -176,7 +176,7 @@ func (n *Node) buildServer() (err error) {
 	return err
 }
 
-// refreshMembers gets the newest list of the cluster's members.
+// refreshMembers fetches the current list of the cluster's members.
 func (n *Node) refreshMembers(ctx context.Context) error {
 	if m := n.member.Load(); m != nil {
 		return m.heartbeat.Refresh(ctx)

@@ -60,14 +60,14 @@ func during(t *testing.T, n *Node, use func()) error {
 	return <-ended
 }
 
-// ask sends a request, retries it while the node starts, and returns status and body.
-func ask(t *testing.T, n *Node, method, path, body string) (int, string) {
+// doRequest sends a request, retries it while the node starts, and returns status and body.
+func doRequest(t *testing.T, n *Node, method, path, body string) (int, string) {
 	t.Helper()
-	return askWith(t, n, access.DevelopmentToken, method, path, body)
+	return doRequestWith(t, n, access.DevelopmentToken, method, path, body)
 }
 
-// askWith is ask with another token.
-func askWith(t *testing.T, n *Node, token, method, path, body string) (int, string) {
+// doRequestWith is doRequest with another token.
+func doRequestWith(t *testing.T, n *Node, token, method, path, body string) (int, string) {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for deadline := time.Now().Add(time.Minute); ; {
@@ -102,7 +102,7 @@ func TestNodeKeepsSamplesOverRestart(t *testing.T) {
 	}
 	n := newNode(t, environment)
 	err = during(t, n, func() {
-		if status, body := ask(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1.5}`); status != http.StatusCreated {
+		if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1.5}`); status != http.StatusCreated {
 			t.Errorf("POST: %d %s", status, body)
 		}
 	})
@@ -111,13 +111,13 @@ func TestNodeKeepsSamplesOverRestart(t *testing.T) {
 	}
 	n = newNode(t, environment)
 	err = during(t, n, func() {
-		if status, body := ask(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK || !strings.Contains(body, `"value":1.5`) {
+		if status, body := doRequest(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK || !strings.Contains(body, `"value":1.5`) {
 			t.Errorf("GET: %d %s", status, body)
 		}
 		if replayed := n.member.Load().replicas.Replayed(); replayed != 0 {
 			t.Errorf("%d entries are replayed after an orderly stop", replayed)
 		}
-		_, metrics := ask(t, n, http.MethodGet, "/metrics", "")
+		_, metrics := doRequest(t, n, http.MethodGet, "/metrics", "")
 		for _, want := range []string{"raftmetrics_replication_log_sync_seconds", "raftmetrics_shard_leader", "raftmetrics_http_requests_total"} {
 			if !strings.Contains(metrics, want) {
 				t.Errorf("GET /metrics does not show %s", want)
@@ -132,8 +132,8 @@ func TestNodeKeepsSamplesOverRestart(t *testing.T) {
 func TestNodeInMemory(t *testing.T) {
 	n := newNode(t, map[string]string{"STORAGE": "memory", "DATA_DIR": filepath.Join(t.TempDir(), "none")})
 	err := during(t, n, func() {
-		ask(t, n, http.MethodPost, "/metrics", `[{"metric_name":"m","value":1},{"metric_name":"m","value":2}]`)
-		if _, body := ask(t, n, http.MethodGet, "/aggregate?metric=m&agg=sum", ""); !strings.Contains(body, `"sum":3`) {
+		doRequest(t, n, http.MethodPost, "/metrics", `[{"metric_name":"m","value":1},{"metric_name":"m","value":2}]`)
+		if _, body := doRequest(t, n, http.MethodGet, "/aggregate?metric=m&agg=sum", ""); !strings.Contains(body, `"sum":3`) {
 			t.Errorf("aggregate: %s", body)
 		}
 	})
@@ -152,7 +152,7 @@ func TestSmallestMemtableAcceptsLargeBatches(t *testing.T) {
 			for i := range 10_000 {
 				fmt.Fprintf(&lines, "m%d,host=h%d value=1 %d\n", i%10, i%100, 1_764_239_400_000+batch*10_000+i)
 			}
-			if status, body := ask(t, n, http.MethodPost, "/write?precision=ms", lines.String()); status != http.StatusNoContent {
+			if status, body := doRequest(t, n, http.MethodPost, "/write?precision=ms", lines.String()); status != http.StatusNoContent {
 				t.Errorf("batch %d: %d %s", batch, status, body)
 				return
 			}
@@ -215,7 +215,7 @@ func TestFailedNewNodeReleasesEverything(t *testing.T) {
 	if fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(fault.From(err).Message(), "SHARDS:") {
 		t.Errorf("other SHARDS: %v", err)
 	}
-	// The refused starts left no lock behind.
+	// The failed starts left no lock behind.
 	if err := during(t, newNode(t, map[string]string{"DATA_DIR": folder}), func() {}); err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +227,7 @@ func TestListeningIsAlwaysLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	book := newLogbook()
+	book := newTestLog()
 	n, err := NewNode(t.Context(), c, logging.New(c.NodeID, book).Level(zerolog.ErrorLevel))
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func TestOwnMetricsAreScrapedWithoutToken(t *testing.T) {
 	}
 	err := during(t, n, func() {
 		for deadline := time.After(30 * time.Second); ; {
-			_, body := ask(t, n, http.MethodGet, "/api/v1/query?query=raftmetrics_build_info", "")
+			_, body := doRequest(t, n, http.MethodGet, "/api/v1/query?query=raftmetrics_build_info", "")
 			if strings.Contains(body, `"job":"prometheus"`) {
 				break
 			}
@@ -32,7 +32,7 @@ func TestOwnMetricsAreScrapedWithoutToken(t *testing.T) {
 			case <-time.After(50 * time.Millisecond):
 			}
 		}
-		if status, _ := askWith(t, n, "", http.MethodGet, "/metrics", ""); status != http.StatusUnauthorized {
+		if status, _ := doRequestWith(t, n, "", http.MethodGet, "/metrics", ""); status != http.StatusUnauthorized {
 			t.Errorf("GET /metrics without a token: %d, want 401", status)
 		}
 	})

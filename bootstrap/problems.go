@@ -38,7 +38,7 @@ func (n *Node) checks() []health.Check {
 	}...)
 }
 
-// ofMember returns a function that finds nothing until the node is a member of a cluster.
+// ofMember returns a check that finds nothing until the node is a member of a cluster.
 func (n *Node) ofMember(find func(*member) string) func() string {
 	return func() string {
 		if m := n.member.Load(); m != nil {
@@ -59,9 +59,9 @@ func (m *member) buildHealth() {
 	c := m.node.config
 	m.health = &health.Member{
 		View: m.view, Cluster: m.heartbeat, Locator: m.locator, Replicas: m.replication, Damage: m.replicas,
-		Storage: m.storage.shards, Leader: m.own, Keys: m.machine, Retention: m.retention, Backups: m.schedule,
-		FlushFailures: &m.flushFailures, CompactionFailures: &m.mergeFailures,
-		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableMax,
+		Storage: m.storage.shards, Leader: m.local, Keys: m.machine, Retention: m.retention, Backups: m.schedule,
+		FlushFailures: &m.flushFailures, CompactionFailures: &m.compactionFailures,
+		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableBytesMax,
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
 	}

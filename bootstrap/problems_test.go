@@ -16,13 +16,13 @@ import (
 )
 
 // logged returns a node that does not run yet, and its log.
-func logged(t *testing.T, environment map[string]string) (*Node, *logbook) {
+func logged(t *testing.T, environment map[string]string) (*Node, *testLog) {
 	t.Helper()
 	c, err := load(environment, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := newLogbook()
+	log := newTestLog()
 	n, err := NewNode(t.Context(), c, zerolog.New(log))
 	if err != nil {
 		t.Fatal(err)
@@ -30,15 +30,15 @@ func logged(t *testing.T, environment map[string]string) (*Node, *logbook) {
 	return n, log
 }
 
-// TestHealthForetellsRejectedSeries has a metric get as many series as it may have.
-func TestHealthForetellsRejectedSeries(t *testing.T) {
+// TestHealthWarnsOfTheSeriesLimit fills a metric up to its series limit.
+func TestHealthWarnsOfTheSeriesLimit(t *testing.T) {
 	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "SERIES_PER_METRIC_MAX": "5"})
 	if err := during(t, n, func() {
 		for i := range 5 {
 			if i == 4 {
 				log.await(t, `"problem":"series_limit"`, "new series of the metric m will be refused at 5: shard 0 has 4")
 			}
-			if status, body := ask(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)); status != http.StatusCreated {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)); status != http.StatusCreated {
 				t.Fatalf("POST: %d %s", status, body)
 			}
 		}
@@ -50,8 +50,8 @@ func TestHealthForetellsRejectedSeries(t *testing.T) {
 	}
 }
 
-// TestHealthForetellsTheEndOfACertificate has a certificate that expires, and replaces it.
-func TestHealthForetellsTheEndOfACertificate(t *testing.T) {
+// TestHealthWarnsOfCertificateExpiry starts with a certificate that expires soon, and replaces it.
+func TestHealthWarnsOfCertificateExpiry(t *testing.T) {
 	pair := func(left time.Duration) *certs.Pair { return certs.New(t, "localhost", time.Now().Add(left), nil) }
 	environment := certified(t, pair(13*24*time.Hour))
 	n, log := logged(t, environment)
@@ -73,8 +73,8 @@ func TestHealthForetellsTheEndOfACertificate(t *testing.T) {
 	}
 }
 
-// TestHealthForetellsTheEndOfATokenByItsLine: names of tokens are not for everybody who may see the health.
-func TestHealthForetellsTheEndOfATokenByItsLine(t *testing.T) {
+// TestHealthWarnsOfTokenExpiry expects the token's line number, because not every reader of /health may see its name.
+func TestHealthWarnsOfTokenExpiry(t *testing.T) {
 	n := newNode(t, map[string]string{"STORAGE": "memory", "AUTH_TOKEN": "token-of-admin"})
 	day := func(days int) string { return time.Now().UTC().AddDate(0, 0, days).Format(time.DateOnly) }
 	f := func(line, want string) {

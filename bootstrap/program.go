@@ -20,8 +20,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 )
 
-// Run executes the program with its arguments, without its name, and returns the exit code. A running server stops in
-// order when ctx ends. alerts is the rule file with the alerts about a cluster.
+// Run executes the program with the given arguments, which exclude its name, and returns the exit code. A running
+// server shuts down gracefully when ctx ends. alerts is the rule file with the alerts about a cluster.
 func Run(ctx context.Context, args []string, getenv func(string) string, alerts []byte, stdout, stderr io.Writer) int {
 	if process.IsChild(args) {
 		return process.RunChild()
@@ -48,11 +48,10 @@ const (
 	goHeapGrowth  = "GOGC"
 )
 
-// serve runs a node with the configuration that read returns until ctx ends. SIGHUP makes it read the configuration
-// again.
+// serve runs a node with the configuration that read returns, until ctx ends. SIGHUP reloads the configuration.
 func serve(ctx context.Context, read func() (config.Config, error), getenv func(string) string, stderr io.Writer) error {
 	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // until the process ends, so that the signal never ends it
+	signal.Notify(hangups, syscall.SIGHUP) // never unregistered, so that SIGHUP cannot end the process
 	c, err := read()
 	if err != nil {
 		return err
@@ -93,8 +92,8 @@ func serve(ctx context.Context, read func() (config.Config, error), getenv func(
 // exitSignal plus the number of a signal is the exit code of a process that the signal ended, as in shells.
 const exitSignal = 128
 
-// StopOn returns a context that ends with the first signal. The second signal calls exit with the exit code for it.
-// signals must have room for two and stay registered, so that no signal is lost between the first and the second.
+// StopOn returns a context that the first signal cancels. The second signal calls exit with its exit code. signals
+// needs a buffer of two and must stay registered, so that no signal is lost between the first and the second.
 func StopOn(signals <-chan os.Signal, exit func(code int)) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { // runs until the process ends

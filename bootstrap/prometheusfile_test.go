@@ -13,8 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 )
 
-// TestPrometheusFileIsReadAgain starts a node with a wrong file, and mends it. Then rule files appear, one of which gets a mistake.
-func TestPrometheusFileIsReadAgain(t *testing.T) {
+// TestPrometheusFileIsReloaded starts a node with an invalid file, and fixes it. Then rule files appear, and one of
+// them becomes invalid.
+func TestPrometheusFileIsReloaded(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	put := func(name, content string) {
@@ -30,7 +31,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 		}
 	}()
 	if reasons := n.reloader.RejectedFiles(); len(reasons) != 1 {
-		t.Fatalf("refused files %q, want one", reasons)
+		t.Fatalf("rejected files %q, want one", reasons)
 	}
 	look := func(want int) {
 		t.Helper()
@@ -54,7 +55,7 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 			names = append(names, g.Key().String())
 		}
 		if reasons := n.reloader.RejectedFiles(); !slices.Equal(names, want) || len(reasons) != rejected {
-			t.Errorf("groups %q, refused %q, want %q and %d", names, reasons, want, rejected)
+			t.Errorf("groups %q, rejected %q, want %q and %d", names, reasons, want, rejected)
 		}
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
@@ -83,8 +84,8 @@ func TestPrometheusFileIsReadAgain(t *testing.T) {
 	}
 }
 
-// TestBrokenFilesCostNothingThatRan breaks an included file and a rule file in several ways.
-func TestBrokenFilesCostNothingThatRan(t *testing.T) {
+// TestBrokenFilesKeepWhatWasRunning breaks an included file and a rule file in several ways.
+func TestBrokenFilesKeepWhatWasRunning(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	check := func(err error) {

@@ -40,14 +40,15 @@ const (
 	alertingFails = effect(target.PartAlerting)
 )
 
-// prometheusOption says what happens to an option of prometheus.yml. Besides what the table says, two things are
-// checked of each: a node that lacks it has another digest, which is prometheus_differs; and a wrong value has the
-// effect of its scope, and costs nothing that ran before.
+// prometheusOption describes what happens to an option of prometheus.yml. Two more things are checked for each: a node
+// that lacks it has another digest, which is prometheus_differs; and an invalid value has the effect of its scope, and
+// stops nothing that was running.
 type prometheusOption struct {
 	valid  string
 	with   string // other options that it needs
 	effect effect // of the valid value
-	// dangling has values that parse and point at nothing. DEAD is an address that answers 404, LIVE one that works.
+	// dangling has values that parse but point at nothing. DEAD is an address that responds with 404, LIVE one that
+	// works.
 	dangling map[string]effect
 }
 
@@ -239,8 +240,8 @@ func (s optionScope) render(name, value string) string {
 	return fmt.Sprintf(file, strings.Join(options, ", "))
 }
 
-// TestEveryPrometheusOption checks that no option of prometheus.yml is ignored in silence: not when it is missing on
-// one node, not when it is wrong, and not when it points at nothing.
+// TestEveryPrometheusOption checks that no option of prometheus.yml is silently ignored: whether it is missing on one
+// node, invalid, or points at nothing.
 func TestEveryPrometheusOption(t *testing.T) {
 	t.Parallel()
 	live := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -397,7 +398,7 @@ func observeEffect(t *testing.T, n *Node) effect {
 		return effectOf(m.monitoring.inspector.Failures(), nil)
 	}
 	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || sending.pulse != nil || n.webhook != nil {
-		ask(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
+		doRequest(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 	}
 	var found effect
 	shown := []effect{leftOut, noTargets, targetDown, deliveryFails, beatFails}

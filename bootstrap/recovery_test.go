@@ -34,7 +34,7 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 			write := func(n *Node, metric int) {
 				t.Helper()
-				if status, body := ask(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
+				if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
 					t.Errorf("POST: %d %s", status, body)
 				}
 			}
@@ -58,7 +58,7 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			n = newNode(t, environment)
 			err = during(t, n, func() {
 				for metric := range 3 {
-					if status, body := ask(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
+					if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
 						t.Errorf("m%d: %d %s", metric, status, body)
 					}
 				}
@@ -70,13 +70,13 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 	}
 }
 
-// TestSingleNodeGoesOnWithAShortenedLog takes the last writes from the log of a node that has flushed its samples.
-func TestSingleNodeGoesOnWithAShortenedLog(t *testing.T) {
+// TestSingleNodeStartsWithATruncatedLog removes the last writes from the log of a node that has flushed its samples.
+func TestSingleNodeStartsWithATruncatedLog(t *testing.T) {
 	environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 	for metric := range 2 { // the second start writes what the first one logged to a table
 		n := newNode(t, environment)
 		err := during(t, n, func() {
-			if status, body := ask(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
 				t.Errorf("POST: %d %s", status, body)
 			}
 		})
@@ -94,7 +94,7 @@ func TestSingleNodeGoesOnWithAShortenedLog(t *testing.T) {
 	n := newNode(t, environment)
 	err = during(t, n, func() {
 		for metric := range 2 {
-			if status, body := ask(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
+			if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
 				t.Errorf("m%d: %d %s", metric, status, body)
 			}
 		}

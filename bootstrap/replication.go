@@ -29,7 +29,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring}, m.locator.Address, m.locator.Suspect, m.view)
 	m.transport, err = stream.New(stream.Config{
 		Dial:   dialFor(m.peers, link.Raft),
-		Locate: bridge.locateReplica, Receive: bridge.receive, Together: bridge.together, Lost: bridge.lost,
+		Locate: bridge.locateReplica, Receive: bridge.receive, Together: bridge.batch, Lost: bridge.lost,
 		Entropy: system.Entropy{}, Observer: n.metrics.Transport(), Log: n.logger,
 	})
 	if err != nil {
@@ -58,7 +58,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	m.maintainer = compaction.New(compaction.Options{
 		Machine: m.machine, Replication: m.replication,
 		Flusher: m.flushFailures.Flusher(n.metrics.Flusher(shards)),
-		Merger:  m.mergeFailures.Merger(n.metrics.Compactor(shards)),
+		Merger:  m.compactionFailures.Merger(n.metrics.Compactor(shards)),
 		Short:   m.storage.memoryShort(), AgeMax: n.config.FlushEvery,
 		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})
@@ -100,7 +100,7 @@ func (b *raftBridge) lost(group uint64, m *raftpb.Message) {
 	b.replicas.Raft().Lost(multiraft.GroupID(group), m)
 }
 
-func (b *raftBridge) together(receive func()) { b.replicas.Raft().Batch(receive) }
+func (b *raftBridge) batch(receive func()) { b.replicas.Raft().Batch(receive) }
 
 func (b *raftBridge) newMetaMachine(state outbound.AppliedState) (replicas.MetaMachine, error) {
 	return meta.NewMachine(state, b.view, b.node.identity, b.replicas.Raft())

@@ -16,19 +16,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestRetention founds a node with a retention, has it refuse what is too old, and changes it.
+// TestRetention starts a node with a retention policy, has it reject samples that are too old, and changes the policy.
 func TestRetention(t *testing.T) {
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "2", "RETENTION": "30d,debug_*=2h"})
 	err := during(t, n, func() {
 		write := func(name string, age time.Duration, status int, code string) {
 			t.Helper()
 			body := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`, name, time.Now().Add(-age).UTC().Format(time.RFC3339))
-			if got, text := ask(t, n, http.MethodPost, "/metrics", body); got != status || !strings.Contains(text, code) {
+			if got, text := doRequest(t, n, http.MethodPost, "/metrics", body); got != status || !strings.Contains(text, code) {
 				t.Fatalf("%s of %v ago: %d %s, want %d %s", name, age, got, text, status, code)
 			}
 		}
-		ask(t, n, http.MethodGet, "/readyz", "")
-		for deadline := time.Now().Add(30 * time.Second); ; { // until the node knows the time, it takes all
+		doRequest(t, n, http.MethodGet, "/readyz", "")
+		for deadline := time.Now().Add(30 * time.Second); ; { // until the node knows the time, it accepts everything
 			if _, known := n.member.Load().heartbeat.ClusterTime(); known {
 				break
 			}
@@ -41,31 +41,31 @@ func TestRetention(t *testing.T) {
 		write("cpu", 31*24*time.Hour, http.StatusUnprocessableEntity, "timestamp_expired")
 		write("debug_x", 4*time.Hour, http.StatusUnprocessableEntity, "timestamp_expired")
 		if differ := n.member.Load().witness.Seen().Differ; differ != 2 {
-			t.Errorf("%d refused samples make the new cluster doubt its clocks, want 2", differ)
+			t.Errorf("%d rejected samples make the new cluster doubt its clocks, want 2", differ)
 		}
 
 		const day = `{"default":"0","rules":[{"metric":"c*","keep":"1d"}]}`
-		if status, text := ask(t, n, http.MethodPost, "/cluster/retention/preview", day); status != http.StatusOK ||
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/preview", day); status != http.StatusOK ||
 			!strings.Contains(text, `"samples":1,"exact":true,"spans":[{"metric":"c*","keep":"1d","from":"0001-01-01T00:00:00Z"`) {
 			t.Errorf("preview: %d %s", status, text)
 		}
-		if status, text := ask(t, n, http.MethodGet, "/metrics/cpu", ""); status != http.StatusOK {
+		if status, text := doRequest(t, n, http.MethodGet, "/metrics/cpu", ""); status != http.StatusOK {
 			t.Errorf("after the preview: %d %s", status, text)
 		}
 
 		const hour = `{"default":"1h","rules":[]}`
-		if status, text := ask(t, n, http.MethodPut, "/cluster/retention", hour); status != http.StatusOK || strings.TrimSpace(text) != hour {
+		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention", hour); status != http.StatusOK || strings.TrimSpace(text) != hour {
 			t.Fatalf("PUT: %d %s", status, text)
 		}
-		if status, text := ask(t, n, http.MethodGet, "/cluster/retention", ""); status != http.StatusOK || strings.TrimSpace(text) != hour {
+		if status, text := doRequest(t, n, http.MethodGet, "/cluster/retention", ""); status != http.StatusOK || strings.TrimSpace(text) != hour {
 			t.Fatalf("GET: %d %s", status, text)
 		}
-		if _, text := ask(t, n, http.MethodGet, "/cluster", ""); !strings.Contains(text, hour) {
+		if _, text := doRequest(t, n, http.MethodGet, "/cluster", ""); !strings.Contains(text, hour) {
 			t.Fatalf("GET /cluster does not show %s: %s", hour, text)
 		}
 		write("debug_x", 4*time.Hour, http.StatusUnprocessableEntity, "kept for 1h")
-		for deadline := time.Now().Add(30 * time.Second); ; { // the keeper forgets what is there
-			status, text := ask(t, n, http.MethodGet, "/metrics/cpu", "")
+		for deadline := time.Now().Add(30 * time.Second); ; { // the keeper deletes the stored samples
+			status, text := doRequest(t, n, http.MethodGet, "/metrics/cpu", "")
 			if status == http.StatusNotFound {
 				break
 			}
@@ -74,9 +74,9 @@ func TestRetention(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		if _, text := ask(t, n, http.MethodGet, "/metrics", ""); !strings.Contains(text, "raftmetrics_samples_expired_total 3") ||
+		if _, text := doRequest(t, n, http.MethodGet, "/metrics", ""); !strings.Contains(text, "raftmetrics_samples_expired_total 3") ||
 			!strings.Contains(text, "raftmetrics_retention_cutoff_age_seconds") {
-			t.Errorf("the node's metrics do not show what was refused:\n%s", text)
+			t.Errorf("the node's metrics do not show what was rejected:\n%s", text)
 		}
 	})
 	if err != nil {
@@ -84,14 +84,14 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// TestAPersonConfirmsTheClocks starts a node whose clock is forty days ahead of when it last ran. Neither time nor a changed
-// policy deletes anything until somebody says that the clock is right.
-func TestAPersonConfirmsTheClocks(t *testing.T) {
+// TestOperatorConfirmsAClockJump starts a node whose clock is forty days ahead of its last run. Neither time nor a new
+// policy deletes anything until an operator confirms the clock.
+func TestOperatorConfirmsAClockJump(t *testing.T) {
 	folder := t.TempDir()
 	environment := map[string]string{"DATA_DIR": folder, "SHARDS": "2", "RETENTION": "30d"}
 	count := func(n *Node, want string) {
 		t.Helper()
-		if status, text := ask(t, n, http.MethodGet, "/aggregate?metric=cpu&agg=count", ""); status != http.StatusOK || !strings.Contains(text, want) {
+		if status, text := doRequest(t, n, http.MethodGet, "/aggregate?metric=cpu&agg=count", ""); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%d %s, want %s", status, text, want)
 		}
 	}
@@ -100,7 +100,7 @@ func TestAPersonConfirmsTheClocks(t *testing.T) {
 		log.await(t, "member of the cluster")
 		for _, days := range []int{0, 10, 20} {
 			body := fmt.Sprintf(`{"metric_name":"cpu","value":1,"timestamp":%q}`, time.Now().AddDate(0, 0, -days).UTC().Format(time.RFC3339))
-			if status, text := ask(t, n, http.MethodPost, "/metrics", body); status != http.StatusCreated {
+			if status, text := doRequest(t, n, http.MethodPost, "/metrics", body); status != http.StatusCreated {
 				t.Fatalf("%d %s", status, text)
 			}
 		}
@@ -118,7 +118,7 @@ func TestAPersonConfirmsTheClocks(t *testing.T) {
 	n, log = logged(t, environment)
 	if err := during(t, n, func() {
 		log.await(t, `"problem":"clock_jumped"`, "as if it were 40d earlier", "raftmetrics retention confirm")
-		if status, text := ask(t, n, http.MethodPut, "/cluster/retention", `{"default":"0","rules":[{"metric":"c*","keep":"15d"}]}`); status != http.StatusOK {
+		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention", `{"default":"0","rules":[{"metric":"c*","keep":"15d"}]}`); status != http.StatusOK {
 			t.Fatalf("PUT: %d %s", status, text)
 		}
 		count(n, `"count":3`)
@@ -128,16 +128,16 @@ func TestAPersonConfirmsTheClocks(t *testing.T) {
 			Exact       bool
 			Spans       []struct{ Metric string }
 		}
-		status, text := ask(t, n, http.MethodGet, "/cluster/retention/confirm", "")
+		status, text := doRequest(t, n, http.MethodGet, "/cluster/retention/confirm", "")
 		if err := json.Unmarshal([]byte(text), &backlog); err != nil || status != http.StatusOK || backlog.Samples != 1 || !backlog.Exact ||
 			len(backlog.Spans) != 1 || backlog.Spans[0].Metric != "c*" {
 			t.Fatalf("GET: %d %s, %v, want one sample of the rule", status, text, err)
 		}
-		if status, text := ask(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"2200-01-01T00:00:00Z"}`); status != http.StatusConflict {
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"2200-01-01T00:00:00Z"}`); status != http.StatusConflict {
 			t.Errorf("another time: %d %s", status, text)
 		}
 		count(n, `"count":3`)
-		if status, text := ask(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"`+backlog.ClusterTime+`"}`); status != http.StatusNoContent {
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"`+backlog.ClusterTime+`"}`); status != http.StatusNoContent {
 			t.Fatalf("POST: %d %s", status, text)
 		}
 		count(n, `"count":2`)
@@ -151,7 +151,7 @@ func TestWarnsOfAnotherRetention(t *testing.T) {
 	folder := t.TempDir()
 	start := func(retention string) string {
 		t.Helper()
-		log := newLogbook()
+		log := newTestLog()
 		c, err := load(map[string]string{"DATA_DIR": folder, "SHARDS": "1", "RETENTION": retention}, map[string]string{"PORT": "0"})
 		if err != nil {
 			t.Fatal(err)
@@ -184,7 +184,7 @@ func TestMistakenPatternInTheOption(t *testing.T) {
 		log.await(t, "member of the cluster")
 		problemAfter := func(method, path, body string) string {
 			t.Helper()
-			if status, text := ask(t, n, method, path, body); status >= http.StatusMultipleChoices {
+			if status, text := doRequest(t, n, method, path, body); status >= http.StatusMultipleChoices {
 				t.Fatalf("%d %s", status, text)
 			}
 			m := n.member.Load()

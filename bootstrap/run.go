@@ -11,11 +11,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 )
 
-// transferMax bounds how long a stopping node tries to transfer the leadership of its Raft groups.
-const transferMax = 3 * time.Second
+// transferTimeout bounds how long a stopping node tries to transfer the leadership of its Raft groups.
+const transferTimeout = 3 * time.Second
 
 // Run serves until ctx ends or a task fails. Then it stops the tasks in order and closes everything. It returns nil
-// after an orderly stop.
+// after a graceful shutdown.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -23,7 +23,7 @@ func (n *Node) Run(ctx context.Context) error {
 		// Log, not Info: LOG_LEVEL must not hide where the node listens.
 		n.logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Stringer("address", n.Addr()).Msg("listening")
 	}
-	// They stop in this order: none of them stops while another one needs it.
+	// The tasks stop in this order, so that none stops while another one needs it.
 	tasks := []*task{
 		startTask(ctx, "http", func(ctx context.Context) error { return n.server.Serve(ctx, n.listener) }, fail),
 		startTask(ctx, "membership", n.runMember, fail),
@@ -31,7 +31,7 @@ func (n *Node) Run(ctx context.Context) error {
 		startTask(ctx, "reload", func(ctx context.Context) error { return n.reloader.Run(ctx, n.clock.Beat()) }, fail),
 		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
 	}
-	failure := n.untilStopped(ctx, fail)
+	failure := n.awaitStop(ctx, fail)
 	n.health.Stopping()
 	n.logger.Info().AnErr("cause", failure).Msg("stopping")
 	if failure == nil {
@@ -47,8 +47,9 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// untilStopped waits until ctx ends, the cluster removes the node or the Raft log fails, and returns the failure that stops the node, if any.
-func (n *Node) untilStopped(ctx context.Context, fail context.CancelCauseFunc) error {
+// awaitStop waits until ctx ends, the cluster removes the node or the Raft log fails. It returns the failure that stops
+// the node, if any.
+func (n *Node) awaitStop(ctx context.Context, fail context.CancelCauseFunc) error {
 	select {
 	case err := <-n.logFailed:
 		err = fmt.Errorf("the log failed: %w", err)
@@ -67,13 +68,13 @@ func (n *Node) untilStopped(ctx context.Context, fail context.CancelCauseFunc) e
 	}
 }
 
-// transferLeadership makes other nodes lead the Raft groups that this node leads, so that they need no election.
+// transferLeadership hands the Raft groups that this node leads to other nodes, to avoid elections.
 func (n *Node) transferLeadership(ctx context.Context) {
 	m := n.member.Load()
 	if m == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transferMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transferTimeout)
 	defer cancel()
 	m.leadership.TransferAll(ctx)
 }
@@ -115,7 +116,7 @@ func (t *task) stop() error {
 	return t.err
 }
 
-// closers are the functions that close what is open. They run in reverse order.
+// closers release open resources, in reverse order.
 type closers []closer
 
 type closer struct {

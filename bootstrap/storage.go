@@ -19,10 +19,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// shardStorage keeps the samples of the shards.
+// shardStorage stores the samples of the shards.
 type shardStorage interface {
 	outbound.Storage
-	// MemtableBytes returns, at once, the memory of recent samples.
+	// MemtableBytes returns, at once, the memory that the memtables use.
 	MemtableBytes() int64
 }
 
@@ -30,21 +30,21 @@ type shardStorage interface {
 type fileStorage interface {
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
-	// Short has a value when a write waits for memory that only a cut can free.
+	// Short has a value when a write waits for memory that only a flush can free.
 	Short() <-chan struct{}
 }
 
-// storage is where a member keeps its replicas.
+// storage holds a member's replicas.
 type storage struct {
 	log    *raftlog.Store
 	shards shardStorage
-	// memtableMax bounds the memory of recent samples.
-	memtableMax int64
-	close       closers
+	// memtableBytesMax bounds the memory of the memtables.
+	memtableBytesMax int64
+	close            closers
 }
 
-// openStorage opens the log and the shards, on disk or in memory. corrupt is called for each open shard whose file
-// turns out to be corrupt later. used reports that the node has replicas.
+// openStorage opens the Raft log and the shards, on disk or in memory. used means that the node has replicas. corrupt
+// is called for each open shard whose file later turns out to be corrupt.
 func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.View, corrupt func(shard.ID, error)) (_ *storage, err error) {
 	s := &storage{}
 	defer func() {
@@ -62,11 +62,11 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 	s.close.add("close the log", s.log.Close)
 	c := n.config
 	if n.directory == "" {
-		options := memory.Options{BytesMax: memory.BytesMaxDefault} // all data is in memory, so its default is more than that of a memtable
+		options := memory.Options{BytesMax: memory.BytesMaxDefault} // higher than a memtable's default, since it holds all data
 		if c.IsSet("MEMTABLE_MEMORY_LIMIT") {
 			options.BytesMax = int64(c.MemtableMemory)
 		}
-		s.shards, s.memtableMax = memory.New(options), options.BytesMax
+		s.shards, s.memtableBytesMax = memory.New(options), options.BytesMax
 		return s, nil
 	}
 	files, err := duckdb.New(duckdb.Options{
@@ -87,11 +87,11 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		return nil, err
 	}
 	s.close.add("close DuckDB", files.Close)
-	s.shards, s.memtableMax = files, int64(c.MemtableMemory)
+	s.shards, s.memtableBytesMax = files, int64(c.MemtableMemory)
 	return s, nil
 }
 
-// memoryShort returns a channel that has a value when memory is short, nil when a flush frees none.
+// memoryShort returns a channel that has a value when memory is short, or nil if flushing frees no memory.
 func (s *storage) memoryShort() <-chan struct{} {
 	if files, ok := s.shards.(fileStorage); ok {
 		return files.Short()

@@ -30,7 +30,7 @@ func certified(t *testing.T, pair *certs.Pair) map[string]string {
 	return c
 }
 
-// TestHTTPS asks a node with a certificate: with https, with http, and as the health command does.
+// TestHTTPS queries a node with a certificate: over https, over http, and as the health command does.
 func TestHTTPS(t *testing.T) {
 	pair := certs.New(t, "node", time.Now().Add(time.Hour), nil)
 	environment := certified(t, pair)
@@ -58,7 +58,7 @@ func TestHTTPS(t *testing.T) {
 		}
 		for _, path := range []string{"/metrics", "/livez"} {
 			if text, err := get("http://" + address + path); err != nil || !strings.Contains(text, `"https_required"`) {
-				t.Errorf("http %s: %s, %v, want a refusal", path, text, err)
+				t.Errorf("http %s: %s, %v, want a rejection", path, text, err)
 			}
 		}
 		_, port, _ := strings.Cut(address, ":")

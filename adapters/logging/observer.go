@@ -44,12 +44,12 @@ func (o Observer) NodeReachable(address string) {
 // NodeRelocated implements outbound.Observer.
 func (o Observer) NodeRelocated(node cluster.Node, address string) {
 	o.Logger.Warn().Stringer("moved", node.ID()).Str("from", node.Address()).Str("to", address).
-		Msg("a node did not answer at its address in the cluster, but at another one, which the cluster now uses")
+		Msg("a node did not respond at its address in the cluster, but at another one, which the cluster now uses")
 }
 
 // NodeNotFound implements outbound.Observer.
 func (o Observer) NodeNotFound(address string, err error) {
-	o.Logger.Warn().Err(err).Str("address", address).Msg("no node answers at an address that was to be added")
+	o.Logger.Warn().Err(err).Str("address", address).Msg("no node responds at an address that was to be added")
 }
 
 // FlushFailed implements outbound.Observer.

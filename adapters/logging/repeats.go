@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// repeatSpan is how long a line that was written is not written again.
-	repeatSpan = time.Minute
-	// repeatsMax bounds the lines that are remembered. Further ones are written each time.
+	// repeatInterval is how long repetitions of a line are suppressed after it was written.
+	repeatInterval = time.Minute
+	// repeatsMax bounds the lines that are tracked. Further ones are never suppressed.
 	repeatsMax = 1024
 )
 
-// RepeatFilter is a writer of log lines that writes the repetitions of a line at most once every repeatSpan: the newest of
-// them, with their number. Lines below level info pass. It is safe for concurrent use.
+// RepeatFilter is a log writer that suppresses repeated lines. At most once every repeatInterval it writes the newest
+// repetition of a line, with their count. Lines below level info are not filtered. It is safe for concurrent use.
 type RepeatFilter struct {
 	to io.Writer
 	mu struct {
@@ -31,11 +31,11 @@ type RepeatFilter struct {
 	}
 }
 
-// repeatedLine is a line that was written less than repeatSpan ago.
+// repeatedLine is a line that was written less than repeatInterval ago.
 type repeatedLine struct {
 	timer  *time.Timer
-	count  int    // of repetitions since
-	newest []byte // of them
+	count  int    // repetitions since it was written
+	newest []byte // the newest repetition
 }
 
 // NewRepeatFilter returns a filter in front of to. Close it to write the repetitions that are pending.
@@ -66,7 +66,7 @@ func (r *RepeatFilter) WriteLevel(level zerolog.Level, line []byte) (int, error)
 		return len(line), nil
 	}
 	if len(r.mu.lines) < repeatsMax && !r.mu.closed {
-		r.mu.lines[id] = &repeatedLine{timer: time.AfterFunc(repeatSpan, func() { r.expire(id) })}
+		r.mu.lines[id] = &repeatedLine{timer: time.AfterFunc(repeatInterval, func() { r.expire(id) })}
 	}
 	return r.to.Write(line)
 }
@@ -84,7 +84,7 @@ func (r *RepeatFilter) expire(id uint64) {
 		return
 	}
 	r.flush(known)
-	known.timer.Reset(repeatSpan)
+	known.timer.Reset(repeatInterval)
 }
 
 // flush writes the newest repetition of a line. The caller holds the lock.
@@ -96,7 +96,7 @@ func (r *RepeatFilter) flush(l *repeatedLine) {
 	l.count = 0
 }
 
-// Close writes the repetitions that wait. Later lines are written at once.
+// Close writes the pending repetitions. Later lines are not filtered.
 func (r *RepeatFilter) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,26 +110,26 @@ func (r *RepeatFilter) Close() {
 	}
 }
 
-// incidental are members in which a line and its repetitions may differ.
+// incidental are the fields in which a line and its repetitions may differ.
 var incidental = []string{zerolog.TimestampFieldName, "request_id", "remote", "span"}
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// lineIdentity returns a number that a line and its repetitions have in common. They may differ in incidental members, in
-// numbers, and in numbers within the texts of messages and errors.
+// lineIdentity returns a hash that a line shares with its repetitions. They may differ in incidental fields, in numeric
+// fields, and in numbers within messages and errors.
 func lineIdentity(line []byte) (id uint64) {
-	members := map[string]json.RawMessage{}
-	if json.Unmarshal(line, &members) != nil {
+	fields := map[string]json.RawMessage{}
+	if json.Unmarshal(line, &fields) != nil {
 		return xxhash.Sum64(line)
 	}
-	for name, value := range members {
+	for name, value := range fields {
 		switch {
 		case slices.Contains(incidental, name), value[0] >= '0' && value[0] <= '9', value[0] == '-':
 			continue
 		case name == zerolog.MessageFieldName, name == zerolog.ErrorFieldName:
 			value = digits.ReplaceAll(value, []byte("0"))
 		}
-		id += xxhash.Sum64(append([]byte(name+"="), value...)) // a sum, because the members have no order
+		id += xxhash.Sum64(append([]byte(name+"="), value...)) // a sum, because the fields have no order
 	}
 	return id
 }

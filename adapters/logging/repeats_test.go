@@ -69,7 +69,7 @@ func TestRepeatedLinesAreWrittenOnceAMinute(t *testing.T) {
 	})
 }
 
-// TestManyDifferentLines: beyond what is remembered, nothing is lost.
+// TestManyDifferentLines checks that no line is lost beyond repeatsMax.
 func TestManyDifferentLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

@@ -79,8 +79,8 @@ func TestAdviceReplacesTheListOfUnreachableNodes(t *testing.T) {
 	const advice = "stop all nodes"
 	for _, failure := range []error{nil, errors.New("no response"), adviceError("")} {
 		locator.EXPECT().Failure(b).Return(failure)
-		if got := find("nodes_silent"); !strings.Contains(got, "b:1") {
-			t.Errorf("after %v: %q, want the node's address", failure, got)
+		if got := find("nodes_silent"); !strings.Contains(got, "node rm b") {
+			t.Errorf("after %v: %q, want the node's name", failure, got)
 		}
 	}
 	locator.EXPECT().Failure(b).Return(fmt.Errorf("link to b:1: %w", adviceError(advice)))

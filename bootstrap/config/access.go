@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// completeAccess checks and completes the tokens and the address to listen on.
+// completeAccess validates the tokens and the listen address, and sets their defaults.
 func completeAccess(c *Config) error {
 	if c.AuthTokenFile != "" {
 		if c.AuthToken != "" {
@@ -25,11 +25,11 @@ func completeAccess(c *Config) error {
 		}
 		content, err := readSmall(c.AuthTokenFile)
 		if err != nil {
-			return wrong("AuthTokenFile", strconv.Quote(c.AuthTokenFile)+" ("+err.Error()+")")
+			return invalid("AuthTokenFile", strconv.Quote(c.AuthTokenFile)+" ("+err.Error()+")")
 		}
 		c.AuthToken = secret(strings.TrimSpace(string(content)))
 		if c.AuthToken == "" {
-			return wrong("AuthTokenFile", "an empty file")
+			return invalid("AuthTokenFile", "an empty file")
 		}
 	}
 	if err := errors.Join(completeSecret(c), completeTokens(c), checkTLS(c)); err != nil {
@@ -46,11 +46,11 @@ func completeAccess(c *Config) error {
 		}
 	}
 	if c.AuthToken != "" && !access.IsToken(string(c.AuthToken)) {
-		return wrong("AuthToken", "not usable")
+		return invalid("AuthToken", "not usable")
 	}
 	if c.BindAddr != "" && c.BindAddr != "localhost" {
 		if _, err := netip.ParseAddr(c.BindAddr); err != nil {
-			return wrong("BindAddr", strconv.Quote(c.BindAddr))
+			return invalid("BindAddr", strconv.Quote(c.BindAddr))
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func completeTokens(c *Config) error {
 	}
 	content, err := readSmall(c.TokensFile)
 	if err != nil {
-		return wrong("TokensFile", strconv.Quote(c.TokensFile)+" ("+err.Error()+")")
+		return invalid("TokensFile", strconv.Quote(c.TokensFile)+" ("+err.Error()+")")
 	}
 	if err := access.NewTokens().Replace(content); err != nil {
 		return fault.Newf(fault.Invalid, "invalid_argument", "TOKENS_FILE: %s: %v", c.TokensFile, err)
@@ -79,8 +79,8 @@ func completeTokens(c *Config) error {
 	return nil
 }
 
-// localToken returns the token with which this machine sends requests of a scope to its node, or "" if it knows none or only
-// its digest. Of those in TOKENS_FILE it is the one that allows least.
+// localToken returns the token that commands on this machine use for requests of a scope, or "" if there is none or
+// only its digest. From TOKENS_FILE it takes the least privileged one.
 func (c Config) localToken(scope string) string {
 	if c.AuthToken != "" {
 		return string(c.AuthToken)
@@ -102,10 +102,10 @@ func secretFlags(flags map[string]string) (names []string) {
 	return names
 }
 
-// WarnOfTokens logs what lets strangers in.
+// WarnOfTokens logs a warning for tokens that others may know.
 func (c Config) WarnOfTokens(logger zerolog.Logger) {
 	switch {
-	case c.Development && c.Welcome: // it says so, too
+	case c.Development && c.Welcome: // The welcome text mentions it.
 	case c.Development:
 		logger.Warn().Msg("AUTH_TOKEN is not set: the node listens on loopback only, with the documented development token")
 	case access.IsPublic(string(c.AuthToken)) && !isLoopback(c.BindAddr):

@@ -21,8 +21,9 @@ const serverVariable = "RAFTMETRICS_SERVER"
 // installedConfig is where the package puts the configuration of this machine's node.
 const installedConfig = "/etc/raftmetrics/raftmetrics.conf"
 
-// LoadForCommand is Load for commands: without CONFIG_FILE it finds the installed configuration. Who is not root can't read
-// the token that it names, and goes on without it. Commands need no name of a node, such as in the shell that has started a cluster.
+// LoadForCommand is Load for commands. Without CONFIG_FILE it uses the installed configuration; users other than root
+// cannot read the token that it names, and continue without it. NODE_ID is not required, so that commands work in the
+// shell that started a cluster.
 func LoadForCommand(flags map[string]string, variables func(string) string) (Config, error) {
 	getenv := func(name string) string {
 		if name == "NODE_ID" {
@@ -46,7 +47,7 @@ func LoadForCommand(flags map[string]string, variables func(string) string) (Con
 	return c, err
 }
 
-// Local returns the server that this configuration is for, as commands on this machine reach it.
+// Local returns the server that this configuration describes, as commands on this machine reach it.
 func (c Config) Local() (client.Server, error) {
 	secure, err := c.probeTLS()
 	return client.Server{URL: c.LocalURL(), Token: c.localToken(access.Read.String()), TokenFor: c.localToken, TLS: secure}, err
@@ -62,8 +63,8 @@ func (c Config) isLocal(address string) bool {
 	return isLoopback(u.Hostname()) || u.Hostname() != "" && (u.Hostname() == c.BindAddr || u.Hostname() == advertised)
 }
 
-// ServerOf returns the server that a command is to ask. Tokens in files are for the node on this machine, so no other server
-// gets one.
+// ServerOf returns the server that a command connects to. Tokens in files are for the node on this machine, and are
+// never sent to another server.
 func ServerOf(call cli.Call, getenv func(string) string) (client.Server, error) {
 	server := client.Server{URL: call.Flags["SERVER"], Token: call.Flags["TOKEN"]}
 	if server.URL == "" {
@@ -72,7 +73,7 @@ func ServerOf(call cli.Call, getenv func(string) string) (client.Server, error) 
 	if server.URL != "" && !strings.Contains(server.URL, "://") {
 		server.URL = "http://" + server.URL
 	}
-	authorities, err := authoritiesIn(call.Flags["CA"])
+	authorities, err := trustingCAs(call.Flags["CA"])
 	if err != nil {
 		return server, err
 	}
@@ -103,8 +104,8 @@ func ServerOf(call cli.Call, getenv func(string) string) (client.Server, error) 
 	return server, err
 }
 
-// authoritiesIn returns a configuration that trusts the certificates in a file; nil without a file.
-func authoritiesIn(path string) (*tls.Config, error) {
+// trustingCAs returns a TLS configuration that trusts the certificates in a file, or nil without a file.
+func trustingCAs(path string) (*tls.Config, error) {
 	if path == "" {
 		return nil, nil //nolint:nilnil // it is Go's default
 	}

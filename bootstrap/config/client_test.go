@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 )
 
-// TestTokensOfThisMachineStayHere looks which token a command sends to a server.
-func TestTokensOfThisMachineStayHere(t *testing.T) {
+// TestLocalTokensAreNotSentElsewhere checks which token a command sends to a server.
+func TestLocalTokensAreNotSentElsewhere(t *testing.T) {
 	tokens := write(t, "me admin token-of-admin\ngrafana read token-of-reader\nagent write token-of-writer\n")
 	one := write(t, "token-in-a-file\n")
 	f := func(server, given string, environment map[string]string, want string) {

@@ -15,16 +15,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// repairAfterShortest is longer than a restart, which is not a reason to recreate copies.
-const repairAfterShortest = 10 * time.Second
+// repairAfterMin is longer than a restart, which is no reason to recreate replicas.
+const repairAfterMin = 10 * time.Second
 
 // completeCluster checks the options of a cluster.
 func completeCluster(c *Config) error {
 	if _, err := cluster.ParseRole(c.NodeRole); err != nil || c.NodeRole == cluster.Embedded.String() {
-		return wrong("NodeRole", strconv.Quote(c.NodeRole))
+		return invalid("NodeRole", strconv.Quote(c.NodeRole))
 	}
 	if _, err := cluster.NewNodeID(c.NodeID); err != nil {
-		return wrong("NodeID", strconv.Quote(c.NodeID))
+		return invalid("NodeID", strconv.Quote(c.NodeID))
 	}
 	if c.Role() != cluster.Embedded && !c.explicit["NODE_ID"] {
 		return fault.Field("NODE_ID", "is missing", "a name that is unique in the cluster")
@@ -35,19 +35,19 @@ func completeCluster(c *Config) error {
 	}{{"WorkerHosts", c.WorkerHosts}, {"ControlHosts", c.ControlHosts}} {
 		for i, h := range hosts.list {
 			if hosts.list[i] = withPort(h); !isHostPort(hosts.list[i]) {
-				return wrong(hosts.field, strconv.Quote(h))
+				return invalid(hosts.field, strconv.Quote(h))
 			}
 		}
 	}
 	switch {
 	case c.AdvertiseAddr != "" && !isHostPort(c.AdvertiseAddr):
-		return wrong("AdvertiseAddr", strconv.Quote(c.AdvertiseAddr))
+		return invalid("AdvertiseAddr", strconv.Quote(c.AdvertiseAddr))
 	case len(c.Hosts()) > 0 && c.Role() != cluster.Control:
 		return fault.Field("NODE_ROLE", "is "+strconv.Quote(c.NodeRole)+" while WORKER_HOSTS or CONTROL_HOSTS is set", "control: only control nodes add nodes to a cluster")
 	case c.ReplicationFactor < 1 || c.ReplicationFactor > cluster.ReplicationFactorMax:
-		return wrong("ReplicationFactor", strconv.Itoa(c.ReplicationFactor))
-	case c.RepairAfter < repairAfterShortest:
-		return wrong("RepairAfter", c.RepairAfter.String())
+		return invalid("ReplicationFactor", strconv.Itoa(c.ReplicationFactor))
+	case c.RepairAfter < repairAfterMin:
+		return invalid("RepairAfter", c.RepairAfter.String())
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func completeCluster(c *Config) error {
 // PortDefault is the port of other nodes whose address has none: the default of PORT.
 const PortDefault = "8080"
 
-// withPort returns a host's name or IPv4 address with PortDefault, and other text as it is.
+// withPort adds PortDefault to a host name or IPv4 address, and returns other strings unchanged.
 func withPort(host string) string {
 	if host == "" || strings.ContainsAny(host, ":/ ") {
 		return host
@@ -86,8 +86,9 @@ func (c Config) Hosts() []string {
 	return slices.DeleteFunc(slices.Concat(c.WorkerHosts, c.ControlHosts), func(h string) bool { return h == c.AdvertiseAddr })
 }
 
-// Matches returns an error when an option that was set differs from the settings that the cluster was founded with.
-func (c Config) Matches(m outbound.Membership) error {
+// CheckMembership returns an error if an option that was set differs from the settings that the cluster was founded
+// with.
+func (c Config) CheckMembership(m outbound.Membership) error {
 	state, err := meta.DecodeState(m.Founding)
 	if err != nil {
 		return err
@@ -100,8 +101,8 @@ func (c Config) Matches(m outbound.Membership) error {
 	return nil
 }
 
-// Settings returns what other nodes must know before this one is in their cluster: the options that were set and that must
-// be equal on all nodes, and the formats that it reads.
+// Settings returns what other nodes must know before this one joins their cluster: the options that were set and must
+// be equal on all nodes, and the format level that it supports.
 func (c Config) Settings() cluster.Settings {
 	s := cluster.Settings{Storage: c.Storage, FormatLevel: meta.FormatLevel()}
 	if c.explicit["SHARDS"] {

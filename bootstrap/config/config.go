@@ -39,7 +39,7 @@ type Config struct {
 	BindAddr          string        `env:"BIND_ADDR" expect:"an IP address of this machine or localhost" help:"address to listen on; default: all addresses, without a token 127.0.0.1"`
 	AuthToken         secret        `env:"AUTH_TOKEN" expect:"8 to 4096 printable ASCII characters without spaces" help:"bearer token that allows everything; when neither it nor TOKENS_FILE is set, the node listens on loopback only and accepts 'local-dev-token-123'"`
 	AuthTokenFile     string        `env:"AUTH_TOKEN_FILE" expect:"a readable file that holds the token" help:"file with the token, instead of AUTH_TOKEN"`
-	TokensFile        string        `env:"TOKENS_FILE" expect:"a readable file with a line 'name scope[,scope] token' for each client" help:"file with a token for each client: lines of 'name scope[,scope] token', with the scopes read, write and admin; read and write may have a pattern of series, as read{team=\"a\"}; behind the token may stand samples-per-second=, requests-at-once= and until=; read again when it changes"`
+	TokensFile        string        `env:"TOKENS_FILE" expect:"a readable file with a line 'name scope[,scope] token' for each client" help:"file with a token for each client: lines of 'name scope[,scope] token', with the scopes read, write and admin; read and write may have a pattern of series, as read{team=\"a\"}; the token may be followed by samples-per-second=, requests-at-once= and until=; read again when it changes"`
 	TLSCertFile       string        `env:"TLS_CERT_FILE" expect:"a PEM file with the certificate, and TLS_KEY_FILE with its key" help:"file with the certificate of the HTTP API; with it, clients must use https; read again when it changes"`
 	TLSKeyFile        string        `env:"TLS_KEY_FILE" expect:"a PEM file with the key of the certificate, and TLS_CERT_FILE with the certificate" help:"file with the key of TLS_CERT_FILE"`
 	TLSClientCAFile   string        `env:"TLS_CLIENT_CA_FILE" expect:"a PEM file with certificates of authorities, and TLS_CERT_FILE" help:"file with the authorities that sign the certificates of clients; with it, clients need a certificate as well as a token"`
@@ -51,26 +51,26 @@ type Config struct {
 	DataDir           string        `env:"DATA_DIR" envDefault:"./data" expect:"a directory that can be created and written" help:"directory of the Raft log and the shard files"`
 	Shards            int           `env:"SHARDS" envDefault:"8" expect:"a number from 1 to 4096" help:"number of shards; each is a database file, and more than 512 take minutes to open; fixed when the cluster is created"`
 	MetricSpread      int           `env:"METRIC_SPREAD" envDefault:"8" expect:"a number from 1 to 4096" help:"maximum number of shards of one metric; fixed when the cluster is created"`
-	ReplicationFactor int           `env:"REPLICATION_FACTOR" envDefault:"3" expect:"a number from 1 to 7" help:"copies of each shard, if there are enough nodes; fixed when the cluster is created"`
-	RepairAfter       time.Duration `env:"REPAIR_AFTER" envDefault:"5m" expect:"a duration of at least 10s, such as 5m" help:"how long a node may be silent before its copies are recreated on other nodes"`
+	ReplicationFactor int           `env:"REPLICATION_FACTOR" envDefault:"3" expect:"a number from 1 to 7" help:"replicas of each shard, if there are enough nodes; fixed when the cluster is created"`
+	RepairAfter       time.Duration `env:"REPAIR_AFTER" envDefault:"5m" expect:"a duration of at least 10s, such as 5m" help:"how long a node may be unreachable before its replicas are recreated on other nodes"`
 	Retention         string        `env:"RETENTION" expect:"a whole number of hours, days, weeks or years such as 30d, or 0; optionally followed by rules for metrics such as 30d,debug_*=7d" help:"how long samples are kept, such as 30d; rules for metrics may follow, such as 30d,debug_*=7d, and the first one that matches applies; used when the cluster is created, later changed by PUT /cluster/retention; default: for ever"`
-	FutureMax         time.Duration `env:"FUTURE_MAX" envDefault:"0" expect:"a duration such as 24h, or 0" help:"samples whose timestamps are further ahead of the cluster's clock are refused, such as 24h; 0: none"`
-	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of series in a shard, about 200 bytes of memory each; further new series are refused, known ones are not; the same on all nodes"`
+	FutureMax         time.Duration `env:"FUTURE_MAX" envDefault:"0" expect:"a duration such as 24h, or 0" help:"samples whose timestamps are further ahead of the cluster's clock are rejected, such as 24h; 0: none"`
+	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of series in a shard, about 200 bytes of memory each; further new series are rejected, known ones are not; the same on all nodes"`
 	SeriesPerMetric   int           `env:"SERIES_PER_METRIC_MAX" expect:"a number from 1 to 100000000" help:"maximum number of series of one metric in a shard, so that one metric cannot use up all; the same on all nodes; default: SERIES_PER_SHARD_MAX"`
 	Storage           string        `env:"STORAGE" envDefault:"duckdb" expect:"duckdb or memory" help:"where samples are stored: duckdb (durable) or memory (lost when the process ends; DATA_DIR is not used)"`
 	DuckDBMemory      ByteSize      `env:"DUCKDB_MEMORY_LIMIT" expect:"a size of at least 64MiB, such as 512MiB or 2GiB" help:"maximum memory of DuckDB; default: a quarter of the machine's or container's, at most 4GiB"`
-	MemtableMemory    ByteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then refused with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, at most 256MiB"`
+	MemtableMemory    ByteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then rejected with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, at most 256MiB"`
 	FlushEvery        time.Duration `env:"FLUSH_EVERY" envDefault:"1h" expect:"a duration of at least 1s, such as 5m" help:"how long samples wait at most in memory and in the Raft log before they are written to the shard files; shorter: less is lost with a damaged log; longer: less work"`
 	QueryCacheMemory  ByteSize      `env:"QUERY_CACHE_MEMORY_LIMIT" expect:"a size such as 256MiB, or 0" help:"maximum memory of the cache of samples for queries, a quarter of which is for the newest ones; 0: no cache; default: an eighth of the machine's or container's, at most 1GiB"`
 	QueryMemory       ByteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that the queries on a node hold at once: results, groups and batches of samples; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
 	QueryTimeout      time.Duration `env:"QUERY_TIMEOUT" envDefault:"30s" expect:"a duration from 1s to 1h, such as 2m" help:"maximum time of a query, in PromQL, SQL or the native API"`
-	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, and of use to rule out a fault of the faster way"`
-	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one question, of which at most 128 are used; 0: one for each CPU"`
+	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, but useful to rule out a bug in pushdown"`
+	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one query, of which at most 128 are used; 0: one for each CPU"`
 	RecoverWithoutLog bool          `env:"RECOVER_WITHOUT_LOG" envDefault:"false" expect:"true or false" help:"true: a single node whose Raft log is lost or corrupt starts with the data in its shard files; acknowledged samples that were only in the log are lost"`
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written" help:"directory for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
-	PrometheusConfig  string        `env:"PROMETHEUS_CONFIG" expect:"a configuration file of Prometheus" help:"configuration file of Prometheus (prometheus.yml), the same on all nodes; read again when it or a file that it names changes; what is not known here is left out, and /health says so"`
+	PrometheusConfig  string        `env:"PROMETHEUS_CONFIG" expect:"a configuration file of Prometheus" help:"configuration file of Prometheus (prometheus.yml), the same on all nodes; read again when it or a file that it names changes; unsupported settings are ignored, and /health lists them"`
 	EnableFeature     []string      `env:"ENABLE_FEATURE" expect:"a comma list of features" help:"features as Prometheus' --enable-feature names them, the same on all nodes: promql-experimental-functions allows these in queries and rules; the names of features that are always on, such as exemplar-storage, are accepted"`
 	AlertWebhook      secret        `env:"ALERT_WEBHOOK_URL" expect:"http://host/path or https://host/path" help:"address that gets a POST request for each alert that fires and each that has ended, such as a chat service's; the same on all nodes"`
 	AlertTemplate     string        `env:"ALERT_WEBHOOK_TEMPLATE" expect:"a readable file" help:"file with a template, as of Alertmanager, that writes the requests of ALERT_WEBHOOK_URL; read again when it changes; default: JSON in the form of Alertmanager's webhooks"`
@@ -78,7 +78,7 @@ type Config struct {
 	ExternalURL       string        `env:"EXTERNAL_URL" expect:"http://host/path or https://host/path" help:"address at which people reach this cluster, for links in notifications; default: http:// or https:// with this node's address"`
 	LogLevel          string        `env:"LOG_LEVEL" envDefault:"info" expect:"debug, info, warn or error" help:"lowest level to log: debug, info, warn or error"`
 	LogFormat         string        `env:"LOG_FORMAT" envDefault:"auto" expect:"auto, json or text" help:"format of log lines on standard error: json, text, or auto: text on a terminal, json elsewhere"`
-	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with what they ask for; 0: none"`
+	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with their parameters; 0: none"`
 
 	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
@@ -89,20 +89,20 @@ type Config struct {
 
 	secretFlags []string          // flags that hold a secret
 	explicit    map[string]bool   // options that were set, not left at their default
-	quoted      map[string]secret // values of CONFIG_FILE with the quotes around them, or the comment after them
+	quoted      map[string]secret // values in CONFIG_FILE with their quotes or trailing comment
 	secretsIn   string            // CONFIG_FILE, if it holds secrets
 }
 
 // FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
 const FileOption = "CONFIG_FILE"
 
-// secret is text that is never logged.
+// secret is a string that is never logged.
 type secret string
 
-// String hides the text.
+// String hides the value.
 func (s secret) String() string { return "(hidden)" }
 
-// GoString hides the text.
+// GoString hides the value.
 func (s secret) GoString() string { return s.String() }
 
 // Options lists every option for flags and help.
@@ -155,18 +155,18 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	return c, err
 }
 
-// parseFault returns the parser's first error as one that names the option and the expected value.
+// parseFault converts the parser's first error to one that names the option and the expected value.
 func parseFault(err error, merged map[string]string) error {
 	var parse env.ParseError
 	if !errors.As(err, &parse) {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	f, _ := reflect.TypeFor[Config]().FieldByName(parse.Name)
-	return wrong(parse.Name, strconv.Quote(merged[f.Tag.Get("env")]))
+	return invalid(parse.Name, strconv.Quote(merged[f.Tag.Get("env")]))
 }
 
-// wrong returns the error for a wrong value of the Config field called name; shown describes the value.
-func wrong(name, shown string) error {
+// invalid returns the error for an invalid value of the Config field called name; shown describes the value.
+func invalid(name, shown string) error {
 	f, ok := reflect.TypeFor[Config]().FieldByName(name)
 	if !ok {
 		panic("config: Config has no field " + name)
@@ -180,44 +180,44 @@ func complete(c *Config) error {
 		return err
 	}
 	if c.Shards < 1 || c.Shards > shard.CountMax {
-		return wrong("Shards", strconv.Itoa(c.Shards))
+		return invalid("Shards", strconv.Itoa(c.Shards))
 	}
 	if c.MetricSpread < 1 || c.MetricSpread > shard.CountMax {
-		return wrong("MetricSpread", strconv.Itoa(c.MetricSpread))
+		return invalid("MetricSpread", strconv.Itoa(c.MetricSpread))
 	}
 	var err error
 	if c.RetentionPolicy, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
-		return wrong("Retention", strconv.Quote(c.Retention))
+		return invalid("Retention", strconv.Quote(c.Retention))
 	}
 	c.Features, err = promconfig.ParseFeatures(c.EnableFeature)
 	if err != nil {
 		return err
 	}
 	if c.Storage != StorageDuckDB && c.Storage != StorageMemory {
-		return wrong("Storage", strconv.Quote(c.Storage))
+		return invalid("Storage", strconv.Quote(c.Storage))
 	}
 	if c.DuckDBThreads < 0 {
-		return wrong("DuckDBThreads", strconv.Itoa(c.DuckDBThreads))
+		return invalid("DuckDBThreads", strconv.Itoa(c.DuckDBThreads))
 	}
 	switch c.LogLevel {
 	case "debug", "info", "warn", "error":
 	default:
-		return wrong("LogLevel", strconv.Quote(c.LogLevel))
+		return invalid("LogLevel", strconv.Quote(c.LogLevel))
 	}
 	if c.LogFormat != LogAuto && c.LogFormat != LogJSON && c.LogFormat != LogText {
-		return wrong("LogFormat", strconv.Quote(c.LogFormat))
+		return invalid("LogFormat", strconv.Quote(c.LogFormat))
 	}
 	if c.FutureMax < 0 {
-		return wrong("FutureMax", c.FutureMax.String())
+		return invalid("FutureMax", c.FutureMax.String())
 	}
 	if c.FlushEvery < time.Second {
-		return wrong("FlushEvery", c.FlushEvery.String())
+		return invalid("FlushEvery", c.FlushEvery.String())
 	}
 	if c.QueryTimeout < time.Second || c.QueryTimeout > time.Hour {
-		return wrong("QueryTimeout", c.QueryTimeout.String())
+		return invalid("QueryTimeout", c.QueryTimeout.String())
 	}
 	if c.SlowQuery < 0 {
-		return wrong("SlowQuery", c.SlowQuery.String())
+		return invalid("SlowQuery", c.SlowQuery.String())
 	}
 	return errors.Join(checkSeries(c), completeMemory(c), completeAccess(c), checkBackups(c), checkNotifying(c))
 }
@@ -233,13 +233,13 @@ func (c Config) Placement() (shard.Map, error) {
 
 func checkSeries(c *Config) error {
 	if c.SeriesPerShard < 1 || c.SeriesPerShard > seriesPerShardMax {
-		return wrong("SeriesPerShard", strconv.Itoa(c.SeriesPerShard))
+		return invalid("SeriesPerShard", strconv.Itoa(c.SeriesPerShard))
 	}
 	if !c.explicit["SERIES_PER_METRIC_MAX"] {
 		c.SeriesPerMetric = c.SeriesPerShard
 	}
 	if c.SeriesPerMetric < 1 || c.SeriesPerMetric > seriesPerShardMax {
-		return wrong("SeriesPerMetric", strconv.Itoa(c.SeriesPerMetric))
+		return invalid("SeriesPerMetric", strconv.Itoa(c.SeriesPerMetric))
 	}
 	return nil
 }
@@ -256,22 +256,22 @@ func (c Config) PromQLOptions() promql.Options {
 func checkBackups(c *Config) error {
 	switch {
 	case c.BackupEvery < backupEveryMin:
-		return wrong("BackupEvery", c.BackupEvery.String())
+		return invalid("BackupEvery", c.BackupEvery.String())
 	case c.BackupKeep < 1:
-		return wrong("BackupKeep", strconv.Itoa(c.BackupKeep))
+		return invalid("BackupKeep", strconv.Itoa(c.BackupKeep))
 	case c.BackupDir != "" && c.Storage == StorageMemory:
 		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory, "STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
 	}
 	return nil
 }
 
-// checkNotifying checks the addresses of receivers, without showing them.
+// checkNotifying validates the URLs of receivers, without revealing them.
 func checkNotifying(c *Config) error {
 	for _, o := range []struct{ field, address string }{
 		{"AlertWebhook", string(c.AlertWebhook)}, {"AlertHeartbeat", string(c.AlertHeartbeat)}, {"ExternalURL", c.ExternalURL},
 	} {
 		if _, err := webhook.New(o.address, "", false); o.address != "" && err != nil {
-			return wrong(o.field, "not usable")
+			return invalid(o.field, "not usable")
 		}
 	}
 	c.ExternalURL = strings.TrimSuffix(c.ExternalURL, "/")

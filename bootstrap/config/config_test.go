@@ -32,7 +32,7 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, compaction.AgeMaxDefault)
 	}
 	if c.FutureMax != 0 || c.SeriesPerMetric != c.SeriesPerShard {
-		t.Errorf("FUTURE_MAX=%v, SERIES_PER_METRIC_MAX=%d: the defaults refuse samples", c.FutureMax, c.SeriesPerMetric)
+		t.Errorf("FUTURE_MAX=%v, SERIES_PER_METRIC_MAX=%d: the defaults reject samples", c.FutureMax, c.SeriesPerMetric)
 	}
 	if !c.Development || c.AuthToken != access.DevelopmentToken || c.BindAddr != "127.0.0.1" {
 		t.Errorf("without a token: development=%v bind=%q", c.Development, c.BindAddr)
@@ -130,13 +130,13 @@ func TestClusterSecretIsNoToken(t *testing.T) {
 	if err != nil || c.ClusterSecret != shared {
 		t.Errorf("ClusterSecret=%q, %v", string(c.ClusterSecret), err)
 	}
-	if !c.MayCallStrangers() {
+	if !c.HasStrongSecret() {
 		t.Error("a secret of 16 characters does not allow POST /cluster/nodes")
 	}
 	for secret, token := range map[string]string{shared: shared, "fifteen-letters": "another-token"} {
 		c, err := load(map[string]string{"CLUSTER_SECRET": secret, "AUTH_TOKEN": token}, nil)
-		if err != nil || c.MayCallStrangers() {
-			t.Errorf("CLUSTER_SECRET=%s AUTH_TOKEN=%s: %v, want it taken and POST /cluster/nodes refused", secret, token, err)
+		if err != nil || c.HasStrongSecret() {
+			t.Errorf("CLUSTER_SECRET=%s AUTH_TOKEN=%s: %v, want it accepted and POST /cluster/nodes rejected", secret, token, err)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestRejectsAnOpenNodeWithoutToken(t *testing.T) {
 	}
 }
 
-// TestTokensFileNeedsNoAuthToken also looks which token the health command sends.
+// TestTokensFileNeedsNoAuthToken also checks which token the health command sends.
 func TestTokensFileNeedsNoAuthToken(t *testing.T) {
 	inClear := write(t, "agent write writer-token\ngrafana read reader-token\n")
 	hashed := write(t, "grafana read sha256:"+strings.Repeat("0", 64)+"\n")
@@ -162,7 +162,7 @@ func TestTokensFileNeedsNoAuthToken(t *testing.T) {
 		c, err := load(environment, nil)
 		if rejection != "" {
 			if err == nil || !strings.HasPrefix(err.Error(), rejection) {
-				t.Errorf("%v: %v, want a refusal that names %s", environment, err, rejection)
+				t.Errorf("%v: %v, want a rejection that names %s", environment, err, rejection)
 			}
 			return
 		}
@@ -292,7 +292,7 @@ func TestMemory(t *testing.T) {
 			t.Errorf("QUERY_CACHE_MEMORY_LIMIT=%q: %d bytes, %v, want %d", limit, got, err, want)
 		}
 	}
-	// What queries and recent samples may take fits into Go's part, also in a small container.
+	// The budgets of queries and memtables fit into Go's limit, also in a small container.
 	for _, bytes := range []int64{256 << 20, 512 << 20, 1 << 30, 2 << 30, 4 << 30, 64 << 30} {
 		var c Config
 		if err := completeMemoryOf(&c, bytes); err != nil {

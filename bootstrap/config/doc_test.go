@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var rewriteDocument = flag.Bool("rewrite", false, "write the generated part of docs/configuration.md anew")
+var rewriteDocument = flag.Bool("rewrite", false, "write the generated part of docs/configuration.md")
 
 // TestConfigurationIsDocumented compares the tables in docs/configuration.md with the options and limits.
 func TestConfigurationIsDocumented(t *testing.T) {
@@ -51,7 +51,7 @@ func optionTable() string {
 }
 
 func limitTable() string {
-	table := []string{"## Limits", "", "| Limit | Value | Answer beyond it |", "|---|---|---|"}
+	table := []string{"## Limits", "", "| Limit | Value | Response beyond it |", "|---|---|---|"}
 	for _, l := range Limits() {
 		table = append(table, "| "+l.What+" | "+l.Most+" | "+l.Over+" |")
 	}

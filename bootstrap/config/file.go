@@ -12,7 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// readConfigFile adds the options in the file to merged. quoted has the values with quotes around them or a comment after them, as they stand.
+// readConfigFile adds the options in the file to merged. quoted has the raw form of the values with quotes or a
+// trailing comment.
 func readConfigFile(path string, merged map[string]string) (quoted map[string]secret, err error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -60,7 +61,7 @@ func readConfigFile(path string, merged map[string]string) (quoted map[string]se
 var (
 	doubleQuoted = regexp.MustCompile(`^"((?:[^"\\]|\\.)*)"$`)
 	singleQuoted = regexp.MustCompile(`^'([^']*)'$`)
-	// beforeComment finds a value with a comment: one in quotes, or one that does not begin with them.
+	// beforeComment matches a value with a trailing comment: a quoted one, or one that does not begin with a quote.
 	beforeComment = regexp.MustCompile(`^("(?:[^"\\]|\\.)*"|'[^']*'|[^"'\s]\S*(?:\s+[^#\s]\S*)*)\s+#`)
 	escaped       = regexp.MustCompile("\\\\([\"\\\\$`])")
 )
@@ -85,8 +86,8 @@ func unquote(value string) string {
 	return value
 }
 
-// findQuotedData makes DATA_DIR the directory whose name has the quotes, or the comment, of CONFIG_FILE if only that one has
-// data: 03c388b took them as a part of the value.
+// findQuotedData keeps data of release 03c388b reachable, which took quotes and comments in CONFIG_FILE as part of the
+// value. It sets DATA_DIR to the directory with that raw name if only that one has data.
 func findQuotedData(c *Config) {
 	quoted := string(c.quoted["DATA_DIR"])
 	if quoted == "" {

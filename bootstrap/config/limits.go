@@ -31,7 +31,7 @@ import (
 // limit is a fixed limit on requests, with the error of a request that exceeds it.
 type limit struct {
 	what  string
-	most  any
+	value any
 	fault *fault.Error
 }
 
@@ -53,7 +53,7 @@ var writeLimits = []limit{
 	{"a metric name and its tags together", ByteSize(metric.SeriesKeyBytesMax), errArgument},
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
-	{"rule files and other documents of the cluster, packed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
+	{"rule files and other config objects of the cluster, compressed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
 	{"series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
@@ -64,9 +64,9 @@ var writeLimits = []limit{
 // queryLimits are the limits on queries.
 var queryLimits = []limit{
 	{"windows of a group", aggregate.WindowsMax, aggregate.ErrTooManyWindows},
-	{"groups of an answer", aggregate.GroupsMax, aggregate.ErrTooManyGroups},
+	{"groups of a result", aggregate.GroupsMax, aggregate.ErrTooManyGroups},
 	{"groups that top, bottom or limit select from", aggregate.GroupsComputedMax, aggregate.ErrTooManyComputed},
-	{"groups x windows of an answer", aggregate.CellsMax, aggregate.ErrTooManyCells},
+	{"groups x windows of a result", aggregate.CellsMax, aggregate.ErrTooManyCells},
 	{"groups x windows with exact quantiles", aggregate.PlannedCellsMax, aggregate.ErrTooManyPlanned},
 	{"values held to find quantiles", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
@@ -76,7 +76,7 @@ var queryLimits = []limit{
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"tables of a statement", statement.TablesMax, errArgument},
-	{"tags of a metric that is such a table, or is asked for as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
+	{"tags of a metric that is such a table, or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
 	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
 	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(process.ResidentFactor * statementMemoryMax), statement.ErrTooLarge},
@@ -89,8 +89,8 @@ var queryLimits = []limit{
 	{"a condition's pattern, states", metric.PatternStatesMax, errArgument},
 	{"items of a listing", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
-	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(responseMemoryMax), query.ErrTableTooLarge},
-	{"the same of all queries on a node", ByteSize(responseMemoryMax), query.ErrNoRoom},
+	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(queryMemoryMax), query.ErrTableTooLarge},
+	{"the same of all queries on a node", ByteSize(queryMemoryMax), query.ErrNoRoom},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
 	{"client connections to a node, fewer with a low limit of open files; idle ones are closed first", httpapi.ConnectionsMaxDefault, admission.ErrTooManyConnections},
@@ -100,7 +100,7 @@ var queryLimits = []limit{
 func Limits() (list []cli.Limit) {
 	for _, l := range slices.Concat(writeLimits, queryLimits) {
 		list = append(list, cli.Limit{
-			What: l.what, Most: fmt.Sprint(l.most),
+			What: l.what, Most: fmt.Sprint(l.value),
 			Over: strconv.Itoa(response.StatusOf(l.fault)) + " " + l.fault.Code(),
 		})
 	}

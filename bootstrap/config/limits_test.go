@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// unlisted are errors of the kinds that limits have, but not of a fixed limit on a write or query, with what they are of.
+// unlisted are the error codes that have the kind of a limit but belong to no fixed limit on writes or queries, with
+// the reason.
 var unlisted = map[string]string{
 	"rule_slow":               "the interval of the rule's group",
 	"rule_labels":             "a mistake in a rule",
@@ -26,7 +27,7 @@ var unlisted = map[string]string{
 	"token_samples":           "a token's line in TOKENS_FILE",
 	"timestamp_expired":       "the retention of the cluster",
 	"timestamp_in_future":     "the option FUTURE_MAX",
-	"stale":                   "the freshness that the question names",
+	"stale":                   "the freshness that the query names",
 	"timeout":                 "administration, which names its own time",
 	"too_many_nodes":          "administration",
 	"flush_limit":             "administration",

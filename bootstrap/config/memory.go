@@ -13,16 +13,16 @@ const (
 	duckDBMemoryBytesMax = 4 << 30 // of the default only
 	queryCacheBytesMax   = 1 << 30 // of the default only
 	memtableBytesMax     = 256 << 20
-	memtableBytesMin     = 16 << 20 // of the default, too
-	responseMemoryMax    = 512 << 20
+	memtableBytesMin     = 16 << 20 // of the default only
+	queryMemoryMax       = 512 << 20
 	queryMemoryMin       = 16 << 20
 	statementMemoryMax   = 1 << 30
 	statementMemoryMin   = 64 << 20 // DuckDB does not work with less
 	memoryBytesUnknown   = 4 << 30  // assumed when the machine's memory cannot be read
 	// shardsAdvised is how many shards one node holds well: creating 4,096 shard files took 211 s and 1.7 GB.
 	shardsAdvised = 512
-	// duckDBThreadsUsed bounds what is used of DUCKDB_THREADS. More threads than CPUs slow each other down.
-	duckDBThreadsUsed = 128
+	// duckDBThreadsMax caps DUCKDB_THREADS. More threads than CPUs slow each other down.
+	duckDBThreadsMax = 128
 	// seriesPerShardMax bounds SERIES_PER_SHARD_MAX: 100 million series take 20 GB of memory.
 	seriesPerShardMax = 100_000_000
 )
@@ -39,7 +39,7 @@ func completeMemory(c *Config) error {
 	return completeMemoryOf(c, MemoryBytes())
 }
 
-// completeMemoryOf sets the limits that were not set to parts of the machine's memory.
+// completeMemoryOf sets the unset limits to fractions of the machine's memory.
 func completeMemoryOf(c *Config, bytes int64) error {
 	if c.DuckDBMemory == 0 {
 		c.DuckDBMemory = ByteSize(max(64<<20, min(bytes/4, duckDBMemoryBytesMax)))
@@ -48,19 +48,19 @@ func completeMemoryOf(c *Config, bytes int64) error {
 		c.QueryCacheMemory = ByteSize(min(bytes/8, queryCacheBytesMax))
 	}
 	if !c.explicit["QUERY_MEMORY_LIMIT"] {
-		c.QueryMemory = ByteSize(max(queryMemoryMin, min(bytes/8, responseMemoryMax)))
+		c.QueryMemory = ByteSize(max(queryMemoryMin, min(bytes/8, queryMemoryMax)))
 	}
 	if c.QueryMemory < queryMemoryMin {
-		return wrong("QueryMemory", c.QueryMemory.String())
+		return invalid("QueryMemory", c.QueryMemory.String())
 	}
 	if !c.explicit["MEMTABLE_MEMORY_LIMIT"] {
 		c.MemtableMemory = ByteSize(max(memtableBytesMin, min(bytes/8, memtableBytesMax)))
 	}
 	if c.DuckDBMemory < 64<<20 {
-		return wrong("DuckDBMemory", c.DuckDBMemory.String())
+		return invalid("DuckDBMemory", c.DuckDBMemory.String())
 	}
 	if c.MemtableMemory < 1<<20 {
-		return wrong("MemtableMemory", c.MemtableMemory.String())
+		return invalid("MemtableMemory", c.MemtableMemory.String())
 	}
 	return nil
 }
@@ -73,32 +73,32 @@ func (c Config) CacheBytes() int64 {
 	return int64(c.QueryCacheMemory)
 }
 
-// StatementMemory returns the memory of DuckDB for one statement in SQL: an eighth of the machine's or container's.
+// StatementMemory returns DuckDB's memory limit for one SQL statement: an eighth of the machine's or container's.
 func StatementMemory(bytes int64) int64 {
 	return max(statementMemoryMin, min(bytes/8, statementMemoryMax))
 }
 
-// WarnOfSizes logs a warning for options that are far above what is of use.
+// WarnOfSizes logs a warning for options that are far too high to be useful.
 func (c Config) WarnOfSizes(logger zerolog.Logger) {
 	if c.Shards > shardsAdvised {
 		logger.Warn().Msgf("SHARDS is %d: each shard is a database file, and more than %d take minutes to open", c.Shards, shardsAdvised)
 	}
-	if c.DuckDBThreads > duckDBThreadsUsed {
-		logger.Warn().Msgf("DUCKDB_THREADS is %d, of which %d are used: more threads than CPUs slow each other down", c.DuckDBThreads, duckDBThreadsUsed)
+	if c.DuckDBThreads > duckDBThreadsMax {
+		logger.Warn().Msgf("DUCKDB_THREADS is %d, of which %d are used: more threads than CPUs slow each other down", c.DuckDBThreads, duckDBThreadsMax)
 	}
 }
 
 // Threads returns the number of DuckDB's threads.
 func (c Config) Threads() int {
 	if c.DuckDBThreads > 0 {
-		return min(c.DuckDBThreads, duckDBThreadsUsed)
+		return min(c.DuckDBThreads, duckDBThreadsMax)
 	}
 	return runtime.GOMAXPROCS(0)
 }
 
-// GoMemory returns the soft limit of Go's memory: that of the machine or container without DuckDB's, which Go does not
-// see. Near the limit Go collects garbage more often, before the container kills the process. It is 0 when the memory
-// is unknown.
+// GoMemory returns Go's soft memory limit: the memory of the machine or container minus DuckDB's, which Go does not
+// see. Near the limit Go collects garbage more often, before the container kills the process. It is 0 if the memory is
+// unknown.
 func (c Config) GoMemory() int64 {
 	bytes, ok := system.MemoryBytes(os.DirFS("/"))
 	if !ok {

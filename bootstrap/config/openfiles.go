@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// filesAtRest are open on an idle node, besides one for each shard.
-	filesAtRest = 64
-	// connectionsLeast must fit in the limit of open files.
-	connectionsLeast = 16
+	// idleFiles are open on an idle node, besides one for each shard.
+	idleFiles = 64
+	// connectionsMin must fit in the limit of open files.
+	connectionsMin = 16
 )
 
-// connectionsMax returns how many connections of clients may be open, in a process that may open so many files. They get half of
-// what is left at rest: links to other nodes, new files of the log and of shards, and statements in SQL need the other half.
-// Without a file for it the log cannot go on, and the node ends.
+// connectionsMax returns how many client connections fit in a limit of open files. They get half of what an idle node
+// leaves: connections to other nodes, new log and shard files, and SQL statements need the other half. If the Raft log
+// cannot open a file, the node ends.
 func connectionsMax(files uint64, shards int) (int, error) {
-	own := uint64(filesAtRest + shards)
-	if least := own + 2*connectionsLeast; files < least {
+	own := uint64(idleFiles + shards)
+	if least := own + 2*connectionsMin; files < least {
 		return 0, fault.Newf(fault.Invalid, "open_files_limit",
 			"this process may open %d files, and needs at least %d with SHARDS=%d; raise the limit: ulimit -n in a shell, LimitNOFILE= in a unit of systemd, --ulimit nofile= of a container",
 			files, least, shards)

@@ -28,9 +28,9 @@ func NewReloader(c Config, logger zerolog.Logger) *Reloader {
 	return &Reloader{config: c, logger: logger}
 }
 
-// OnReload adds a part that uses a new configuration while the node runs, and names the options that it uses. Each
-// SIGHUP calls apply with the whole new configuration, which is valid, even if no option has changed: files that
-// options name may have. When apply returns an error, the part must go on with what it had. Call OnReload before Run.
+// OnReload registers a function that applies a new configuration, and names the options that it covers. Each SIGHUP
+// calls apply with the whole validated configuration, even if no option has changed, because the files that options
+// name may have. If apply returns an error, it must have left its previous state in place. Call OnReload before Run.
 func (r *Reloader) OnReload(apply func(Config) error, options ...string) {
 	r.parts = append(r.parts, apply)
 	r.options = append(r.options, options...)
@@ -55,7 +55,8 @@ func (r *Reloader) Run(ctx context.Context, timer outbound.Timer) error {
 	}
 }
 
-// reload applies the configuration as it is now. What is wrong or needs a restart is logged and changes nothing.
+// reload applies the current configuration. Invalid values and options that need a restart are logged and change
+// nothing.
 func (r *Reloader) reload() {
 	c, err := r.read()
 	if err != nil {

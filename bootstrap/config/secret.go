@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// clusterSecretBytesSafe is the length from which on a node may call any address that a client names: who is called by a node
-// can test guesses of its CLUSTER_SECRET.
+// clusterSecretBytesSafe is the length from which a node may connect to any address that a client names. Whoever a node
+// connects to can test guesses of its CLUSTER_SECRET.
 const clusterSecretBytesSafe = 16
 
 // completeSecret reads CLUSTER_SECRET_FILE and checks the secret of the nodes.
@@ -24,18 +24,18 @@ func completeSecret(c *Config) error {
 		}
 		content, err := readSmall(c.ClusterSecretFile)
 		if err != nil {
-			return wrong("ClusterSecretFile", strconv.Quote(c.ClusterSecretFile)+" ("+err.Error()+")")
+			return invalid("ClusterSecretFile", strconv.Quote(c.ClusterSecretFile)+" ("+err.Error()+")")
 		}
 		if c.ClusterSecret = secret(strings.TrimSpace(string(content))); c.ClusterSecret == "" {
-			return wrong("ClusterSecretFile", "an empty file")
+			return invalid("ClusterSecretFile", "an empty file")
 		}
 	}
 	switch {
 	case c.ClusterSecret == "":
 		return nil
 	case !access.IsToken(string(c.ClusterSecret)):
-		return wrong("ClusterSecret", "not usable")
-	case c.ClusterSecret == c.AuthToken: // clients know it, so it is none
+		return invalid("ClusterSecret", "not usable")
+	case c.ClusterSecret == c.AuthToken: // Clients know it, so it is no secret.
 		c.ClusterSecret = ""
 	}
 	return nil
@@ -53,16 +53,17 @@ func (c Config) AdoptionKey() ([]byte, error) {
 	return link.AdoptionKey(string(c.AuthToken))
 }
 
-// MayCallStrangers reports whether the node may call any address that a client names.
-func (c Config) MayCallStrangers() bool { return len(c.ClusterSecret) >= clusterSecretBytesSafe }
+// HasStrongSecret reports whether CLUSTER_SECRET is long enough for the node to connect to any address that a client
+// names.
+func (c Config) HasStrongSecret() bool { return len(c.ClusterSecret) >= clusterSecretBytesSafe }
 
 // WarnOfSecret logs a warning when clients know the secret of the nodes, or others can guess it.
 func (c Config) WarnOfSecret(logger zerolog.Logger) {
 	switch {
-	case c.Role() == cluster.Embedded || c.MayCallStrangers():
+	case c.Role() == cluster.Embedded || c.HasStrongSecret():
 	case c.ClusterSecret == "":
 		logger.Warn().Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: set a secret that no client knows, the same on every node")
 	default:
-		logger.Warn().Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is refused: set a longer one, the same on every node", clusterSecretBytesSafe)
+		logger.Warn().Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is rejected: set a longer one, the same on every node", clusterSecretBytesSafe)
 	}
 }

@@ -20,7 +20,7 @@ func secretIn(content []byte) (secret, error) {
 	return secret(text), nil
 }
 
-// watchToken uses the token in AUTH_TOKEN_FILE for clients, and another one when the file changes.
+// watchToken loads the admin token from AUTH_TOKEN_FILE, and again when the file changes.
 func (r *Reloader) watchToken(tokens *access.Tokens) error {
 	var settled []string
 	if r.config.Role() == cluster.Embedded || r.config.ClusterSecret != "" { // otherwise nodes use the token until a restart
@@ -38,7 +38,8 @@ func (r *Reloader) watchToken(tokens *access.Tokens) error {
 	}, settled...)
 }
 
-// WatchSecret reads CLUSTER_SECRET_FILE again when it changes, to say what is wrong before the next start needs it.
+// WatchSecret validates CLUSTER_SECRET_FILE whenever it changes, to report an error before the next start needs the
+// file.
 func (r *Reloader) WatchSecret() error {
 	if r.config.ClusterSecretFile == "" {
 		return nil
@@ -58,7 +59,7 @@ func (r *Reloader) RejectedFiles() (reasons []string) {
 				reason = strings.ReplaceAll(reason, " "+path, "")
 			}
 			options := strings.Join(w.Options, " and ") + ": "
-			reasons = append(reasons, options+strings.TrimPrefix(reason, options)) // one that cannot be read is named already
+			reasons = append(reasons, options+strings.TrimPrefix(reason, options)) // A read error names the option already.
 		}
 	}
 	return reasons
@@ -73,20 +74,20 @@ func (c Config) ExposedFiles() (options []string) {
 		{"CLUSTER_SECRET_FILE", c.ClusterSecretFile},
 		{"TLS_KEY_FILE", c.TLSKeyFile},
 	} {
-		if f.path != "" && everybodyReads(f.path) {
+		if f.path != "" && isWorldReadable(f.path) {
 			options = append(options, f.option)
 		}
 	}
 	return options
 }
 
-// everybodyReads reports whether the rights of a file and of all folders above it let every user read it.
-func everybodyReads(path string) bool {
+// isWorldReadable reports whether the permissions of a file and of all its parent directories let every user read it.
+func isWorldReadable(path string) bool {
 	path, err := filepath.Abs(path)
 	if err == nil {
 		path, err = filepath.EvalSymlinks(path)
 	}
-	for need := os.FileMode(0o004); err == nil; need = 0o001 { // a folder has to be entered only
+	for need := os.FileMode(0o004); err == nil; need = 0o001 { // a directory only has to be searchable
 		info, failed := os.Stat(path)
 		if failed != nil || info.Mode()&need == 0 {
 			return false

@@ -12,13 +12,13 @@ import (
 func checkTLS(c *Config) error {
 	switch {
 	case c.TLSCertFile == "" && c.TLSKeyFile != "":
-		return wrong("TLSCertFile", "missing")
+		return invalid("TLSCertFile", "missing")
 	case c.TLSCertFile == "" && c.TLSClientCAFile != "":
 		return fault.Field("TLS_CLIENT_CA_FILE", "is set without TLS_CERT_FILE", "both, or neither")
 	case c.TLSCertFile == "":
 		return nil
 	case c.TLSKeyFile == "":
-		return wrong("TLSKeyFile", "missing")
+		return invalid("TLSKeyFile", "missing")
 	}
 	for _, f := range []struct{ field, path string }{
 		{"TLSCertFile", c.TLSCertFile}, {"TLSKeyFile", c.TLSKeyFile}, {"TLSClientCAFile", c.TLSClientCAFile},
@@ -27,7 +27,7 @@ func checkTLS(c *Config) error {
 			continue
 		}
 		if _, err := readSmall(f.path); err != nil {
-			return wrong(f.field, strconv.Quote(f.path)+" ("+err.Error()+")")
+			return invalid(f.field, strconv.Quote(f.path)+" ("+err.Error()+")")
 		}
 	}
 	if err := c.certificateFiles(new(https.Certificate)).load(); err != nil {

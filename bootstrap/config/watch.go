@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	// pollInterval is how often the node looks whether a file has changed. A change counts once two looks saw the same,
+	// pollInterval is how often files are checked for changes. A change counts once two polls saw the same content,
 	// because files may be written in several steps.
 	pollInterval = time.Second
 	// fileBytesMax bounds the files that options name.
 	fileBytesMax = 4 << 20
 )
 
-// Files are files that options name and that the node reads again when they change. Those that belong together,
-// such as a certificate and its key, are used together.
+// Files are files that options name and that are reloaded when they change. Those that belong together, such as a
+// certificate and its key, are loaded together.
 type Files struct {
 	Options []string
 	Paths   []string
 	// More returns the paths of further files that the first one names; nil: there are none.
 	More func(content []byte) (paths []string)
-	// Use takes the contents in the order of paths and named. If it returns an error, what was used before stays in use.
-	// The content of a named file that cannot be read is nil: it does not keep the others from being used.
+	// Use receives the contents in the order of Paths and Named. If it returns an error, the previous contents stay in
+	// use. The content of a named file that cannot be read is nil, so that the others can still be used.
 	Use func(contents [][]byte) error
-	// AtRestart means that Use only checks them: the next start uses them.
+	// AtRestart means that Use only validates the contents, which take effect at the next start.
 	AtRestart bool
 	// rejected is why the files cannot be used as they are now; nil if they can.
 	rejected atomic.Pointer[error]
 
 	named      []string          // the further files that were read last
-	used, seen [sha256.Size]byte // of the contents used or refused last, and at the last look
+	used, seen [sha256.Size]byte // digests of the contents last applied or rejected, and last polled
 }
 
 // read returns the contents, and a digest of them or of the error.
@@ -72,11 +72,11 @@ func (w *Files) read() (contents [][]byte, digest [sha256.Size]byte, err error) 
 func (w *Files) load() error {
 	contents, digest, err := w.read()
 	w.used, w.seen = digest, digest
-	return w.take(contents, err)
+	return w.apply(contents, err)
 }
 
-// take uses the contents, unless reading one of paths failed, and keeps the error.
-func (w *Files) take(contents [][]byte, err error) error {
+// apply passes the contents to Use, unless one of Paths could not be read, and records the error.
+func (w *Files) apply(contents [][]byte, err error) error {
 	if err == nil {
 		err = w.Use(contents)
 	} else if len(contents) > len(w.Paths) { // Named files are only read after all of paths.
@@ -90,8 +90,8 @@ func (w *Files) take(contents [][]byte, err error) error {
 	return nil
 }
 
-// look uses the files if they have changed. Each change is reported once, also one that is refused.
-func (w *Files) look() (changed bool, err error) {
+// poll applies the files if they have changed. Each change is reported once, even if it is rejected.
+func (w *Files) poll() (changed bool, err error) {
 	contents, digest, err := w.read()
 	settled := digest == w.seen
 	w.seen = digest
@@ -99,7 +99,7 @@ func (w *Files) look() (changed bool, err error) {
 		return false, nil
 	}
 	w.used = digest
-	return true, w.take(contents, err)
+	return true, w.apply(contents, err)
 }
 
 func readSmall(path string) (content []byte, err error) {
@@ -112,7 +112,7 @@ func readSmall(path string) (content []byte, err error) {
 	if err == nil && len(content) > fileBytesMax {
 		err = fmt.Errorf("%s is longer than %v", path, ByteSize(fileBytesMax))
 	}
-	return bytes.TrimPrefix(content, []byte("\ufeff")), err // as some editors begin a file
+	return bytes.TrimPrefix(content, []byte("\ufeff")), err // Some editors write a byte order mark.
 }
 
 // Watch loads files, and again when they change and on SIGHUP. options are those whose values the files hold. Call it before
@@ -123,10 +123,10 @@ func (r *Reloader) Watch(w *Files, options ...string) error {
 	return w.load()
 }
 
-// PollFiles uses the files that have changed.
+// PollFiles applies the files that have changed.
 func (r *Reloader) PollFiles() {
 	for _, w := range r.files {
-		changed, err := w.look()
+		changed, err := w.poll()
 		options := strings.Join(w.Options, " and ")
 		switch {
 		case err != nil:

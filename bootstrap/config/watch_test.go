@@ -26,7 +26,7 @@ func TestWatchedFiles(t *testing.T) {
 	}
 	f := func(wantChanged bool, wantUsed, wantErr string) {
 		t.Helper()
-		changed, err := w.look()
+		changed, err := w.poll()
 		if changed != wantChanged || used != wantUsed || (err != nil) != (wantErr != "") || err != nil && !strings.Contains(err.Error(), wantErr) {
 			t.Errorf("look()=%v, %v with %q in use, want %v, %q with %q", changed, err, used, wantChanged, wantErr, wantUsed)
 		}

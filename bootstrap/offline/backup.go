@@ -28,7 +28,7 @@ func backupCommand(p Program) cli.Command {
 		Commands: []cli.Command{
 			{
 				Name: "create", Arguments: []string{"FILE"}, Short: "copy a running cluster into a file", Options: commands.Options(),
-				Long: "It asks any node of the cluster. The server does not stop, and its clients do not notice.",
+				Long: "Any node of the cluster can serve the backup. The server keeps running, and its clients are not interrupted.",
 				Run:  func(ctx context.Context, call cli.Call) error { return createBackup(ctx, call, p) },
 			},
 			{
@@ -85,13 +85,13 @@ func countShards(ctx context.Context, server *client.Client) (int, error) {
 		Shards []json.RawMessage `json:"shards"`
 	}
 	if err := json.Unmarshal(response, &cluster); err != nil {
-		return 0, fmt.Errorf("read the server's answer: %w", err)
+		return 0, fmt.Errorf("read the server's response: %w", err)
 	}
 	return len(cluster.Shards), nil
 }
 
-// estimating returns what to call before each of count shards. Nobody knows the size of a backup before it is made, but
-// shards are about equally large: series are distributed by their hashes.
+// estimating returns a function to call before each of count shards, which estimates the total size. The size of a
+// backup is not known in advance, but shards are about equally large, because series are distributed by hash.
 func estimating(p *cli.Progress, count int) func(shard.ID, int64) {
 	begun := int64(0)
 	return func(id shard.ID, bytes int64) {
@@ -101,7 +101,7 @@ func estimating(p *cli.Progress, count int) func(shard.ID, int64) {
 	}
 }
 
-// describe prints what a backup has.
+// describe prints a summary of a backup.
 func describe(out io.Writer, path string, b outbound.Backup) error {
 	samples, bytes := int64(0), int64(0)
 	for _, s := range b.Shards {
@@ -177,7 +177,7 @@ func restoreBackup(ctx context.Context, call cli.Call, program Program) (err err
 		return err
 	}
 	p := cli.NewProgress(call.Progress, size)
-	err = backup.Restore(ctx, watched{from, p}, to, to.state.Blueprint().Shards)
+	err = backup.Restore(ctx, progressReader{from, p}, to, to.state.Blueprint().Shards)
 	p.End()
 	if err != nil {
 		return errors.Join(err, to.discard())
@@ -185,10 +185,10 @@ func restoreBackup(ctx context.Context, call cli.Call, program Program) (err err
 	if err := describe(call.Out, call.Arguments[0], b); err != nil {
 		return err
 	}
-	return toldToStart(call.Out, to)
+	return printStartCommand(call.Out, to)
 }
 
-// settingsFor returns the settings for a new node. What the options do not say is taken from the cluster that b describes.
+// settingsFor returns the settings for a new node. Unset options are taken from the cluster that b describes.
 func settingsFor(call cli.Call, program Program, b outbound.Backup) (Settings, error) {
 	s, err := program.Settings(call)
 	if err != nil {
@@ -197,39 +197,39 @@ func settingsFor(call cli.Call, program Program, b outbound.Backup) (Settings, e
 	if onDisk := "duckdb"; s.Storage != onDisk {
 		return s, fault.Field("STORAGE", "is "+s.Storage, onDisk)
 	}
-	if !s.Chosen("SHARDS") {
+	if !s.IsSet("SHARDS") {
 		s.Shards = b.Placement.Count()
-		if !s.Chosen("METRIC_SPREAD") {
+		if !s.IsSet("METRIC_SPREAD") {
 			s.MetricSpread = b.Placement.Spread()
 		}
 	}
 	if s.Shards == b.Placement.Count() && min(s.MetricSpread, s.Shards) == b.Placement.Spread() {
 		s.ShardMap = b.Placement.Version() // so that the shards are taken over as they are
 	}
-	if !s.Chosen("REPLICATION_FACTOR") {
+	if !s.IsSet("REPLICATION_FACTOR") {
 		s.ReplicationFactor = b.ReplicationFactor
 	}
 	return s, nil
 }
 
-// toldToStart prints how the new node is started.
-func toldToStart(out io.Writer, node *nodeBuilder) error {
+// printStartCommand prints how to start the new node.
+func printStartCommand(out io.Writer, node *nodeBuilder) error {
 	start := "raftmetrics --data-dir " + node.dir.Path()
-	if node.settings.Chosen("NODE_ID") {
+	if node.settings.IsSet("NODE_ID") {
 		start += " --node-id " + node.settings.NodeID
 	}
 	_, err := fmt.Fprintf(out, "%s is a node of a new cluster, %s. Start it: %s\n", node.dir.Path(), node.state.Blueprint().ClusterID, start)
 	return err
 }
 
-// watched is a BackupReader whose progress is shown.
-type watched struct {
+// progressReader is a BackupReader that shows its progress.
+type progressReader struct {
 	outbound.BackupReader
 	progress *cli.Progress
 }
 
 // EachShard implements outbound.BackupReader.
-func (w watched) EachShard(use func(outbound.BackupShard, io.Reader) error) error {
+func (w progressReader) EachShard(use func(outbound.BackupShard, io.Reader) error) error {
 	return w.BackupReader.EachShard(func(s outbound.BackupShard, data io.Reader) error {
 		w.progress.Step("shard %v", s.Shard)
 		return use(s, w.progress.Reader(data))

@@ -23,16 +23,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// nodeBuilder fills the data directory of a new single node with the shards of another cluster, while no node runs. It is how
-// restoring a backup and recovering from a disaster end.
+// nodeBuilder fills the data directory of a new single node with the shards of another cluster, while no node runs. It
+// is the last step of both restore and disaster recovery.
 type nodeBuilder struct {
-	settings Settings
-	dir      *datadir.Dir
-	from     string         // the cluster that the shards come from
-	state    *cluster.State // of the new cluster
-	scratch  string
-	spread   *offline.Distributor // nil until a shard is distributed
-	store    *duckdb.Store        // nil until Storage is called
+	settings    Settings
+	dir         *datadir.Dir
+	from        string         // the cluster that the shards come from
+	state       *cluster.State // of the new cluster
+	scratch     string
+	distributor *offline.Distributor // nil until a shard is distributed
+	store       *duckdb.Store        // nil until Storage is called
 }
 
 var (
@@ -43,10 +43,10 @@ var (
 // scratchFolder is where temporary files are. It is removed at the end.
 const scratchFolder = "scratch"
 
-// inherited is what a new cluster takes over from the state of the one whose shards it gets.
+// inherited is what a new cluster takes over from the state of the old one.
 type inherited struct {
-	retention metric.RetentionPolicy
-	documents []cluster.ConfigObject
+	retention     metric.RetentionPolicy
+	configObjects []cluster.ConfigObject
 }
 
 // createNode founds a single node with these settings, in their DataDir, which must be empty. Its shards come from the
@@ -79,7 +79,7 @@ func (b *nodeBuilder) found(kept inherited) error {
 	if err := b.state.SetRetention(kept.retention); err != nil {
 		return err
 	}
-	for _, d := range kept.documents {
+	for _, d := range kept.configObjects {
 		d.Revision = cluster.AnyRevision
 		if err := b.state.PutConfigObject(d); err != nil {
 			return err
@@ -98,14 +98,14 @@ func (b *nodeBuilder) PlaceShard(_ context.Context, id shard.ID, data io.Reader)
 
 // DistributeShard implements outbound.NodeBuilder.
 func (b *nodeBuilder) DistributeShard(ctx context.Context, id shard.ID, data io.Reader) (err error) {
-	if b.spread == nil {
+	if b.distributor == nil {
 		blueprint := b.state.Blueprint()
 		options := b.storageOptions(b.dir.Path(), blueprint.ClusterID)
-		if b.spread, err = offline.NewDistributor(ctx, options, blueprint.Shards, b.from, filepath.Join(b.scratch, "source")); err != nil {
+		if b.distributor, err = offline.NewDistributor(ctx, options, blueprint.Shards, b.from, filepath.Join(b.scratch, "source")); err != nil {
 			return err
 		}
 	}
-	return b.spread.Add(ctx, id, data)
+	return b.distributor.Add(ctx, id, data)
 }
 
 // Storage implements recovery.Builder.
@@ -133,10 +133,10 @@ func (b *nodeBuilder) Finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if b.spread != nil {
-		err := b.spread.Finish(ctx)
-		err = errors.Join(err, b.spread.Close())
-		if b.spread = nil; err != nil {
+	if b.distributor != nil {
+		err := b.distributor.Finish(ctx)
+		err = errors.Join(err, b.distributor.Close())
+		if b.distributor = nil; err != nil {
 			return err
 		}
 	} else if err := b.adoptShards(ctx); err != nil {
@@ -204,8 +204,8 @@ func (b *nodeBuilder) createLogs() error {
 // discard empties the directory.
 func (b *nodeBuilder) discard() error {
 	var err error
-	if b.spread != nil {
-		err = b.spread.Close()
+	if b.distributor != nil {
+		err = b.distributor.Close()
 	}
 	if b.store != nil {
 		err = errors.Join(err, b.store.Close())

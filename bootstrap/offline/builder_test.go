@@ -7,7 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest form that its cluster has.
+// TestFilesHaveTheFormatOfTheirCluster checks that the files of a new node are written in the newest format that its
+// cluster allows.
 func TestFilesHaveTheFormatOfTheirCluster(t *testing.T) {
 	b := &nodeBuilder{state: states.New(t, "a")}
 	for level := cluster.Chunks.Level() - 1; level <= cluster.Chunks.Level(); level++ {

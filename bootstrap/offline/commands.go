@@ -1,5 +1,5 @@
-// Package offline has what works on data directories while no node runs on them: restoring a backup, and recovering a node
-// from what a disaster has left. Both fill a new data directory, see nodeBuilder.
+// Package offline has the commands that work on data directories while no node runs on them: restoring a backup, and
+// disaster recovery. Both fill a new data directory; see nodeBuilder.
 //
 // Package bootstrap adds Commands to the program.
 package offline
@@ -10,13 +10,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 )
 
-// Program is what the commands need of the program that has them.
+// Program is what the commands need from package bootstrap.
 type Program struct {
 	// Options returns the options of the server that have these names, and the one for its configuration file.
 	Options func(names ...string) []cli.Option
-	// Server returns the server that a call is to ask.
+	// Server returns the server that a command connects to.
 	Server func(cli.Call) (client.Server, error)
-	// Settings returns what the options say of a new node.
+	// Settings returns the settings of a new node from the options.
 	Settings func(cli.Call) (Settings, error)
 }
 
@@ -33,13 +33,13 @@ type Settings struct {
 	MemtableBytesMax  int64
 	Threads           int
 
-	// Chosen reports whether an option was set, not left at its default.
-	Chosen func(option string) bool
+	// IsSet reports whether an option was set, and not left at its default.
+	IsSet func(option string) bool
 	// Found stores the node's identity and founds its cluster, as a node does at its first start.
 	Found func(Settings, *datadir.Dir) error
 }
 
-// nodeOptions are those that every command needs that makes a data directory.
+// nodeOptions are the options of every command that creates a data directory.
 var nodeOptions = []string{"NODE_ID", "DUCKDB_MEMORY_LIMIT", "MEMTABLE_MEMORY_LIMIT", "DUCKDB_THREADS"}
 
 // Commands returns the commands backup and recover.

@@ -12,17 +12,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// recoverCommand returns the command that makes a node of what a disaster has left.
+// recoverCommand returns the command that builds a node from the data directories that survived a disaster.
 func recoverCommand(p Program) cli.Command {
 	return cli.Command{
 		Name: "recover", Short: "make one node of the data directories that a disaster has left",
-		Long: "For clusters that have lost the majority of the copies of a shard for good. Stop all nodes first. It shows the best copy of\n" +
+		Long: "For clusters that have permanently lost the quorum of a shard. Stop all nodes first. It shows the best replica of\n" +
 			"each shard and what may be missing. The directories that it reads are not changed.",
 		Options: append([]cli.Option{
 			{Name: "FROM", Repeated: true, Required: true, Help: "data directory of a node of the cluster, or a copy of one; give all that are left"},
 			{Name: "TO", Required: true, Help: "data directory to make; must be empty"},
 			{Name: "DRY_RUN", Switch: true, Help: "show what would be done, and change nothing"},
-			{Name: "ALLOW_MISSING_SHARDS", Switch: true, Help: "go on if no directory has a copy of some shards; these become empty"},
+			{Name: "ALLOW_MISSING_SHARDS", Switch: true, Help: "continue if no directory has a replica of some shards; these become empty"},
 		}, p.Options(nodeOptions...)...),
 		Run: func(ctx context.Context, call cli.Call) error { return recoverNode(ctx, call, p) },
 	}
@@ -39,7 +39,7 @@ func recoverNode(ctx context.Context, call cli.Call, program Program) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	from, err := openRemains(ctx, s, call.Lists["FROM"], scratch)
+	from, err := openSources(ctx, s, call.Lists["FROM"], scratch)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func recoverNode(ctx context.Context, call cli.Call, program Program) (err error
 	return fillNode(ctx, s, from, call)
 }
 
-// makeScratch makes a temporary directory next to the data directory to be made, because copies need its disk's space.
+// makeScratch creates a temporary directory next to the new data directory, because the copies need that disk's space.
 func makeScratch(to string) (string, error) {
 	to, err := filepath.Abs(to)
 	if err != nil {
@@ -79,7 +79,7 @@ func makeScratch(to string) (string, error) {
 }
 
 // fillNode makes the new node.
-func fillNode(ctx context.Context, s Settings, from *remains, call cli.Call) error {
+func fillNode(ctx context.Context, s Settings, from *sources, call cli.Call) error {
 	blueprint := from.State().Blueprint()
 	s.Shards, s.MetricSpread, s.ReplicationFactor = blueprint.Shards.Count(), blueprint.Shards.Spread(), blueprint.ReplicationFactor
 	s.ShardMap = blueprint.Shards.Version()
@@ -96,5 +96,5 @@ func fillNode(ctx context.Context, s Settings, from *remains, call cli.Call) err
 	if _, err := fmt.Fprintln(call.Out, "Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
 		return err
 	}
-	return toldToStart(call.Out, to)
+	return printStartCommand(call.Out, to)
 }

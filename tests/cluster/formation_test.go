@@ -142,7 +142,7 @@ func TestRejections(t *testing.T) {
 		must(t, twin.Launch(t.Context()))
 		expectLog(t, twin, "waits to be adopted")
 		a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, twin.Peers))
-		expectLog(t, twin, "this node was refused")
+		expectLog(t, twin, "this node was rejected")
 		if err != nil || a.Status < 400 || !strings.Contains(a.Body, "w1") {
 			t.Errorf("adding a second w1: %d %s %v, want a refusal that says why", a.Status, a.Body, err)
 		}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
@@ -18,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -228,5 +231,35 @@ func TestDirectoriesAreOfOneCluster(t *testing.T) {
 		if err := r.Add(t.Context(), "b", b); fault.From(err).Code() != code {
 			t.Errorf("cluster %q: %v, want %s", cluster, err, code)
 		}
+	}
+}
+
+// mockedBuilder is a builder whose storage flushes through a mock.
+type mockedBuilder struct {
+	builder
+	keeper outbound.ShardKeeper
+}
+
+type mockedStorage struct {
+	outbound.Storage
+	keeper outbound.ShardKeeper
+}
+
+func (b *mockedBuilder) Storage() (outbound.Storage, error) {
+	return mockedStorage{memory.New(memory.Options{}), b.keeper}, nil
+}
+
+func (s mockedStorage) Flush(ctx context.Context, id shard.ID) (uint64, error) {
+	return s.keeper.Flush(ctx, id)
+}
+
+// TestAFailedFlushLeavesTheNodeUnfinished checks that a node is not declared complete without its replayed samples.
+func TestAFailedFlushLeavesTheNodeUnfinished(t *testing.T) {
+	full, keeper := errors.New("the disk is full"), outboundmock.NewMockShardKeeper(gomock.NewController(t))
+	keeper.EXPECT().Flush(gomock.Any(), shard.ID(0)).Return(0, full)
+	to := &mockedBuilder{keeper: keeper}
+	err := surveyed(t, newLeft(t, "a", writes(2))).Fill(t.Context(), to, &progress{})
+	if !errors.Is(err, full) || to.finished {
+		t.Errorf("Fill=%v, finished %v, want the error of the flush", err, to.finished)
 	}
 }

@@ -2,16 +2,21 @@ package reserve_test
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"slices"
 	"testing"
+
+	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
 // store rejects everything that does not use the reserve, if it has a reason.
@@ -98,5 +103,35 @@ func TestFullWriteIsLogged(t *testing.T) {
 	keys := append(slices.Repeat([]string{"m"}, metric.BatchSamplesMax-1), appReport)
 	if got, _ := record(t, nil, 1, keys...); got[appLog] != 15 || got["m"] != 1 {
 		t.Errorf("stored %v, want the samples and the log entry", got)
+	}
+}
+
+// TestOnlyAFullDiskIsRetried checks that another failure of a scrape's write is returned as it is.
+func TestOnlyAFullDiskIsRetried(t *testing.T) {
+	series, err := metric.ParseSeriesKey(`up{instance="a",job="own"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := metric.NewRawObservationAt(series, slot.At, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := inboundmock.NewMockRecorder(gomock.NewController(t))
+	record := func() error {
+		req := inbound.RecordRequest{Observations: []metric.Observation{o}, Slot: slot, Rejections: &inbound.Rejections{}}
+		_, err := reserve.Scrapes{Recorder: next, OwnJob: "own"}.Record(t.Context(), req)
+		return err
+	}
+	next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{}, outbound.ErrAmbiguous)
+	if err := record(); !errors.Is(err, outbound.ErrAmbiguous) {
+		t.Errorf("Record=%v, want %v", err, outbound.ErrAmbiguous)
+	}
+	gomock.InOrder(
+		next.EXPECT().Record(gomock.Any(), gomock.Any()).
+			Return(inbound.RecordReply{}, fault.New(fault.DiskFull, "disk_full", "the disk is full")),
+		next.EXPECT().Record(gomock.Any(), gomock.Cond(func(r inbound.RecordRequest) bool { return r.UseReserve })),
+	)
+	if err := record(); err != nil {
+		t.Errorf("on a full disk: %v, want the node's own sample stored", err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -17,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
 // engine runs statements as a test says.
@@ -168,5 +171,20 @@ func TestWriteSamples(t *testing.T) {
 	}))
 	if err := s.WriteSamples(t.Context(), found, statement.Parquet, io.Discard); !errors.Is(err, statement.ErrTooLarge) {
 		t.Errorf("%v, want the engine's error", err)
+	}
+}
+
+// TestReadErrorsReachTheClient checks that a statement fails with the error of its reads, such as a missing quorum.
+func TestReadErrorsReachTheClient(t *testing.T) {
+	queries := inboundmock.NewMockQueries(gomock.NewController(t))
+	queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).
+		Return(inbound.Listed{}, fault.New(fault.Unavailable, "no_leader", "shard 1 has no leader"))
+	describe := engine(func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
+		_, err := source.Metrics(ctx)
+		return err
+	})
+	_, err := analysis.New(queries, evaluator{}, describe).RunStatement(t.Context(), request(t), io.Discard)
+	if fault.KindOf(err) != fault.Unavailable || fault.From(err).Code() != "no_leader" {
+		t.Errorf("RunStatement=%v, want no_leader", err)
 	}
 }

@@ -10,12 +10,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	domain "github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -121,5 +124,24 @@ func TestAdminReachesEveryNode(t *testing.T) {
 	}
 	if err := own(0, nil); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestEndingALocalQueryCallsNoPeer checks that nodes that are down cannot delay it.
+func TestEndingALocalQueryCallsNoPeer(t *testing.T) {
+	journal, peer := newJournal("a"), outboundmock.NewMockNode(gomock.NewController(t))
+	admin := running.NewAdmin(journal, meta.NewView(states.New(t, "a", "b")), &states.Members{Any: peer})
+	ctx, done := journal.Watch(t.Context(), time.Hour, query("1"))
+	if err := admin.EndQuery(t.Context(), "1"); err != nil {
+		t.Fatal(err)
+	}
+	<-ctx.Done()
+	if err := done(0, ctx.Err()); fault.From(err).Code() != "query_ended" {
+		t.Errorf("the query got %v, want query_ended", err)
+	}
+	peer.EXPECT().EndQuery(gomock.Any(), "2").Return(0, nil)
+	peer.EXPECT().EndQuery(gomock.Any(), "2").Return(1, nil)
+	if err := admin.EndQuery(t.Context(), "2"); err != nil {
+		t.Errorf("ending a query of another node: %v", err)
 	}
 }

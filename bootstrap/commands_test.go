@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 )
 
-// TestAuthorityOfACommand asks a server whose certificate this machine does not trust.
-func TestAuthorityOfACommand(t *testing.T) {
+// TestCommandTrustsGivenCA connects to a server whose certificate this machine does not trust.
+func TestCommandTrustsGivenCA(t *testing.T) {
 	pair := certs.New(t, "localhost", time.Now().Add(time.Hour), nil)
 	certificate, err := tls.X509KeyPair(pair.Certificate, pair.Key)
 	if err != nil {
@@ -26,7 +26,7 @@ func TestAuthorityOfACommand(t *testing.T) {
 	server.TLS = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	server.StartTLS()
 	defer server.Close()
-	ask := func(authority string) (string, error) {
+	doRequest := func(authority string) (string, error) {
 		to, err := config.ServerOf(cli.Call{Flags: map[string]string{"SERVER": strings.Replace(server.URL, "127.0.0.1", "localhost", 1), "TOKEN": "t", "CA": authority}}, func(string) string { return "" })
 		if err != nil {
 			return "", err
@@ -36,13 +36,13 @@ func TestAuthorityOfACommand(t *testing.T) {
 		response, err := c.Ask(t.Context(), client.Request{Path: "/"})
 		return string(response), err
 	}
-	if _, err := ask(""); err == nil || !strings.Contains(err.Error(), "--ca") {
+	if _, err := doRequest(""); err == nil || !strings.Contains(err.Error(), "--ca") {
 		t.Errorf("without --ca: %v", err)
 	}
-	if response, err := ask(write(t, string(pair.Certificate))); response != "yes" || err != nil {
+	if response, err := doRequest(write(t, string(pair.Certificate))); response != "yes" || err != nil {
 		t.Errorf("with --ca: %q, %v", response, err)
 	}
-	if _, err := ask(write(t, "no certificate")); err == nil || !strings.Contains(err.Error(), "has no certificate") {
+	if _, err := doRequest(write(t, "no certificate")); err == nil || !strings.Contains(err.Error(), "has no certificate") {
 		t.Errorf("with a file without certificate: %v", err)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// TestPastOfRules computes the past of two rules, of which one reads the other, and compares it with what their expressions say at each
-// time. A series ends in between, and begins again.
-func TestPastOfRules(t *testing.T) {
+// TestBackfill backfills two rules, one of which reads the other, and compares the result with their expressions at
+// each time. A series ends in between, and begins again.
+func TestBackfill(t *testing.T) {
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "2"})
 	err := during(t, n, func() {
 		end := time.Now().Add(-time.Hour).Truncate(time.Minute)
@@ -28,17 +28,19 @@ func TestPastOfRules(t *testing.T) {
 				}
 			}
 		}
-		ask(t, n, http.MethodGet, "/cluster", "") // waits until it takes long bodies
-		if status, body := ask(t, n, http.MethodPost, "/write", lines.String()); status != done {
+		doRequest(t, n, http.MethodGet, "/cluster", "") // waits until it accepts long bodies
+		if status, body := doRequest(t, n, http.MethodPost, "/write", lines.String()); status != done {
 			t.Fatalf("%d %s", status, body)
 		}
 		const file = `groups: [{name: web, interval: 30s, query_offset: 10s, rules: [
 			{record: "load:avg", expr: "avg_over_time(load[2m])", labels: {of: past}}, {record: "load:sum", expr: "sum(load:avg) by (of)"}]}]`
-		if status, body := ask(t, n, http.MethodPut, "/rules/a", file); status != created {
+		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", file); status != created {
 			t.Fatalf("%d %s", status, body)
 		}
 		from := "from=" + url.QueryEscape(begin.Format(time.RFC3339)) + "&to=" + url.QueryEscape(end.Format(time.RFC3339))
-		evaluate := func(more string) (int, string) { return ask(t, n, http.MethodPost, "/rules/a/evaluate?"+from+more, "") }
+		evaluate := func(more string) (int, string) {
+			return doRequest(t, n, http.MethodPost, "/rules/a/evaluate?"+from+more, "")
+		}
 		status, body := evaluate("")
 		if status != ok || !strings.Contains(body, `"complete":true`) {
 			t.Fatalf("%d %s", status, body)
@@ -46,7 +48,7 @@ func TestPastOfRules(t *testing.T) {
 		if status, again := evaluate(""); status != ok || again != body {
 			t.Errorf("again: %d %s, want %s", status, again, body)
 		}
-		// The results stand 10 s before the times of the evaluations.
+		// The results are timestamped 10 s before the evaluations.
 		at := timeOfFirst(t, n, "load:sum", begin)
 		compared := 0
 		for ; at.Before(end); at = at.Add(30 * time.Second) {
@@ -63,7 +65,7 @@ func TestPastOfRules(t *testing.T) {
 		if compared < 900 {
 			t.Errorf("compared %d results", compared)
 		}
-		if status, body := ask(t, n, http.MethodPost, "/write", fmt.Sprintf("load:sum value=7 %d\n", begin.Add(time.Second+time.Millisecond).UnixNano())); status != done {
+		if status, body := doRequest(t, n, http.MethodPost, "/write", fmt.Sprintf("load:sum value=7 %d\n", begin.Add(time.Second+time.Millisecond).UnixNano())); status != done {
 			t.Fatalf("%d %s", status, body)
 		}
 		if status, body := evaluate(""); status != http.StatusConflict || !strings.Contains(body, `"samples":1`) {
@@ -72,7 +74,7 @@ func TestPastOfRules(t *testing.T) {
 		if status, body := evaluate("&overwrite=1"); status != ok {
 			t.Errorf("confirmed: %d %s", status, body)
 		}
-		if status, body := ask(t, n, http.MethodPost, "/rules/b/evaluate?"+from, ""); status != unknown {
+		if status, body := doRequest(t, n, http.MethodPost, "/rules/b/evaluate?"+from, ""); status != unknown {
 			t.Errorf("no file: %d %s", status, body)
 		}
 	})
@@ -83,7 +85,7 @@ func TestPastOfRules(t *testing.T) {
 
 func timeOfFirst(t *testing.T, n *Node, name string, from time.Time) time.Time {
 	t.Helper()
-	status, body := ask(t, n, http.MethodGet, "/samples?metric="+url.QueryEscape(name)+"&limit=1&from="+url.QueryEscape(from.Format(time.RFC3339)), "")
+	status, body := doRequest(t, n, http.MethodGet, "/samples?metric="+url.QueryEscape(name)+"&limit=1&from="+url.QueryEscape(from.Format(time.RFC3339)), "")
 	var first struct{ Timestamp time.Time }
 	if err := json.Unmarshal([]byte(body), &first); status != ok || err != nil {
 		t.Fatalf("%d %s, %v", status, body, err)
@@ -95,7 +97,7 @@ func timeOfFirst(t *testing.T, n *Node, name string, from time.Time) time.Time {
 func valuesAt(t *testing.T, n *Node, expression string, at time.Time) string {
 	t.Helper()
 	query := url.Values{"query": {`label_replace(` + expression + `, "__name__", "", "", "")`}, "time": {strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64)}}
-	status, body := ask(t, n, http.MethodGet, "/api/v1/query?"+query.Encode(), "")
+	status, body := doRequest(t, n, http.MethodGet, "/api/v1/query?"+query.Encode(), "")
 	var response struct {
 		Data struct {
 			Result []struct {
@@ -107,10 +109,10 @@ func valuesAt(t *testing.T, n *Node, expression string, at time.Time) string {
 	if err := json.Unmarshal([]byte(body), &response); status != ok || err != nil {
 		t.Fatalf("%d %s, %v", status, body, err)
 	}
-	texts := make([]string, len(response.Data.Result))
+	lines := make([]string, len(response.Data.Result))
 	for i, r := range response.Data.Result {
-		texts[i] = fmt.Sprint(r.Metric, r.Value[1])
+		lines[i] = fmt.Sprint(r.Metric, r.Value[1])
 	}
-	slices.Sort(texts)
-	return strings.Join(texts, " ")
+	slices.Sort(lines)
+	return strings.Join(lines, " ")
 }

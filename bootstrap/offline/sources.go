@@ -18,8 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// remains are the data directories that a recovery reads, with temporary files in scratch.
-type remains struct {
+// sources are the data directories that a recovery reads, with temporary files in scratch.
+type sources struct {
 	recovery.Recovery
 	scratch  string
 	files    *offline.Files
@@ -27,9 +27,9 @@ type remains struct {
 	retained metric.Timestamp // the latest retention time that one of them knew
 }
 
-// openRemains opens the directories. Close the result.
-func openRemains(ctx context.Context, s Settings, paths []string, scratch string) (*remains, error) {
-	r := &remains{scratch: scratch}
+// openSources opens the directories. Close the result.
+func openSources(ctx context.Context, s Settings, paths []string, scratch string) (*sources, error) {
+	r := &sources{scratch: scratch}
 	var err error
 	r.files, err = offline.Open(offline.Options{Scratch: scratch, MemoryBytesMax: s.MemoryBytesMax / 2, Threads: s.Threads}) //nolint:contextcheck // it starts at once
 	if err != nil {
@@ -44,7 +44,7 @@ func openRemains(ctx context.Context, s Settings, paths []string, scratch string
 	return r, nil
 }
 
-func (r *remains) open(ctx context.Context, name, path string) error {
+func (r *sources) open(ctx context.Context, name, path string) error {
 	dir, err := datadir.OpenReadOnly(path)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (r *remains) open(ctx context.Context, name, path string) error {
 	return r.Add(ctx, name, old)
 }
 
-func (r *remains) close() error {
+func (r *sources) close() error {
 	r.files.Close()
 	var errs []error
 	for _, old := range r.nodes {

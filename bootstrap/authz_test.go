@@ -18,11 +18,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 )
 
-// try is a request of a caller who may read and write {team="alpha"} only.
-type try struct {
+// attempt is a request of a caller who may only read and write {team="alpha"}.
+type attempt struct {
 	path, body string
 	status     int
-	// reveals says that the same request shows a caller without limits something of the team bravo.
+	// reveals means that the same request shows data of team bravo to an unrestricted caller.
 	reveals bool
 }
 
@@ -34,13 +34,12 @@ const (
 // bravoValue is the value of all samples of the team bravo.
 const bravoValue = 31337.5
 
-// ofBravo finds what is stored of the team bravo: its name, its values, and their sum with that of the other team. A time such
-// as 1766531337.5 is none of them.
-var ofBravo = regexp.MustCompile(`bravo|\b3133[78]\.5\b`)
+// bravoData matches the stored data of team bravo: its name, its values, and their sum with those of the other team. It
+// does not match a time such as 1766531337.5.
+var bravoData = regexp.MustCompile(`bravo|\b3133[78]\.5\b`)
 
-// tries has requests for each operation of the API.
-// Requests that write or change something come with bodies that an administrator could send.
-var tries = map[string][]try{
+// attempts has requests for each operation of the API. Those that write have bodies that an administrator could send.
+var attempts = map[string][]attempt{
 	"GET /health":                     {{"/health", "", ok, false}},
 	"GET /metrics":                    {{"/metrics", "", rejected, false}},
 	"GET /metrics/{name}":             {{"/metrics/shared", "", ok, true}, {"/metrics/bravo_only", "", unknown, true}},
@@ -106,7 +105,7 @@ var tries = map[string][]try{
 	"GET /cluster/verify":             {{"/cluster/verify", "", rejected, false}},
 }
 
-// withoutToken are the operations for everybody, which know nothing of what is stored.
+// withoutToken are the public operations, which reveal nothing about stored data.
 var withoutToken = []string{"GET /livez", "GET /readyz", "GET /ping", "GET /openapi.yaml"}
 
 const otlpStolen = `{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"stolen","gauge":{"dataPoints":[{"asInt":"7","timeUnixNano":"1764239400000000000"}]}}]}]}]}`
@@ -129,9 +128,9 @@ func promWrite(name, team string, value float64) string {
 	return string(snappy.Encode(nil, body))
 }
 
-// TestATokenForAPartSeesNothingElse sends requests of every operation that openapi.yaml describes, which lists all routes. An
-// operation that is not in the table of tries fails the test.
-func TestATokenForAPartSeesNothingElse(t *testing.T) {
+// TestRestrictedTokenSeesNothingElse sends requests for every operation in openapi.yaml, which lists all routes. An
+// operation that is missing from attempts fails the test.
+func TestRestrictedTokenSeesNothingElse(t *testing.T) {
 	tokens := write(t, `root admin token-of-root
 alpha read,write{team="alpha"} token-of-alpha
 named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
@@ -142,12 +141,12 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 			promWrite("shared", "alpha", 1), promWrite("alpha_only", "alpha", 1),
 			promWrite("shared", "bravo", bravoValue), promWrite("bravo_only", "bravo", bravoValue), // the newest
 		} {
-			if status, body := askWith(t, n, "token-of-root", http.MethodPost, "/api/v1/write", data); status != done {
+			if status, body := doRequestWith(t, n, "token-of-root", http.MethodPost, "/api/v1/write", data); status != done {
 				t.Fatalf("%d %s", status, body)
 			}
 		}
 		for _, operation := range operations(t, n) {
-			list := tries[operation]
+			list := attempts[operation]
 			if len(list) == 0 {
 				t.Errorf("%s is not in the table of tries: add requests that could show what others store, and what a token for a part gets", operation)
 			}
@@ -161,12 +160,12 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 			"/api/v1/query?query=count(%7Bteam!=%22%22%7D)": `"3"`, "/api/v1/query_exemplars?query=shared": `"trace":"alpha"`,
 		} {
 			for _, token := range []string{"token-of-alpha", "token-of-named"} {
-				if _, body := askWith(t, n, token, http.MethodGet, path, ""); !strings.Contains(body, own) {
+				if _, body := doRequestWith(t, n, token, http.MethodGet, path, ""); !strings.Contains(body, own) {
 					t.Errorf("GET %s with %s: %s, want %s", path, token, body, own)
 				}
 			}
 		}
-		if _, body := askWith(t, n, "token-of-root", http.MethodGet, "/series?list=metrics", ""); strings.Contains(body, "stolen") {
+		if _, body := doRequestWith(t, n, "token-of-root", http.MethodGet, "/series?list=metrics", ""); strings.Contains(body, "stolen") {
 			t.Errorf("a series outside the pattern was stored: %s", body)
 		}
 	})
@@ -175,8 +174,8 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 	}
 }
 
-// check sends a request with tokens for a part, and with one for all.
-func (one try) check(t *testing.T, n *Node, method string) {
+// check sends a request with restricted tokens, and with an unrestricted one.
+func (one attempt) check(t *testing.T, n *Node, method string) {
 	t.Helper()
 	now := time.Now()
 	path := strings.NewReplacer("FROM", seconds(now.Add(-10*time.Minute)), "TO", seconds(now.Add(time.Minute))).Replace(one.path)
@@ -193,18 +192,18 @@ func (one try) check(t *testing.T, n *Node, method string) {
 		tokens = append(tokens, "token-of-named")
 	}
 	for _, token := range tokens {
-		status, body := askWith(t, n, token, method, path, one.body)
+		status, body := doRequestWith(t, n, token, method, path, one.body)
 		if status != one.status {
 			t.Errorf("%s %s %.80q with %s: %d %s, want %d", method, path, one.body, token, status, body, one.status)
 		}
-		if ofBravo.MatchString(ours(body)) {
+		if bravoData.MatchString(ours(body)) {
 			t.Errorf("%s %s with %s shows what others store: %s", method, path, token, body)
 		}
 	}
 	if !one.reveals {
 		return
 	}
-	if _, body := askWith(t, n, "token-of-root", method, path, one.body); !ofBravo.MatchString(body) {
+	if _, body := doRequestWith(t, n, "token-of-root", method, path, one.body); !bravoData.MatchString(body) {
 		t.Errorf("%s %s with a token for all shows nothing that could be hidden: %s", method, path, body)
 	}
 }
@@ -214,7 +213,7 @@ func seconds(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
 // operations returns those that need a token, as "GET /series".
 func operations(t *testing.T, n *Node) (list []string) {
 	t.Helper()
-	_, text := askWith(t, n, "token-of-root", http.MethodGet, "/openapi.yaml", "")
+	_, text := doRequestWith(t, n, "token-of-root", http.MethodGet, "/openapi.yaml", "")
 	doc, err := openapi3.NewLoader().LoadFromData([]byte(text))
 	if err != nil {
 		t.Fatal(err)
@@ -231,15 +230,15 @@ func operations(t *testing.T, n *Node) (list []string) {
 	return list
 }
 
-// TestEveryPortIsConfined finds ports that the API calls without package authz.
-func TestEveryPortIsConfined(t *testing.T) {
+// TestEveryPortIsAuthorized finds ports that the API calls without package authz.
+func TestEveryPortIsAuthorized(t *testing.T) {
 	free := map[string]string{
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
 		"Statements": "reads by confined ports, see buildRequests",
 	}
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {
-		ask(t, n, http.MethodGet, "/cluster", "") // waits until the node is a member
+		doRequest(t, n, http.MethodGet, "/cluster", "") // waits until the node is a member
 		ports := reflect.ValueOf(n.member.Load().ports())
 		for i := range ports.NumField() {
 			name := reflect.TypeFor[httpapi.Ports]().Field(i).Name
@@ -254,20 +253,20 @@ func TestEveryPortIsConfined(t *testing.T) {
 	}
 }
 
-// TestATokenStoresSoManySamplesASecond sends more than that at once, and then one more.
-func TestATokenStoresSoManySamplesASecond(t *testing.T) {
+// TestTokenRateLimit sends more samples at once than the limit allows per second, and then one more.
+func TestTokenRateLimit(t *testing.T) {
 	tokens := write(t, "agent write token-of-agent samples-per-second=1\nroot admin token-of-root\n")
 	n := newNode(t, map[string]string{"TOKENS_FILE": tokens, "STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {
 		many := strings.Repeat(",{\"metric_name\":\"m\",\"value\":1}", 1000)
-		if status, body := askWith(t, n, "token-of-agent", http.MethodPost, "/metrics", "["+many[1:]+"]"); status != created {
+		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics", "["+many[1:]+"]"); status != created {
 			t.Errorf("the first write: %d %s", status, body)
 		}
 		const one = `{"metric_name":"m","value":1}`
-		if status, body := askWith(t, n, "token-of-agent", http.MethodPost, "/metrics", one); status != http.StatusTooManyRequests || !strings.Contains(body, "token_samples") {
+		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics", one); status != http.StatusTooManyRequests || !strings.Contains(body, "token_samples") {
 			t.Errorf("the next write: %d %s", status, body)
 		}
-		if status, body := askWith(t, n, "token-of-root", http.MethodPost, "/metrics", one); status != created {
+		if status, body := doRequestWith(t, n, "token-of-root", http.MethodPost, "/metrics", one); status != created {
 			t.Errorf("a write with another token: %d %s", status, body)
 		}
 	})

@@ -1,0 +1,159 @@
+package bootstrap
+
+import (
+	"context"
+	"os"
+
+	"github.com/raftmetrics/raftmetrics/adapters/archive"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
+	"github.com/raftmetrics/raftmetrics/application/authz"
+	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
+	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
+	"github.com/raftmetrics/raftmetrics/application/dashboards"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/application/node"
+	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/application/query/analysis"
+	"github.com/raftmetrics/raftmetrics/application/query/running"
+	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/application/route"
+	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
+	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// buildRequests builds the paths of writes and queries.
+func (m *member) buildRequests(placement shard.Map) {
+	n := m.node
+	routes := route.NewMap(n.self().ID(), m.view, m.replication, n.clock)
+	memory := query.NewResultMemory(int64(n.config.QueryMemory))
+	m.local = &node.Local{Querier: query.NewLocal(m.replication, m.storage.shards, memory)} // see completeLocalNode
+	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}
+	m.proposer = route.NewProposer(routes, m.members)
+	m.writer = ingest.New(ingest.Options{
+		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
+		Limits: n.config.SeriesLimits(),
+		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
+		Leader: m.replies,
+	})
+	m.queries = query.New(placement, route.NewQuerier(routes, m.members, n.clock, n.clock), memory, m.view)
+	m.authorizedQueries = authz.NewQueries(n.metrics.Queries(m.queries), m.view)
+	m.sandboxes = process.New(process.Options{
+		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
+		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
+		SandboxIncomplete: func(missing []string) {
+			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the sandbox for SQL statements; DuckDB's own limits hold")
+		},
+	})
+	m.analysis = analysis.New(m.authorizedQueries, promql.New(m.authorizedQueries, n.config.PromQLOptions()), m.sandboxes)
+}
+
+// buildAdministration builds the use cases of operators.
+func (m *member) buildAdministration() {
+	n := m.node
+	self := n.self()
+	m.admin = admin.New(admin.Config{
+		Self: self.ID(), View: m.view, Peers: m.members, Replicas: m.replication, Recruiter: m.recruiter,
+		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter, SecretOfNodes: n.config.HasStrongSecret(),
+		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+	})
+	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
+	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
+	m.queryAdmin = running.NewAdmin(n.journal, m.view, m.members)
+	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
+	m.monitors = rules.NewOverview(m.view, m.members)
+	m.verifier = lead.NewVerifier(lead.VerifierConfig{
+		Self: self.ID(), View: m.view, Proposer: m.proposer,
+		Peers: m.members, Entropy: system.Entropy{}, Clock: n.clock, Timer: n.clock,
+	})
+}
+
+// buildBackup builds the use cases that back up the cluster.
+func (m *member) buildBackup() {
+	n := m.node
+	c := backup.Config{
+		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Version: version(),
+		InMemory: n.directory == "",
+		Format:   archive.Format{},
+	}
+	m.backup = backup.NewMaker(c)
+	m.buildSchedule(backup.NewMaker(c)) // A client that reads its backup slowly must not delay scheduled ones.
+}
+
+// ports returns the use cases of the HTTP API.
+func (m *member) ports() httpapi.Ports {
+	a := authz.NewAdministration(authz.UseCases{
+		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
+		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
+	})
+	return httpapi.Ports{
+		Recorder: authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
+		Queries:  m.authorizedQueries, Statements: m.analysis,
+		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
+	}
+}
+
+// clusterPort implements inbound.Cluster.
+type clusterPort struct {
+	*admin.Service
+	*retention.Admin
+}
+
+// rulesPort implements inbound.Rules.
+type rulesPort struct {
+	*rules.Overview
+	*rulefiles.Service
+	*backfill.Backfiller
+}
+
+// storagePort implements inbound.Storage.
+type storagePort struct {
+	*lead.Verifier
+	*backup.Maker
+}
+
+// backupFreeBytesMin must stay free on the disk of BACKUP_DIR. That may be the disk of DATA_DIR, so it exceeds the
+// threshold at which writes are rejected.
+const backupFreeBytesMin = 2 * duckdb.DiskFreeBytesMinDefault
+
+// buildSchedule builds the scheduled backups.
+func (m *member) buildSchedule(maker *backup.Maker) {
+	n, c := m.node, m.node.config
+	if c.BackupDir == "" {
+		return
+	}
+	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
+		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
+		Shelf: &archive.Shelf{
+			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
+		},
+	})
+	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {
+		if at := m.schedule.Newest(); !at.IsZero() {
+			return float64(at.Unix())
+		}
+		return 0
+	})
+}
+
+// runSchedule makes backups until ctx ends.
+func (m *member) runSchedule(ctx context.Context) error {
+	if m.schedule == nil {
+		<-ctx.Done()
+		return nil
+	}
+	// If it cannot be created, the first backup reports the error.
+	_ = os.MkdirAll(m.node.config.BackupDir, 0o700)
+	return m.schedule.Run(ctx)
+}

@@ -1,0 +1,151 @@
+package bootstrap
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/cluster/join"
+	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
+	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
+	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/application/node"
+	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// buildCluster builds the member's background tasks for the cluster.
+func (m *member) buildCluster() {
+	n := m.node
+	self := n.self()
+	m.balancer = lead.NewBalancer(m.view, m.replies, m.replication, n.clock, n.clock.Beat(), n.config.RepairAfter, n.events)
+	m.locator.Connect(m.peers, m.members, m.balancer)
+	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{Leader: m.locator, Replies: m.replies, Clock: n.clock})
+	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, n.events)
+	m.owners = owners.New(owners.Config{
+		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication,
+		Clock: n.clock, Timer: n.clock.Beat(),
+	})
+	m.leadership = clustermember.NewLeadership(m.view, m.replication, m.owners, n.clock.Beat(), n.events)
+	m.heartbeat = clustermember.NewHeartbeat(clustermember.HeartbeatConfig{
+		Self: clustermember.Identity{
+			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(), Address: self.Address(),
+		},
+		View: m.view, Peers: m.members, Replies: m.replies, Replicas: m.replication, Sync: m.replicaSync,
+		Leadership: m.leadership, Locator: m.locator, Witness: m.witness, Host: newHost(n), Version: release(),
+		Clock: n.clock, Timer: n.clock.Beat(), RepairAfter: n.config.RepairAfter, Observer: n.events,
+	})
+	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
+		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage, Balancer: m.balancer,
+		Locator: m.locator, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
+		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
+	})
+}
+
+// buildPeerServers builds the servers for the requests of other nodes.
+func (m *member) buildPeerServers() {
+	n := m.node
+	m.rpc = rpc.NewServer(m.local, n.logger)
+	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local, 0)
+	m.proposals = stream.NewProposalServer(ingest.NewNumberer(m.local, m.storage.shards), n.logger)
+}
+
+// buildRetention builds the use cases that apply the retention policy, and the filter in front of clients' writes.
+func (m *member) buildRetention() {
+	n := m.node
+	shards := m.view.State().Blueprint().Shards.Count()
+	m.retention = retention.NewAdmin(retention.AdminConfig{
+		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: m.writer,
+		Queries: m.queries, Selectors: selectorParser{}, Timer: n.clock,
+	})
+	m.intake = intake.New(intake.Config{
+		Next: m.writer, Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
+		Checks: []intake.Check{intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view)},
+	})
+	m.keeper = retention.NewKeeper(retention.KeeperConfig{
+		Shards: shards, Policy: m.view, Time: m.timekeeper, Proposer: m.writer, Replies: m.replies, Store: n.identity,
+		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+	})
+	m.pruner = retention.NewPruner(retention.PrunerConfig{
+		Replicas: m.replication, Series: m.storage.shards, PruneProposer: m.writer,
+		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+	})
+}
+
+// selectorParser implements retention.SelectorParser.
+type selectorParser struct{}
+
+// ParseSelector implements retention.SelectorParser.
+func (selectorParser) ParseSelector(text string) (metric.Part, error) { return promql.PartOf(text) }
+
+// completeLocalNode closes the cycle between this node's outbound.Node and the use cases, which reach it through
+// m.members like any other node. Call it after all of them are built, and before any runs.
+func (m *member) completeLocalNode() {
+	mon := m.monitoring
+	*m.local = node.Local{
+		Querier: m.local.Querier, Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
+		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper, Balancer: m.balancer,
+		Journal: m.node.journal, Telemetry: m.node.metrics,
+		Monitoring: node.Monitoring{
+			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
+			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers,
+		},
+	}
+}
+
+// host implements member.Host.
+type host struct {
+	*node.Host
+	node *Node
+}
+
+func newHost(n *Node) host {
+	return host{node: n, Host: &node.Host{
+		ID: n.self().ID(), Listen: n.Addr().String(), Store: n.identity, Disk: n.disk, Health: n.health,
+		Observer: n.events, Removal: n.removed,
+	}}
+}
+
+// Setup implements member.Host.
+func (h host) Setup() string { return h.node.setupDigest() }
+
+// accept serves an authenticated connection of another node.
+func (m *member) accept(ctx context.Context, conn *link.Conn) {
+	m.locator.LearnFromLink(conn.Peer().Node, conn.RemoteAddr().String())
+	var err error
+	switch peer := conn.Peer(); peer.Purpose {
+	case link.RPC:
+		m.rpc.Accept(ctx, conn)
+	case link.Proposals:
+		err = m.proposals.Serve(ctx, peer.Node.ID(), conn)
+	case link.Raft:
+		err = m.transport.Serve(ctx, peer.Node.ID(), conn)
+	case link.Snapshot:
+		err = m.snapshots.Serve(ctx, conn)
+	}
+	if err != nil && ctx.Err() == nil {
+		m.node.logger.Debug().Err(err).Stringer("peer", conn.Peer().Node.ID()).Msg("connection ended")
+	}
+}
+
+// closeFormerPeers closes the connections to nodes that have left the cluster.
+func (m *member) closeFormerPeers(ctx context.Context) error {
+	for {
+		changed := m.view.Changed()
+		m.peers.Retain(func(id cluster.NodeID) bool { _, ok := m.view.State().Node(id); return ok })
+		for _, id := range m.node.keyring.Revoke() {
+			m.node.logger.Info().Stringer("peer", id).Msg("closed the connections of a node that is not a member of the cluster any more")
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+}
