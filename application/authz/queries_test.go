@@ -163,3 +163,15 @@ func TestMetricOfOthersAppearsNotToExist(t *testing.T) {
 		t.Errorf("Aggregate = %v, want NotFound", err)
 	}
 }
+
+// TestListingsByTagNeedNoUpgrade shows that only patterns on metric names wait for the format level.
+func TestListingsByTagNeedNoUpgrade(t *testing.T) {
+	next := inboundmock.NewMockQueries(gomock.NewController(t))
+	next.EXPECT().ListSeries(anything, anything).DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.ListSeries)
+	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
+	req := inbound.ListRequest{Listing: must(metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics}))}
+	got, err := authz.NewQueries(next, cluster.ListedNames.Level()-1).ListSeries(ctx, req)
+	if err != nil || !slices.Equal(got.Items, []string{"n"}) {
+		t.Errorf("ListSeries = %v, %v, want n", got, err)
+	}
+}

@@ -60,7 +60,8 @@ func checkPattern(part metric.Part, observations []metric.Observation) (rejected
 	has := false
 	for i := range observations {
 		if s := observations[i].Series(); s != last {
-			if last, has = s, part.Has(s); !has && len(shown) < shownMax {
+			last, has = s, part.Has(s)
+			if !has && len(shown) < shownMax {
 				shown = append(shown, s.Key())
 			}
 		}

@@ -35,7 +35,8 @@ func TestWritesOutsideThePattern(t *testing.T) {
 	writes := part(t, metric.Matcher{Key: "team", Op: metric.MatchAnyOf, Values: []string{"a"}})
 	admitted, full := 0, errors.New("full")
 	admit := func(samples int) error {
-		if admitted += samples; admitted > 9 {
+		admitted += samples
+		if admitted > 9 {
 			return full
 		}
 		return nil
@@ -102,5 +103,18 @@ func TestOnlyUnrestrictedCallersDelete(t *testing.T) {
 	next.EXPECT().Delete(anything, anything).Return(inbound.DeleteReply{Samples: 3}, nil)
 	if reply, err := r.Delete(t.Context(), inbound.DeleteRequest{}); err != nil || reply.Samples != 3 {
 		t.Errorf("Delete = %+v, %v, want 3 samples", reply, err)
+	}
+}
+
+func TestRejectionNamesTenSeriesAtMost(t *testing.T) {
+	var batch []metric.Observation
+	for i := range 50 {
+		batch = append(batch, must(metric.NewObservation(must(metric.ParseSeriesKey("other_"+strconv.Itoa(i))), 1)))
+	}
+	r := authz.NewRecorder(inboundmock.NewMockRecorder(gomock.NewController(t)))
+	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Writes: teamA(t)})
+	_, err := r.Record(ctx, inbound.RecordRequest{Observations: batch})
+	if err == nil || strings.Count(err.Error(), "other_") != 10 || !strings.Contains(err.Error(), "50 of 50") {
+		t.Errorf("Record = %v, want 50 samples counted and 10 series named", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestStagesAreStoredInOrderBeforeTheJournal(t *testing.T) {
 
 // TestRetryableErrorsFailTheEvaluation sets no expectation on the recorder: nothing may be stored.
 func TestRetryableErrorsFailTheEvaluation(t *testing.T) {
-	for _, want := range []error{errAway, errDiskFull, errTooSlow, context.Canceled} {
+	for _, want := range []error{errUnavailable, errDiskFull, errTooSlow, context.Canceled} {
 		inRig(t, func(t *testing.T, r *rig) {
 			r.engine.Record(anything, anything, anything, anything).Return(nil, want)
 			if _, _, err := r.Evaluate(t.Context(), groupOf(rule.Rule{Record: "a"}), nil, time.Now()); !errors.Is(err, want) {
@@ -115,4 +116,43 @@ func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
 			r.evaluate(g, nil)
 		})
 	}
+}
+
+// TestHeavyRuleIsRetriedOnlyAtFirst has a rule that always times out after 16 seconds, next to one that works.
+func TestHeavyRuleIsRetriedOnlyAtFirst(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		r.run(groupOf(rule.Rule{Record: "heavy"}, rule.Rule{Record: "light"}))
+		r.acceptWrites()
+		var attempts atomic.Int32
+		r.engine.Record(anything, anything, recording("light"), anything).Return(r.samples("light"), nil).Times(2)
+		r.engine.Record(anything, anything, recording("heavy"), anything).AnyTimes().DoAndReturn(
+			func(context.Context, *rule.Group, *rule.Rule, time.Time) ([]rule.Sample, error) {
+				attempts.Add(1)
+				time.Sleep(16 * time.Second)
+				return nil, errTooSlow
+			})
+		r.observer.TaskFailed(anything, errTooSlow)
+		r.observer.Evaluated(gomock.Cond(func(g rule.GroupStatus) bool { return g.Rules[0].Error != "" })).Times(2)
+		for _, want := range []int32{2, 1} {
+			pass(55 * time.Second)
+			r.wantWrites("light=1", "__rules__")
+			if got := attempts.Swap(0); got != want {
+				t.Errorf("%d attempts, want %d", got, want)
+			}
+		}
+	})
+}
+
+func TestSeriesThatMovesToAnotherRuleIsNotMarkedStale(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		r.acceptWrites()
+		g := groupOf(rule.Rule{Record: "a", Expression: "x"}, rule.Rule{Record: "a", Expression: "y"})
+		r.engine.Record(anything, anything, &g.Rules[0], anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, &g.Rules[1], anything)
+		state, _ := r.evaluate(g, nil)
+		r.engine.Record(anything, anything, &g.Rules[0], anything)
+		r.engine.Record(anything, anything, &g.Rules[1], anything).Return(r.samples("a"), nil)
+		r.evaluate(g, state)
+		r.wantWrites("a=1", "__rules__", "a=1", "__rules__")
+	})
 }

@@ -111,11 +111,11 @@ func (e *Evaluator) sync(groups []rule.Group) (added []*groupRunner) {
 		}
 		present[key] = true
 		e.mu.order = append(e.mu.order, key)
-		gr.update(g, false)
+		gr.update(&g)
 	}
 	for key, gr := range e.mu.runners {
 		if !present[key] {
-			gr.update(rule.Group{}, true)
+			gr.update(nil)
 		}
 	}
 	return added

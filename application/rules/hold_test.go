@@ -122,11 +122,11 @@ func (s *scenario) run(t *testing.T) string {
 	s.start = time.Now()
 	w := &world{series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}
 	s.engine = engine{&node{world: w, began: s.start}}
-	book := rules.NewRegistry()
-	book.Set("files", []rule.Group{{Interval: time.Minute, Rules: []rule.Rule{{Record: "recorded"}}}})
+	registry := rules.NewRegistry()
+	registry.Set("files", []rule.Group{{Interval: time.Minute, Rules: []rule.Rule{{Record: "recorded"}}}})
 	var changes []string
 	e := rules.New(rules.Config{
-		Registry: book, Engine: s, Recorder: s.node, Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
+		Registry: registry, Engine: s, Recorder: s.node, Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
 		Ownership: assignments{s.node, s}, Observer: observer{},
 	})
 	var state *rules.State

@@ -21,7 +21,7 @@ func fired(list []notified) time.Time {
 // rules.
 func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 	t.Parallel()
-	f := func(what string, hinder, mend func(s *site)) {
+	f := func(what string, block, restore func(s *site)) {
 		t.Helper()
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
@@ -29,19 +29,20 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 				t := s.t
 				s.set(func() { s.mu.begins = time.Now().Add(10 * time.Minute) })
 				time.Sleep(time.Minute)
-				hinder(s)
+				block(s)
 				looked := time.Now()
 				time.Sleep(2 * time.Minute)
 				first := fired(s.since(looked))
 				if first.IsZero() {
-					t.Errorf("nobody is notified within two minutes")
+					t.Errorf("no notification within two minutes")
 				}
-				mend(s)
+				restore(s)
 				time.Sleep(time.Hour)
 				told := false
 				for _, one := range s.since(looked) {
 					at := fired([]notified{one})
-					if told = told || !at.IsZero(); told && !at.Equal(first) {
+					told = told || !at.IsZero()
+					if told && !at.Equal(first) {
 						t.Errorf("the alert fired at %v, and at %v (zero: it has ended)", first, at)
 						break
 					}
@@ -95,7 +96,7 @@ func TestNotificationIsRetried(t *testing.T) {
 					stored = true
 				} else if stored {
 					s.mu.fail = nil
-					return errAway
+					return errUnavailable
 				}
 				return nil
 			}

@@ -59,7 +59,7 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 			var last rule.Alert
 			for at := begin; at.Before(begin.Add(time.Hour)); at = at.Add(g.Interval) {
 				if at.Equal(begin.Add(g.Interval)) {
-					time.Sleep(outage) // nobody evaluates
+					time.Sleep(outage) // no node evaluates
 				} else if wait := time.Until(at); wait > 0 {
 					time.Sleep(wait)
 				}
@@ -67,7 +67,8 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if state = after; len(found[0].Alerts) > 0 {
+				state = after
+				if len(found[0].Alerts) > 0 {
 					last = found[0].Alerts[0]
 				}
 				if others {

@@ -45,7 +45,7 @@ type node struct {
 	alerted map[time.Time]bool
 }
 
-var errAway = fault.New(fault.Unavailable, "away", "nobody answers")
+var errUnavailable = fault.New(fault.Unavailable, "away", "the node is unreachable")
 
 // request simulates the latency and the failures of a request.
 func (w *world) request(do func()) error {
@@ -59,14 +59,14 @@ func (w *world) request(do func()) error {
 	w.Unlock()
 	time.Sleep(took)
 	if before {
-		return errAway
+		return errUnavailable
 	}
 	w.Lock()
 	do()
 	w.Unlock()
 	time.Sleep(took)
 	if after {
-		return errAway
+		return errUnavailable
 	}
 	return nil
 }
@@ -226,7 +226,8 @@ func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.T
 				newest, value = t, v
 			}
 		}
-		if value++; r.Record == "twice" {
+		value++
+		if r.Record == "twice" {
 			value = 2 * (value - 1)
 		}
 		samples = []rule.Sample{{Series: series, Values: []float64{value}}}
@@ -273,15 +274,15 @@ func (w *world) run(t *testing.T) error {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	book := rules.NewRegistry()
-	book.Set("files", []rule.Group{{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{
+	registry := rules.NewRegistry()
+	registry.Set("files", []rule.Group{{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{
 		{Record: "steps"}, {Record: "twice"}, {Alert: "Odd", For: pending},
 	}}})
 	for range 3 {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			Observer: observer{},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })

@@ -49,16 +49,16 @@ func newGroupRunner(e *Evaluator, key rule.Key) (*groupRunner, error) {
 }
 
 // update sets the definition of the group. A nil g removes the group.
-func (gr *groupRunner) update(g rule.Group, removed bool) {
+func (gr *groupRunner) update(g *rule.Group) {
 	gr.mu.Lock()
 	known := gr.mu.plan
 	gr.mu.Unlock()
-	if known != nil && !removed && reflect.DeepEqual(known.group, g) {
+	if known != nil && g != nil && reflect.DeepEqual(known.group, *g) {
 		return
 	}
 	var p *plan
-	if !removed {
-		p = newPlan(g, gr.config.Engine)
+	if g != nil {
+		p = newPlan(*g, gr.config.Engine)
 	}
 	gr.mu.Lock()
 	gr.mu.plan = p

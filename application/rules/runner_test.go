@@ -1,6 +1,7 @@
 package rules_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -92,5 +93,22 @@ func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
 		if got := r.Local()[0]; got.Skipped != 6 || !got.LastEvaluation.Equal(slot) {
 			t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
 		}
+	})
+}
+
+// TestEarlyNotificationIsSavedInTheReserve has a full disk, which accepts only writes that may use the reserve.
+func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		r.run(groupOf(rule.Rule{Alert: "A"}))
+		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).AnyTimes()
+		r.observer.TaskFailed(anything, errDiskFull)
+		gomock.InOrder(
+			r.recorder.Record(anything, gomock.Cond(func(req inbound.RecordRequest) bool {
+				return req.UseReserve && strings.Contains(req.Observations[0].Series().Key(), `__early__="g"`)
+			})),
+			r.notifier.Notify(anything, anything, gomock.Len(1)),
+		)
+		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).AnyTimes()
+		pass(90 * time.Second)
 	})
 }

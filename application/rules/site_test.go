@@ -22,7 +22,7 @@ import (
 type site struct {
 	*world
 	t          *testing.T
-	book       *rules.Registry
+	registry   *rules.Registry
 	group      rule.Group
 	evaluators []*rules.Evaluator
 	took       atomic.Int64 // nanoseconds of an evaluation
@@ -53,10 +53,10 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &site{world: w, t: t, book: rules.NewRegistry(), group: rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}}}}
+		s := &site{world: w, t: t, registry: rules.NewRegistry(), group: rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}}}}
 		s.mu.labels = []map[string]string{{"alertname": "A"}}
 		s.mu.begins = time.Now().Add(30 * time.Second)
-		s.book.Set("files", []rule.Group{s.group})
+		s.registry.Set("files", []rule.Group{s.group})
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -65,7 +65,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			n := &node{world: w, began: time.Now()}
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
-				Node: name, Registry: s.book, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
+				Node: name, Registry: s.registry, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Observer: observer{},
 			})
 			s.evaluators = append(s.evaluators, e)

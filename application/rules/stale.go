@@ -82,7 +82,8 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 		if err != nil {
 			return err
 		}
-		if batch = append(batch, o); len(batch) == metric.BatchSamplesMax {
+		batch = append(batch, o)
+		if len(batch) == metric.BatchSamplesMax {
 			break // the others expire with the lookback
 		}
 	}

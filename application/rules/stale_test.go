@@ -31,17 +31,17 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 				t.Fatal(err)
 			}
 			n := &node{world: w, began: time.Now(), leads: true}
-			book := rules.NewRegistry()
-			book.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
+			registry := rules.NewRegistry()
+			registry.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
-				Node: "n", Registry: book, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+				Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 				Observer: observer{t: t},
 			})
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error)
 			go func() { done <- e.Run(ctx) }()
 			time.Sleep(10 * time.Second)
-			book.Set("files", next)
+			registry.Set("files", next)
 			changed := time.Now()
 			time.Sleep(10 * time.Second)
 			if shown := e.Local(); len(shown) != len(next) {

@@ -27,18 +27,18 @@ func TestAlertsStayVisible(t *testing.T) {
 			}
 		}
 		look("evaluated", 0, "n0")
-		s.book.Set("api", []rule.Group{{File: "y", Name: "other", Interval: time.Hour}})
+		s.registry.Set("api", []rule.Group{{File: "y", Name: "other", Interval: time.Hour}})
 		look("another group was added", 0, "n0")
 		if s.evaluators[0].Local()[0].Took == 0 {
 			t.Error("the evaluation is forgotten")
 		}
 		s.lead(1)
 		look("taken over", 1, "n1")
-		s.book.Set("api", []rule.Group{{File: "z", Name: "other", Interval: time.Hour}})
+		s.registry.Set("api", []rule.Group{{File: "z", Name: "other", Interval: time.Hour}})
 		look("another group was replaced", 1, "n1")
 		changed := s.group
 		changed.Rules = []rule.Rule{{Alert: "A", Expression: "changed"}}
-		s.book.Set("files", []rule.Group{changed})
+		s.registry.Set("files", []rule.Group{changed})
 		look("the rule was changed", 1, "n1")
 	})
 }
@@ -50,7 +50,7 @@ func TestExceededLimitResolvesNoAlert(t *testing.T) {
 		t := s.t
 		limited := s.group
 		limited.Limit = 1
-		s.book.Set("files", []rule.Group{limited})
+		s.registry.Set("files", []rule.Group{limited})
 		time.Sleep(5*interval + interval/2) // between two evaluations
 		before := fired(s.since(time.Time{}))
 		s.set(func() { s.mu.labels = append(s.mu.labels, map[string]string{"alertname": "A", "host": "b"}) })

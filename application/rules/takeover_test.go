@@ -30,7 +30,7 @@ func TestTakeoverRestoresAllOrNothing(t *testing.T) {
 			time.Sleep(20 * time.Second)
 			list := s.since(now)
 			if len(list) == 0 {
-				t.Fatalf("%s: nobody is notified", what)
+				t.Fatalf("%s: no notification", what)
 			}
 			for _, a := range list[len(list)-1].alerts {
 				if a.State != rule.Inactive || (a.Annotations["summary"] != "") != annotated {

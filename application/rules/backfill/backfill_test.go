@@ -243,3 +243,50 @@ func TestRulesAreSelectedByFileAndGroup(t *testing.T) {
 		}
 	})
 }
+
+// TestStartFollowsRetention retains the metric raw for an hour, and backfills 90 minutes.
+func TestStartFollowsRetention(t *testing.T) {
+	f := func(expression string, offset, wantAge time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			g, start := oneRule()
+			g.Rules[0].Expression, g.QueryOffset = expression, offset
+			r := newRig(t, g)
+			r.retain("raw", time.Hour)
+			start = start.Add(-30 * time.Minute)
+			r.noForeign()
+			var want []inbound.BackfillStart
+			first := start
+			if wantAge > 0 {
+				from := time.Now().Add(-wantAge)
+				want, first = []inbound.BackfillStart{{Group: "g", Record: "a", From: stamp(from)}}, g.Next(from.Add(-1))
+			}
+			r.expectRange(first, anything)
+			if reply, err := r.backfill(request(start, time.Now())); err != nil || !slices.Equal(reply.Later, want) {
+				t.Errorf("%s: Backfill = %+v, %v, want the later starts %+v", expression, reply, err, want)
+			}
+		})
+	}
+	f("other", 0, 0)
+	f("raw", 0, 58*time.Minute) // Samples count as expired two minutes early.
+	f("raw", 10*time.Minute, 48*time.Minute)
+	f("*", 0, 58*time.Minute)
+}
+
+func TestRejectedSamplesAreNotCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		end := start.Add(time.Minute)
+		r := newRig(t, g)
+		r.noForeign()
+		r.expectRange(start, end).DoAndReturn(r.resultAt(start, end))
+		r.recorder.Record(anything, anything).DoAndReturn(
+			func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+				req.Rejections.Note(errors.New("expired"), 0)
+				return inbound.RecordReply{}, nil
+			})
+		if reply, err := r.backfill(request(start, end)); err != nil || reply.Samples != 1 {
+			t.Errorf("Backfill = %+v, %v, want 1 of the 2 samples", reply, err)
+		}
+	})
+}

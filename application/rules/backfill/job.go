@@ -99,7 +99,8 @@ func (w *writer) add(series metric.Series, at metric.Timestamp, value float64) e
 	if err != nil {
 		return err
 	}
-	if w.batch = append(w.batch, o); len(w.batch) == metric.BatchSamplesMax {
+	w.batch = append(w.batch, o)
+	if len(w.batch) == metric.BatchSamplesMax {
 		return w.flush()
 	}
 	return nil

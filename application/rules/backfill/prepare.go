@@ -96,7 +96,8 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 		if err != nil {
 			return err
 		}
-		if foreign += n; n > 0 && first == "" {
+		foreign += n
+		if n > 0 && first == "" {
 			first = j.rule.Record
 		}
 	}

@@ -32,7 +32,8 @@ type rig struct {
 	fenceErr error // of reading the stored files
 }
 
-// newRig returns a rig whose stored file "f" has the groups. Rules read the metric that is named like their expression.
+// newRig returns a rig whose stored file "f" has the groups. Rules read the metric that is named like their expression,
+// or any metric if that is "*".
 func newRig(t *testing.T, groups ...rule.Group) *rig {
 	t.Helper()
 	ctrl := gomock.NewController(t)
@@ -50,7 +51,7 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).Return(groups, nil).AnyTimes()
 	r.engine.Lookback(gomock.Any()).AnyTimes()
 	r.engine.Reads(gomock.Any()).
-		DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, true }).AnyTimes()
+		DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, of.Expression != "*" }).AnyTimes()
 	return r
 }
 
