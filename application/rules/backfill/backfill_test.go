@@ -249,6 +249,7 @@ func TestStartFollowsRetention(t *testing.T) {
 	f := func(expression string, offset, wantAge time.Duration) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(59 * time.Minute) // The cut-off moves at the full hour, and counts two minutes early.
 			g, start := oneRule()
 			g.Rules[0].Expression, g.QueryOffset = expression, offset
 			r := newRig(t, g)
@@ -268,9 +269,9 @@ func TestStartFollowsRetention(t *testing.T) {
 		})
 	}
 	f("other", 0, 0)
-	f("raw", 0, 58*time.Minute) // Samples count as expired two minutes early.
-	f("raw", 10*time.Minute, 48*time.Minute)
-	f("*", 0, 58*time.Minute)
+	f("raw", 0, 59*time.Minute)
+	f("raw", 10*time.Minute, 49*time.Minute)
+	f("*", 0, 59*time.Minute)
 }
 
 func TestRejectedSamplesAreNotCounted(t *testing.T) {
