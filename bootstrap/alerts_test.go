@@ -63,6 +63,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsElections":            {`raftmetrics_shard_term{shard="0"}`: 1e6},
 
 	"RaftMetricsPrometheusConfigFails": {`raftmetrics_prometheus_config_failures{part="job"}`: 1},
+	"RaftMetricsWebhookBacklog":        {`raftmetrics_webhook_backlog_age_seconds`: 3600},
+	"RaftMetricsNotificationsDropped":  {`raftmetrics_webhook_notifications_total{outcome="expired"}`: 60},
 	"RaftMetricsScrapedSamplesDropped": {`raftmetrics_scrape_samples_dropped_total`: 60},
 }
 

@@ -76,10 +76,10 @@ func TestStoredRulesThatDoNotLoad(t *testing.T) {
 		if problem := m.monitoring.inspector.ConfigurationFails(); !strings.Contains(problem, "api/a") {
 			t.Errorf("the problem is %q, want one that names the file", problem)
 		}
-		if err := m.delivering(t.Context()); err == nil || !strings.Contains(err.Error(), "ENABLE_FEATURE") {
+		if err := m.monitoring.notifying.heartbeat.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "ENABLE_FEATURE") {
 			t.Errorf("the heartbeat stops for %v, want the error of the file", err)
 		}
-		if m.removedGroups(n.registry) != nil {
+		if (monitoringConfiguration{m}).IsLoaded() {
 			t.Error("the groups of the file count as removed")
 		}
 	}); err != nil {

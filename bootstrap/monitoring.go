@@ -142,7 +142,7 @@ func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFu
 		startTask(ctx, "scraping", s.WhenScraping(mon.scraper.Run), fail),
 		startTask(ctx, "alertmanagers", s.WhenAlerting(m.runManagers), fail),
 		startTask(ctx, "notifications", s.WhenAlerting(mon.notifying.notifier.Run), fail),
-		startTask(ctx, "alert heartbeat", s.WhenAlerting(m.runPulse), fail),
+		startTask(ctx, "alert heartbeat", s.WhenAlerting(mon.notifying.heartbeat.Run), fail),
 		startTask(ctx, "rules", s.WhenAlerting(mon.evaluator.Run), fail),
 		startTask(ctx, "monitoring supervisor", s.Run, fail),
 	}

@@ -34,13 +34,6 @@ func (n *Node) findIgnoredConfig() string {
 	return health.ConfigIgnored(n.setup.Current().LeftOut)
 }
 
-func (m *member) findHeartbeatFails() string {
-	if pulse := m.monitoring.notifying.pulse; pulse != nil {
-		return health.HeartbeatFails(pulse.Failure())
-	}
-	return ""
-}
-
 // showMonitoring adds the metrics of rules, targets and ownership. Call it once.
 func (m *member) showMonitoring() {
 	t, i := m.node.metrics, m.monitoring.inspector
@@ -49,6 +42,7 @@ func (m *member) showMonitoring() {
 	t.Watch(telemetry.MonitoringDiffers, i.SettingsDiffer)
 	t.WatchEach(telemetry.Targets, telemetry.Counts(i.TargetsByHealth))
 	t.WatchEach(telemetry.ConfigFailures, telemetry.Counts(i.FailuresByPart))
+	t.WatchWebhook(m.monitoring.notifying.notifier.QueueStatus)
 	t.Watch(telemetry.LinksDown, func() float64 { return float64(m.owners.Cuts(i.Self)) })
 	t.WatchTotal(telemetry.ScrapeDropped, func() float64 { return float64(m.monitoring.scraper.DroppedSamples()) })
 }

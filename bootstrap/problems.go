@@ -34,6 +34,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).Unassigned)},
 		{Code: "notifications_rerouted", After: notifyAfter, Notification: true, Find: n.inspect((*monitoring.Inspector).Rerouted)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
+		{Code: "notifications_backlog", Find: n.ofQueue(health.WebhookBacklog)},
+		{Code: "notifications_dropped", Find: n.ofQueue(health.NotificationsDropped)},
+		{Code: "template_fails", Notification: true, Find: n.findTemplateFails},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 	}...)
 }

@@ -397,7 +397,7 @@ func observeEffect(t *testing.T, n *Node) effect {
 	if _, stopsHeartbeat := target.Uncovered(m.monitoring.inspector.ClusterFailures()); stopsHeartbeat && m.monitoring.inspector.ConfigurationFails() != "" {
 		return effectOf(m.monitoring.inspector.Failures(), nil)
 	}
-	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || sending.pulse != nil || n.webhook != nil {
+	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || n.config.AlertHeartbeat != "" || n.webhook != nil {
 		doRequest(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 	}
 	var found effect

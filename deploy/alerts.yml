@@ -134,6 +134,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "no node can serve {{ $value }} targets or rule groups; GET /health says why"}
+      - alert: RaftMetricsWebhookBacklog
+        expr: raftmetrics_webhook_backlog_age_seconds > 300
+        labels: {severity: warning}
+        annotations: {summary: "notifications of {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for the webhook"}
+      - alert: RaftMetricsNotificationsDropped
+        expr: increase(raftmetrics_webhook_notifications_total{outcome=~"expired|overflowed"}[1h]) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has given up notifications that the webhook did not accept"}
       - alert: RaftMetricsMonitoringDiffers
         expr: max by (job) (raftmetrics_monitoring_config_differs) > 0
         for: 15m

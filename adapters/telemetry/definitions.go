@@ -78,6 +78,10 @@ const (
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
 	MonitoringDiffers    Metric = "raftmetrics_monitoring_config_differs"
 
+	WebhookBacklog       Metric = "raftmetrics_webhook_backlog"
+	WebhookBacklogAge    Metric = "raftmetrics_webhook_backlog_age_seconds"
+	WebhookNotifications Metric = "raftmetrics_webhook_notifications_total"
+
 	DiskFreeBytes     Metric = "raftmetrics_disk_free_bytes"
 	DiskReservedBytes Metric = "raftmetrics_disk_reserved_bytes"
 	DataBytes         Metric = "raftmetrics_data_bytes"
@@ -179,6 +183,13 @@ var definitions = map[Metric]definition{
 	LinksDown:            {gauge, "Nodes that are up but unreachable from this node.", nil, nil},
 	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
 	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},
+
+	WebhookBacklog:    {gauge, "Notifications that this node still has to deliver to the webhook.", nil, nil},
+	WebhookBacklogAge: {gauge, "How long the oldest of those notifications has waited.", nil, nil},
+	WebhookNotifications: {
+		counter, "Notifications that left the webhook's queue: delivered, empty, superseded, expired or overflowed.",
+		[]string{"outcome"}, nil,
+	},
 
 	ConfigFailures: {gauge, "Configured parts that fail: job, alerting, file or stored_rules.", []string{"part"}, nil},
 	ScrapeDropped:  {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},

@@ -1,8 +1,8 @@
-// Package notify sends people the alerts that fire and those that have ended.
+// Package notify tells receivers about alerts that fire and resolve.
 //
-// Alertmanagers get them again and again, as from Prometheus, and know repetitions by the labels and the time. A
-// webhook gets one request for each change. How far these have come is stored, as samples of the metric Ledger: another node that
-// takes the group over goes on from there. desk.go decides what is to be done, and delivery.go does it.
+// External Alertmanagers get each alert again and again, as from Prometheus, and deduplicate. The webhook gets one
+// request for each state change, from a durable queue that another node continues after a failover. DESIGN.md explains
+// the queue.
 package notify
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -19,118 +20,128 @@ import (
 var _ outbound.Notifier = (*Notifier)(nil)
 
 const (
-	// resendEvery is how often Alertmanagers get the same alert.
-	resendEvery = time.Minute
-	// repeatsMissed is how many repetitions may get lost before an Alertmanager takes an alert for ended.
-	repeatsMissed = 4
+	// resendInterval is how often Alertmanagers get the same alert.
+	resendInterval = time.Minute
+	// resendsMissed is how many resends may be lost before an Alertmanager resolves an alert.
+	resendsMissed = 4
+	// testAlertDuration is when Alertmanagers resolve a test alert.
+	testAlertDuration = time.Minute
 )
+
+// ErrNoReceiver is the error of a test alert if no receiver is configured.
+var ErrNoReceiver = fault.New(fault.Conflict, "no_receiver",
+	"alerts are sent to nobody: set ALERT_WEBHOOK_URL, or name Alertmanagers in PROMETHEUS_CONFIG")
 
 // Config is what a Notifier needs.
 type Config struct {
 	Alertmanagers outbound.Alertmanagers
-	Webhook       outbound.Webhook // nil: there is none
-	Ledger        *Ledger          // of the webhook
-	// Leads reports whether this node evaluates a group, also one that was removed.
-	Leads func(rule.Key) bool
+	Webhook       outbound.Webhook // nil if there is none
+	Ledger        outbound.NotificationLedger
+	Store         outbound.NotificationStore
+	Groups        outbound.AlertingGroups
+	Decorator     outbound.AlertDecorator
+	Silencer      outbound.Silencer
+	Clock         outbound.Clock
+	Timer         outbound.Timer
+	// Times says what is old enough to be given up or deleted. Unlike Clock, it does not follow jumps.
+	Times    outbound.LeaderReplies
+	Entropy  outbound.Entropy
+	Observer outbound.TaskObserver
 	// Handover is how long the webhook gets nothing about a group that this node has just taken over. Meanwhile the
 	// previous owner records what it has sent.
 	Handover time.Duration
-	// Removed returns a function that reports whether a group of alerting rules was removed, or nil while that is not certain.
-	Removed func() func(rule.Key) bool
-	// Complete returns the labels that receivers see, or false if nobody is to get the alert.
-	Complete func(labels map[string]string) (map[string]string, bool)
-	// Silenced reports whether somebody does not want notices of an alert for now.
-	Silenced func(labels map[string]string) bool
-	// Source returns the address of a page that shows an expression.
-	Source func(expression string) string
-	Clock  outbound.Clock
-	Timer  outbound.Timer
-	// Times returns what is known of the time. What is old enough to be deleted depends on the earliest one, as for cut-offs.
-	Times func() outbound.Times
-	// Report is called for failures, which are retried. It must not block.
-	Report func(action string, err error)
 }
 
-// Notifier sends notices of alerts. It is safe for concurrent use. Run must run, on every node.
+// Notifier sends the notifications of the rule groups that this node owns. It is safe for concurrent use.
 type Notifier struct {
 	c        Config
-	wake     chan struct{}
+	queue    *queue
+	janitor  *janitor
 	delivery [ownership.Receivers]deliveryState
 	mu       struct {
 		sync.Mutex
-		sent    map[rule.Key]map[string]time.Time // when Alertmanagers got an alert last, by group and identity
-		desks   map[rule.Key]*desk                // by group
-		cleaned time.Duration                     // monotonic
-		pruned  time.Duration                     // monotonic
-		absent  map[rule.Key]time.Duration        // monotonic: since when groups are missing of which alerts fired
+		sent map[rule.Key]map[string]time.Time // when Alertmanagers last got an alert, by group and alert ID
 	}
 }
 
-// New returns a notifier.
+// New returns a notifier. Call Run on every node.
 func New(c Config) *Notifier {
-	n := &Notifier{c: c, wake: make(chan struct{}, 1)}
+	n := &Notifier{}
 	if c.Webhook != nil {
-		n.c.Webhook = observedWebhook{next: c.Webhook, state: &n.delivery[ownership.Webhook], clock: c.Clock}
+		c.Webhook = observedWebhook{next: c.Webhook, state: &n.delivery[ownership.Webhook], clock: c.Clock}
 	}
-	n.mu.sent, n.mu.desks = map[rule.Key]map[string]time.Time{}, map[rule.Key]*desk{}
+	n.c, n.queue = c, newQueue(c)
+	n.janitor = &janitor{c: c, queue: n.queue}
+	n.mu.sent = map[rule.Key]map[string]time.Time{}
 	return n
+}
+
+// Run delivers the webhook's queue and deletes old state until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	var tasks sync.WaitGroup
+	tasks.Go(func() { n.janitor.run(ctx) })
+	n.queue.run(ctx)
+	tasks.Wait()
+	return nil
 }
 
 // Notify implements outbound.Notifier.
 func (n *Notifier) Notify(group rule.Group, at time.Time, alerts []rule.Alert) {
-	key := group.Key()
-	until := at.Add(repeatsMissed * max(group.Interval, resendEvery))
-	seen := make(map[string]notification.Notification, len(alerts))
-	for _, a := range alerts {
-		if a.FiredAt.IsZero() {
-			continue // pending, or it ended before it fired
-		}
-		labels, wanted := n.c.Complete(a.Labels)
-		if !wanted {
-			continue
-		}
-		seen[identify(a.Labels)] = notification.Notification{
-			Group: key.String(), Identity: a.Labels, Labels: labels, Annotations: a.Annotations,
-			Fired: a.FiredAt.Truncate(time.Millisecond), Ended: a.ResolvedAt, Until: until, Source: n.c.Source(expressionOf(group, a)),
-		}
-	}
-	if again := n.due(key, at, seen); len(again) > 0 {
-		n.c.Alertmanagers.Send(again)
+	key, current := group.Key(), Notifications(n.c.Decorator, group, at, alerts)
+	if due := n.takeDue(key, at, current); len(due) > 0 {
+		n.c.Alertmanagers.Send(due)
 	}
 	if n.c.Webhook != nil {
-		n.see(key, at, seen)
-		n.look()
+		n.queue.observe(key, at, current)
 	}
 }
 
-// due returns the notices that Alertmanagers should get now, and notes that they do.
-func (n *Notifier) due(group rule.Key, at time.Time, seen map[string]notification.Notification) (again []notification.Notification) {
+// Notifications returns what receivers are to learn of the alerts of an evaluation, by alert ID.
+func Notifications(
+	d outbound.AlertDecorator, group rule.Group, at time.Time, alerts []rule.Alert,
+) map[string]notification.Notification {
+	until := at.Add(resendsMissed * max(group.Interval, resendInterval))
+	all := make(map[string]notification.Notification, len(alerts))
+	for _, a := range alerts {
+		if a.FiredAt.IsZero() {
+			continue // It is pending, or ended before it fired.
+		}
+		labels, keep := d.Labels(a.Labels)
+		if !keep {
+			continue
+		}
+		all[notification.AlertID(a.Labels)] = notification.Notification{
+			Group: group.Key().String(), Identity: a.Labels, Labels: labels, Annotations: a.Annotations,
+			Fired: a.FiredAt.Truncate(time.Millisecond), Ended: a.ResolvedAt, Until: until,
+			Source: d.GeneratorURL(expressionOf(group, a)),
+		}
+	}
+	return all
+}
+
+// takeDue returns the notifications that Alertmanagers should get now, and records them as sent.
+func (n *Notifier) takeDue(
+	group rule.Key, at time.Time, current map[string]notification.Notification,
+) (due []notification.Notification) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	before, now := n.mu.sent[group], make(map[string]time.Time, len(seen))
-	for id, one := range seen {
-		last, known := before[id]
-		if !known || !at.Before(last.Add(resendEvery)) || one.Ended.After(last) || one.Fired.After(last) {
-			again, last = append(again, one), at
+	sent := make(map[string]time.Time, len(current))
+	for id, one := range current {
+		last, known := n.mu.sent[group][id]
+		if !known || !at.Before(last.Add(resendInterval)) || one.Ended.After(last) || one.Fired.After(last) {
+			due, last = append(due, one), at
 		}
-		now[id] = last
+		sent[id] = last
 	}
-	if n.mu.sent[group] = now; len(now) == 0 {
+	n.mu.sent[group] = sent
+	if len(sent) == 0 {
 		delete(n.mu.sent, group)
 	}
-	return again
+	return due
 }
 
-// look makes Run look at what is to be done.
-func (n *Notifier) look() {
-	select {
-	case n.wake <- struct{}{}:
-	default: // it will
-	}
-}
-
-// expressionOf returns the expression of the rule that found an alert. Of rules with the same name it is the one whose fixed labels
-// the alert has.
+// expressionOf returns the expression of an alert's rule. Of rules with the same name, that is the one that shares the
+// most static labels with the alert.
 func expressionOf(group rule.Group, a rule.Alert) (expression string) {
 	most := -1
 	for _, r := range group.Rules {
@@ -150,19 +161,29 @@ func expressionOf(group rule.Group, a rule.Alert) (expression string) {
 	return expression
 }
 
-// Trouble returns why the webhook does not take a notice, or nil.
-func (n *Notifier) Trouble() (failure error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, d := range n.mu.desks {
-		for _, i := range d.alerts {
-			if i.failure != nil && (failure == nil || i.failure.Error() < failure.Error()) { // always the same one
-				failure = i.failure
-			}
-		}
+// TryNotifying sends a test alert from this node, as outbound.Node.TestAlert describes. It bypasses the queue.
+func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Response, error) {
+	now := n.c.Clock.Now().UTC().Truncate(time.Millisecond)
+	identity := map[string]string{"alertname": "TestAlert", "severity": "none"}
+	test := notification.Notification{
+		Group: "test", Identity: identity, Labels: labelsOf(n.c.Decorator, identity),
+		Annotations: map[string]string{"summary": "This is a test of notifications: nothing is wrong."},
+		Fired:       now, Until: now.Add(testAlertDuration), Source: n.c.Decorator.GeneratorURL("vector(1)"),
 	}
-	return failure
+	responses := n.c.Alertmanagers.Try(ctx, test)
+	if n.c.Webhook != nil {
+		responses = append(responses, notification.Response{Receiver: "the webhook", Err: n.c.Webhook.Post(ctx, test)})
+	}
+	if len(responses) == 0 {
+		return nil, ErrNoReceiver
+	}
+	return responses, nil
 }
 
-// Run sends notices to the webhook, and deletes what nobody needs any more, until ctx ends.
-func (n *Notifier) Run(ctx context.Context) error { return n.deliver(ctx) }
+// labelsOf returns the labels of an alert that is sent even if relabelling would drop it.
+func labelsOf(d outbound.AlertDecorator, identity map[string]string) map[string]string {
+	if labels, keep := d.Labels(identity); keep {
+		return labels
+	}
+	return identity
+}

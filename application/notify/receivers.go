@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -15,8 +16,8 @@ const (
 	// failingAfter is how long delivery must have failed, without a success, before other nodes take over.
 	failingAfter = 5 * time.Second
 	// failureExpiry is how long a failure counts. A node that has lost its groups sends nothing that could succeed, so
-	// it gets another chance after this time. It is longer than retryMost: a node that still retries stays failing.
-	failureExpiry = 2 * retryMost
+	// it gets another chance after this time. It is longer than retryDelayMax: a node that still retries stays failing.
+	failureExpiry = 2 * retryDelayMax
 )
 
 // deliveryState remembers whether delivery to a kind of receiver fails. It is safe for concurrent use.
@@ -56,6 +57,9 @@ type observedWebhook struct {
 // Post implements outbound.Webhook. A webhook that asks for a pause is reachable, and must not hear from another node.
 func (w observedWebhook) Post(ctx context.Context, n notification.Notification) error {
 	err := w.next.Post(ctx, n)
+	if errors.Is(err, outbound.ErrEmptyNotification) {
+		return err
+	}
 	failed := err != nil && fault.KindOf(err) != fault.Exhausted && fault.From(err).RetryAfter() == 0
 	w.state.record(failed, w.clock.Monotonic())
 	return err

@@ -6,13 +6,11 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
 
 func TestWebhookDelivery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+	inWorld(t, func(t *testing.T, w *world) {
 		expect := func(when string, want ownership.Delivery) {
 			t.Helper()
 			if got := w.node.Delivery(); got != [ownership.Receivers]ownership.Delivery{ownership.Webhook: want} {
@@ -20,31 +18,31 @@ func TestWebhookDelivery(t *testing.T) {
 			}
 		}
 		expect("at the start", ownership.Working)
-		w.webhook.failWith(func(int) error { return fault.New(fault.Exhausted, "test", "too many requests") })
+		w.webhook.respondWith(tooMany(0))
 		w.fire("a")
 		w.evaluate(2)
 		expect("when rate-limited", ownership.Working)
-		w.webhook.failWith(func(int) error { return errDown })
+		w.webhook.respondWith(errDown)
 		w.evaluate(360)
 		expect("while retrying", ownership.Failing)
-		w.webhook.failWith(nil)
+		w.webhook.respondWith(nil)
 		w.evaluate(61)
 		expect("after a success", ownership.Working)
 
-		w.webhook.failWith(func(int) error { return errDown })
+		w.webhook.respondWith(errDown)
 		w.fire("b")
 		w.evaluate(2)
 		w.kill()
-		w.wait(9 * time.Minute)
+		wait(9 * time.Minute)
 		expect("after losing the group", ownership.Failing)
-		w.wait(2 * time.Minute)
+		wait(2 * time.Minute)
 		expect("much later", ownership.Working)
 	})
 }
 
 func TestAlertmanagerDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		managers := &broken{failing: 2}
+		managers := &alertmanagers{count: 2, failing: 2}
 		n := notify.New(notify.Config{Alertmanagers: managers, Clock: clock{time.Now()}})
 		for i, want := range []ownership.Delivery{ownership.Working, ownership.Failing, ownership.Working} {
 			if got := n.Delivery()[ownership.Alertmanagers]; got != want {

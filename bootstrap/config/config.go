@@ -270,7 +270,7 @@ func checkNotifying(c *Config) error {
 	for _, o := range []struct{ field, address string }{
 		{"AlertWebhook", string(c.AlertWebhook)}, {"AlertHeartbeat", string(c.AlertHeartbeat)}, {"ExternalURL", c.ExternalURL},
 	} {
-		if _, err := webhook.New(o.address, "", false); o.address != "" && err != nil {
+		if _, err := webhook.New(o.address, webhook.Options{}); o.address != "" && err != nil {
 			return invalid(o.field, "not usable")
 		}
 	}

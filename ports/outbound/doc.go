@@ -19,4 +19,4 @@
 // names the error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Documents,Entropy,GroupController,Heartbeat,Locator,MemberProber,MetaGroup,Node,Notifier,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook

@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -22,11 +23,15 @@ type Alertmanagers interface {
 	Failing() []notification.Response
 }
 
+// ErrEmptyNotification says that no request was made, because the webhook's template renders only white space.
+var ErrEmptyNotification = fault.New(fault.Unprocessable, "template_empty",
+	"the webhook's template renders only white space for this alert, so nothing is sent")
+
 // Webhook is the URL that receives a request for each state change of an alert.
 type Webhook interface {
-	// Post returns nil once the receiver has accepted the notification, or if its template renders nothing. After an
-	// error that is not transient (see fault.IsTransient), the receiver will reject the same request again. A rate limit
-	// is Exhausted, and any error may carry a RetryAfter. No error contains the URL.
+	// Post returns nil once the receiver has accepted the notification, and ErrEmptyNotification if there is nothing to
+	// send. After an error that is not transient (see fault.IsTransient), the receiver will reject the same request
+	// again. A rate limit is Exhausted, and any error may carry a RetryAfter. No error contains the URL.
 	Post(ctx context.Context, n notification.Notification) error
 }
 
@@ -42,6 +47,14 @@ type AlertDecorator interface {
 	Labels(labels map[string]string) (map[string]string, bool)
 	// GeneratorURL returns the URL of a page that graphs an expression.
 	GeneratorURL(expression string) string
+}
+
+// AlertingGroups knows where the groups of alerting rules are. Its methods return at once.
+type AlertingGroups interface {
+	// Owns reports whether this node sends the notifications of a group. A removed group has an owner too.
+	Owns(key rule.Key) bool
+	// Removed returns those of the groups of which it is certain that no node has them any more.
+	Removed(keys []rule.Key) []rule.Key
 }
 
 // Silencer knows the silences of the cluster.

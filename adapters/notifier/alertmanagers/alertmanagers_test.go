@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -157,7 +158,7 @@ alerting:
 		}
 		n := one("a", false)
 		var keep bool
-		if n.Labels, keep = alertmanagers.Complete(source.Current().Config, n.Identity); !keep {
+		if n.Labels, keep = (alertmanagers.Decorator{Source: source}).Labels(n.Identity); !keep {
 			t.Fatal("the alert is dropped")
 		}
 		for found := false; !found; { // discovery takes a while
@@ -175,5 +176,27 @@ alerting:
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+// TestNothingIsKeptWithoutConfiguration runs a sender without PROMETHEUS_CONFIG, which must not hold alerts for later.
+func TestNothingIsKeptWithoutConfiguration(t *testing.T) {
+	got := make(chan string, 1)
+	server := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		got <- string(body)
+	})
+	var s alertmanagers.Sender
+	defer s.Stop()
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	if err := s.Run(ctx, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	s.Send([]notification.Notification{one("early", false)})
+	s.Use([]alertmanagers.Server{server})
+	s.Send([]notification.Notification{one("late", false)})
+	if body := <-got; strings.Contains(body, "early") {
+		t.Errorf("an Alertmanager got %s", body)
 	}
 }

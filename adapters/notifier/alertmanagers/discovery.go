@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -30,8 +29,13 @@ const pathLabel = "__alerts_path__"
 // clientRetry is the time between two attempts to build the client of an entry, as when its ca_file is missing.
 const clientRetry = 5 * time.Second
 
-// Run sends to the Alertmanagers that the configuration names, until ctx ends.
+// Run sends to the Alertmanagers that the configuration names, until ctx ends. A nil source names none.
 func (s *Sender) Run(ctx context.Context, source *promconfig.Source, logger *slog.Logger) error {
+	if source == nil {
+		s.Use(nil) //nolint:contextcheck // starts no feed
+		<-ctx.Done()
+		return nil
+	}
 	defer s.Stop() //nolint:contextcheck // feeds end by Stop
 	discoveries, err := finder.New(logger)
 	if err != nil {
@@ -155,21 +159,4 @@ func relabeling(rules []*relabel.Config) Relabel {
 		keep := relabel.ProcessBuilder(b, rules...)
 		return b.Labels().Map(), keep
 	}
-}
-
-// Complete returns the labels of an alert with external_labels, after alert_relabel_configs, or false if nobody is to get it.
-func Complete(c *config.Config, of map[string]string) (map[string]string, bool) {
-	all := maps.Clone(of)
-	if all == nil {
-		all = map[string]string{}
-	}
-	c.GlobalConfig.ExternalLabels.Range(func(l labels.Label) {
-		if all[l.Name] == "" {
-			all[l.Name] = l.Value
-		}
-	})
-	if change := relabeling(c.AlertingConfig.AlertRelabelConfigs); change != nil {
-		return change(all)
-	}
-	return all, true
 }

@@ -1,100 +1,83 @@
 package webhook
 
 import (
-	"encoding/json"
+	"bytes"
 	"errors"
-	"io"
-	"net/url"
-	"regexp"
-	"slices"
-	"strings"
-	"text/template"
+	"fmt"
+	htmltemplate "html/template"
+	texttemplate "text/template"
 	"time"
 
-	"github.com/prometheus/common/helpers/templates"
-	"golang.org/x/text/cases"
-	"golang.org/x/text/language"
+	"github.com/prometheus/alertmanager/template"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// bodyBytesMax bounds what a template writes.
+// bodyBytesMax bounds the output of a template.
 const bodyBytesMax = 1 << 20
 
-// functions are those of Alertmanager's templates.
-var functions = template.FuncMap{
-	"toUpper":      strings.ToUpper,
-	"toLower":      strings.ToLower,
-	"title":        func(text string) string { return cases.Title(language.AmericanEnglish, cases.NoLower).String(text) },
-	"trimSpace":    strings.TrimSpace,
-	"join":         func(separator string, texts []string) string { return strings.Join(texts, separator) },
-	"match":        regexp.MatchString,
-	"safeHtml":     func(text string) string { return text },
-	"safeUrl":      func(text string) string { return text },
-	"urlUnescape":  url.QueryUnescape,
-	"stringSlice":  func(texts ...string) []string { return texts },
-	"list":         func(values ...any) []any { return values },
-	"append":       func(to []any, values ...any) []any { return append(slices.Clip(to), values...) },
-	"dict":         dict,
-	"date":         func(layout string, at time.Time) string { return at.Format(layout) },
-	"since":        time.Since,
-	"reReplaceAll": replaceAll,
-	"tz": func(zone string, at time.Time) (time.Time, error) {
-		place, err := time.LoadLocation(zone)
-		if err != nil {
-			return at, err
-		}
-		return at.In(place), nil
-	},
-	"humanizeDuration": templates.HumanizeDuration,
-	"toJson": func(value any) (string, error) {
-		text, err := json.Marshal(value)
-		return string(text), err
-	},
+// bodyTemplate is a parsed ALERT_WEBHOOK_TEMPLATE.
+type bodyTemplate struct {
+	text    *texttemplate.Template
+	warning error // what went wrong with the sample alert
 }
 
-func replaceAll(pattern, by, text string) (string, error) {
-	compiled, err := regexp.Compile(pattern)
+// parseTemplate parses text with Alertmanager's functions and built-in templates, and tries it on a sample alert.
+func parseTemplate(text, externalURL string) (*bodyTemplate, error) {
+	// Alertmanager's ExecuteTextString parses on each call and has no limit on its output, so use the set behind it.
+	var builtIn *texttemplate.Template
+	_, err := template.FromGlobs(nil, func(set *texttemplate.Template, _ *htmltemplate.Template) { builtIn = set })
 	if err != nil {
-		return "", err
+		return nil, fmt.Errorf("load the built-in templates: %w", err)
 	}
-	return compiled.ReplaceAllString(text, by), nil
-}
-
-func dict(pairs ...any) (map[string]any, error) {
-	if len(pairs)%2 != 0 {
-		return nil, errors.New("dict needs a value for each key")
-	}
-	made := map[string]any{}
-	for i := 0; i < len(pairs); i += 2 {
-		key, ok := pairs[i].(string)
-		if !ok {
-			return nil, errors.New("the keys of dict are texts")
-		}
-		made[key] = pairs[i+1]
-	}
-	return made, nil
-}
-
-// parse returns the template, in which labels that an alert does not have are empty.
-func parse(text string) (*template.Template, error) {
-	t, err := template.New("webhook").Funcs(functions).Option("missingkey=zero").Parse(text)
+	parsed, err := builtIn.New("webhook").Parse(text)
 	if err != nil {
 		return nil, fault.New(fault.Invalid, "invalid_template", "the template cannot be used: "+err.Error())
 	}
+	t := &bodyTemplate{text: parsed}
+	t.warning = t.trySample(externalURL)
 	return t, nil
 }
 
-// limited refuses to write more than left bytes.
-type limited struct {
-	to   io.Writer
-	left int
+// trySample renders a sample alert, firing and resolved. Rendering nothing for the latter is how to omit resolutions.
+func (t *bodyTemplate) trySample(externalURL string) error {
+	sample := notification.Notification{
+		Labels:      map[string]string{"alertname": "Sample", "severity": "critical", "job": "job", "instance": "host:9100"},
+		Annotations: map[string]string{"summary": "summary", "description": "description"},
+		Fired:       time.Now(), Source: externalURL,
+	}
+	if _, err := t.render(newMessage(sample, externalURL)); err != nil {
+		return err
+	}
+	sample.Ended = sample.Fired
+	if _, err := t.render(newMessage(sample, externalURL)); !errors.Is(err, outbound.ErrEmptyNotification) {
+		return err
+	}
+	return nil
 }
 
+// render returns the body for a message. A failure is transient, since somebody may fix the file.
+func (t *bodyTemplate) render(m message) ([]byte, error) {
+	var out limitedBuffer
+	if err := t.text.Execute(&out, m); err != nil {
+		return nil, fault.New(fault.Unavailable, "template_failed", "the webhook's template fails: "+err.Error())
+	}
+	if len(bytes.TrimSpace(out)) == 0 {
+		return nil, outbound.ErrEmptyNotification
+	}
+	return out, nil
+}
+
+// limitedBuffer holds at most bodyBytesMax bytes.
+type limitedBuffer []byte
+
 // Write implements io.Writer.
-func (l *limited) Write(p []byte) (int, error) {
-	if l.left -= len(p); l.left < 0 {
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if len(*b)+len(p) > bodyBytesMax {
 		return 0, errors.New("the message is longer than 1 MiB")
 	}
-	return l.to.Write(p)
+	*b = append(*b, p...)
+	return len(p), nil
 }

@@ -5,9 +5,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	amtemplate "github.com/prometheus/alertmanager/template"
 
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
@@ -23,17 +26,17 @@ func disk() notification.Notification {
 	}
 }
 
-// serve returns the address of a receiver with a token in its path, which answers by answer.
-func serve(t *testing.T, answer http.HandlerFunc) string {
+// serve returns the URL of a receiver, with a token in its path.
+func serve(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
-	server := httptest.NewServer(answer)
+	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return server.URL + "/services/SECRET-TOKEN"
 }
 
 func post(t *testing.T, address, template string, n notification.Notification) error {
 	t.Helper()
-	w, err := webhook.New(address, "http://console", template != "")
+	w, err := webhook.New(address, webhook.Options{ExternalURL: "http://console", Templated: template != ""})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,8 +48,8 @@ func post(t *testing.T, address, template string, n notification.Notification) e
 	return w.Post(t.Context(), n)
 }
 
-// TestFormOfAlertmanager compares with what Alertmanager's documentation shows of webhooks.
-func TestFormOfAlertmanager(t *testing.T) {
+// TestBodyIsAlertmanagers compares with what Alertmanager's documentation shows of webhooks.
+func TestBodyIsAlertmanagers(t *testing.T) {
 	var got map[string]any
 	var keys []string
 	address := serve(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -88,12 +91,14 @@ func TestTemplate(t *testing.T) {
 		{`{"text": {{ printf "%s: %s" (.Status | toUpper) .CommonAnnotations.summary | toJson }}}`, `{"text": "FIRING: no room\nat all"}`, "application/json"},
 		{`{{ range .Alerts.Firing }}{{ .Labels.SortedPairs.Values | join "/" }} {{ .Labels.none }} {{ date "15:04" (tz "Europe/Rome" .StartsAt) }}{{ end }}`, `DiskFull/a"b  04:04`, "text/plain; charset=utf-8"},
 		{`{{ reReplaceAll "D(.).*" "$1" .CommonLabels.alertname }}{{ if match "^Disk" .CommonLabels.alertname }}!{{ end }} {{ humanizeDuration 61 }}`, `i! 1m 1s`, "text/plain; charset=utf-8"},
+		{`{{ template "slack.default.title" . }}|{{ title "DISK full" }}`, `[FIRING:1] DiskFull a"b |Disk Full`, "text/plain; charset=utf-8"},
+		{`{{ .CommonLabels }}|{{ .NotificationReason }}|{{ .Version }}`, `alertname=DiskFull, host=a"b|first notification|4`, "text/plain; charset=utf-8"},
 	} {
 		if err := post(t, address, c.template, disk()); err != nil || body != c.body || kind != c.kind {
 			t.Errorf("%s\nsends %q as %q, %v; want %q as %q", c.template, body, kind, err, c.body, c.kind)
 		}
 	}
-	w, err := webhook.New(address, "", true)
+	w, err := webhook.New(address, webhook.Options{Templated: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,10 +113,51 @@ func TestTemplate(t *testing.T) {
 	}
 }
 
-func TestAnswers(t *testing.T) {
+func TestTemplateIsTriedOnASample(t *testing.T) {
+	address := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("a request was made") })
+	w, err := webhook.New(address, webhook.Options{Templated: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	resolved := disk()
+	resolved.Ended = fired
+	for text, want := range map[string]struct{ warning, post string }{
+		`{{ template "none" . }}`:                        {"template_failed", "template_failed"},
+		`{{ range 2000 }}{{ printf "%999d" 1 }}{{ end }}`: {"template_failed", "template_failed"},
+		"{{ define \"a\" }}a{{ end }}\n":                 {"template_empty", "template_empty"},
+		`{{ range .Alerts.Firing }}fires{{ end }} `:      {"", "template_empty"},
+	} {
+		if err := w.UseTemplate(text); err != nil {
+			t.Fatal(err)
+		}
+		warning := ""
+		if err := w.TemplateWarning(); err != nil {
+			warning = fault.From(err).Code()
+		}
+		if err := w.Post(t.Context(), resolved); warning != want.warning || fault.From(err).Code() != want.post {
+			t.Errorf("%s: warning %q, Post=%v; want %v", text, warning, err, want)
+		}
+	}
+}
+
+// TestTemplatesHaveAlertmanagersData fails when a new version of Alertmanager adds a field.
+func TestTemplatesHaveAlertmanagersData(t *testing.T) {
+	address := serve(t, func(http.ResponseWriter, *http.Request) {})
+	for field := range reflect.TypeFor[amtemplate.Data]().Fields() {
+		if !field.IsExported() {
+			continue
+		}
+		if err := post(t, address, "x{{ ."+field.Name+" }}", disk()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestResponses(t *testing.T) {
 	status, after := 0, ""
 	address := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", after)
+		w.Header().Set("Date", fired.Format(http.TimeFormat))
 		w.Header().Set("Location", "/")
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, "no hook at "+r.URL.Path)
@@ -123,7 +169,11 @@ func TestAnswers(t *testing.T) {
 		wait   time.Duration
 	}{
 		{429, "30", fault.Exhausted, 30 * time.Second},
-		{503, "99999999999999999999", fault.Unavailable, 0},
+		{429, "0.5", fault.Exhausted, 500 * time.Millisecond},
+		{429, "Fri, 02 Jan 2026 03:05:05 GMT", fault.Exhausted, time.Minute},
+		{429, "Fri, 02 Jan 2026 03:00:00 GMT", fault.Exhausted, 0},
+		{429, "NaN", fault.Exhausted, 0},
+		{503, "99999999999999999999", fault.Unavailable, time.Hour},
 		{503, "999999", fault.Unavailable, time.Hour},
 		{500, "", fault.Unavailable, 0},
 		{408, "", fault.Timeout, 0},
@@ -138,14 +188,14 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-func TestUnreached(t *testing.T) {
+func TestUnreachable(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
 	err := post(t, server.URL+"/SECRET-TOKEN", "", disk())
 	if fault.KindOf(err) != fault.Unavailable || strings.Contains(err.Error(), "SECRET") {
 		t.Errorf("a receiver that is gone: %v", err)
 	}
-	if _, err := webhook.New("hooks/SECRET", "", false); err == nil || strings.Contains(err.Error(), "SECRET") {
+	if _, err := webhook.New("hooks/SECRET", webhook.Options{}); err == nil || strings.Contains(err.Error(), "SECRET") {
 		t.Errorf("a wrong address: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func TestNewestEntryIsRead(t *testing.T) {
 		{LedgerKey: outbound.LedgerKey{Group: rule.Key{File: "f", Name: "g"}, Alert: "a"}},
 		{LedgerKey: outbound.LedgerKey{Group: rule.Key{File: "f", Name: "h"}, Alert: "a"}},
 	}
-	for _, phase := range []notification.Phase{notification.Owed, notification.Said} {
+	for _, phase := range []notification.Phase{notification.Pending, notification.Delivered} {
 		entries[0].Progress = notification.Progress{Fired: fired, Phase: phase}
 		if err := l.Write(t.Context(), entries); err != nil {
 			t.Fatal(err)

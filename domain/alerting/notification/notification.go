@@ -1,32 +1,32 @@
-// Package notification has what people are sent about alerts: that one fires, or has ended.
+// Package notification defines what receivers are told about alerts, and which of those notifications are still owed.
 package notification
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
 )
 
-// Notification says that an alert fires, or that it has ended.
+// Notification says that an alert is firing, or that it has resolved.
 type Notification struct {
-	Group       string            // the key of the group whose rule found the alert
-	Identity    map[string]string // the labels that no other alert of the group has
-	Labels      map[string]string // what receivers see of them: also those of the whole cluster
+	Group       string            // the key of the alert's rule group
+	Identity    map[string]string // the alert's own labels, which are unique in the group
+	Labels      map[string]string // what receivers see: Identity after external labels and relabelling
 	Annotations map[string]string
 	Fired       time.Time
-	Ended       time.Time // zero while it fires
-	Until       time.Time // when an alert that fires counts as ended unless the notice is repeated
-	Source      string    // address of a page that shows the rule's expression
+	Ended       time.Time // zero while it is firing
+	Until       time.Time // when an Alertmanager resolves the alert unless it is sent again
+	Source      string    // the URL of a page that graphs the rule's expression
 }
 
-// Fires reports whether the alert fires.
+// Fires reports whether the alert is firing.
 func (n Notification) Fires() bool { return n.Ended.IsZero() }
 
-// Key identifies the change: it is the same for every repetition of the notice, on any node, and another one for each change of
-// each alert.
+// Key is the idempotency key: the same for every retry on any node, and different for each state change of each alert.
 func (n Notification) Key() string {
 	h := sha256.New()
 	add := func(text string) {
@@ -43,8 +43,29 @@ func (n Notification) Key() string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Response is what a receiver answered.
+// Response is the result of sending a notification to a receiver.
 type Response struct {
-	Receiver string // its name for people, without secrets
-	Err      error  // nil: it took the notice
+	Receiver string // its display name, without secrets
+	Err      error  // nil if it accepted the notification
+}
+
+// alertIDBytesMax bounds an alert ID, which is the value of a tag.
+const alertIDBytesMax = 3 << 10
+
+// AlertID returns the stored identifier of an alert in its group: its labels as JSON, or a hash of those if too long.
+func AlertID(identity map[string]string) string {
+	encoded, err := json.Marshal(identity)
+	if err != nil || len(encoded) > alertIDBytesMax {
+		sum := sha256.Sum256(encoded)
+		return hex.EncodeToString(sum[:])
+	}
+	return string(encoded)
+}
+
+// IdentityOf returns the labels in an alert ID, or nil if it is a hash.
+func IdentityOf(id string) (identity map[string]string) {
+	if json.Unmarshal([]byte(id), &identity) != nil {
+		return nil
+	}
+	return identity
 }

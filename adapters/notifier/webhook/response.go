@@ -1,0 +1,115 @@
+package webhook
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"html"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+const (
+	// responseBytesMax bounds what is read of a response, and excerptBytesMax what an error quotes of it.
+	responseBytesMax = 64 << 10
+	excerptBytesMax  = 200
+	// retryAfterMax bounds the pause that a receiver may ask for.
+	retryAfterMax = time.Hour
+	// secretBytesMin is the length from which a part of the URL may be a secret.
+	secretBytesMin = 6
+)
+
+// transportError returns the error for a request that got no response, without the URL.
+func (w *Webhook) transportError(ctx context.Context, err error) error {
+	if wrapped, ok := errors.AsType[*url.Error](err); ok {
+		err = wrapped.Err
+	}
+	if ctx.Err() != nil {
+		return fault.Newf(fault.Timeout, "webhook_silent", "%s did not respond within %v", w.name(), requestTimeout)
+	}
+	return fault.Newf(fault.Unavailable, "webhook_silent", "%s is unreachable: %s", w.name(), w.redact(err.Error()))
+}
+
+// statusError reads a response, and returns an error unless its status is 2xx.
+func (w *Webhook) statusError(response *http.Response) error {
+	body, _ := io.ReadAll(io.LimitReader(response.Body, responseBytesMax)) // Only the status decides.
+	code := response.StatusCode
+	if code/100 == 2 {
+		return nil
+	}
+	excerpt := strings.TrimSpace(w.redact(string(body)))
+	if len(excerpt) > excerptBytesMax {
+		excerpt = strings.ToValidUTF8(excerpt[:excerptBytesMax], "") + "…"
+	}
+	if excerpt != "" {
+		excerpt = ": " + strconv.Quote(excerpt)
+	}
+	kind := fault.Unprocessable
+	switch {
+	case code == http.StatusTooManyRequests:
+		kind = fault.Exhausted
+	case code == http.StatusRequestTimeout:
+		kind = fault.Timeout
+	case code >= http.StatusInternalServerError:
+		kind = fault.Unavailable
+	}
+	err := fault.Newf(kind, "webhook_refused", "%s answered %d %s%s", w.name(), code, http.StatusText(code), excerpt)
+	return err.WithRetryAfter(retryAfter(response.Header))
+}
+
+// retryAfter returns the pause that Retry-After asks for, in seconds or as a date, or 0.
+func retryAfter(h http.Header) time.Duration {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds > 0 {
+		return time.Duration(min(seconds, retryAfterMax.Seconds()) * float64(time.Second))
+	}
+	until, err := http.ParseTime(value)
+	if err != nil {
+		return 0
+	}
+	now, err := http.ParseTime(h.Get("Date")) // The receiver's clock may differ from ours.
+	if err != nil {
+		now = time.Now()
+	}
+	return min(max(until.Sub(now), 0), retryAfterMax)
+}
+
+// redact removes the parts of the URL that may be secrets from a string, in the forms in which a receiver may echo
+// them: as they were sent, decoded, or encoded again for a URL, JSON or HTML.
+func (w *Webhook) redact(text string) string {
+	parts := slices.Concat(strings.Split(w.url.Path, "/"), strings.Split(w.url.EscapedPath(), "/"))
+	for pair := range strings.SplitSeq(w.url.RawQuery, "&") {
+		value := pair[strings.IndexByte(pair, '=')+1:]
+		decoded, _ := url.QueryUnescape(value) // empty after an error
+		parts = append(parts, value, decoded)
+	}
+	user := w.url.User.Username()
+	password, _ := w.url.User.Password()
+	parts = slices.DeleteFunc(append(parts, user), func(part string) bool { return len(part) < secretBytesMin })
+	if w.url.User != nil {
+		parts = append(parts, base64.StdEncoding.EncodeToString([]byte(user+":"+password)))
+	}
+	if password != "" {
+		parts = append(parts, password)
+	}
+	var forms []string
+	for _, part := range parts {
+		quoted, _ := json.Marshal(part) // never fails
+		forms = append(forms, part, url.QueryEscape(part), url.PathEscape(part), html.EscapeString(part),
+			string(quoted[1:len(quoted)-1]), strings.ReplaceAll(part, "/", `\/`))
+	}
+	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // One secret may contain another.
+	var pairs []string
+	for _, form := range forms {
+		pairs = append(pairs, form, "(hidden)")
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}

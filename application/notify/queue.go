@@ -1,0 +1,155 @@
+package notify
+
+import (
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// queue holds the webhook notifications of the groups that this node owns. This file feeds it with evaluations,
+// dispatch.go schedules its work, sync.go stores it and send.go delivers it.
+type queue struct {
+	c    Config
+	wake chan struct{}
+	// mu also guards all groups and alerts.
+	mu struct {
+		sync.Mutex
+		groups   map[rule.Key]*group
+		ready    []*alert      // the alerts to send, in order, as of the last scan
+		nextScan time.Duration // monotonic
+		syncs    int           // in flight
+		sends    int           // in flight
+		pacer    pacer
+		outcomes [notification.Outcomes]uint64
+		lastDrop time.Duration // monotonic
+	}
+}
+
+// group is the part of the queue that belongs to a rule group.
+type group struct {
+	key       rule.Key
+	alerts    map[string]*alert // by alert ID
+	evaluated time.Time         // the newest evaluation
+	loaded    bool              // the ledger has been read since this node took the group over
+	stale     bool              // another node has written to the ledger since it was read
+	syncing   bool
+	syncAt    time.Duration // monotonic: no sync starts earlier
+}
+
+// alert is the part of the queue that belongs to an alert.
+type alert struct {
+	group *group
+	id    string
+	// latest has the labels, annotations and source from the newest evaluation that listed the alert.
+	latest  notification.Notification
+	firing  bool                       // at the newest evaluation
+	early   []notification.Observation // made before the group was loaded
+	backlog notification.Backlog
+
+	entry         outbound.LedgerEntry // as last read or written
+	recordVersion metric.Timestamp
+	recordDirty   bool          // backlog.Firings differ from the stored record
+	renewAt       time.Duration // monotonic
+	busy          bool          // a send or a sync is about to write the entry
+
+	retry retryState
+}
+
+// retryState is about the attempts to send the next notification of an alert.
+type retryState struct {
+	attempts int
+	at       time.Duration // monotonic: no attempt starts earlier
+	err      error         // of the last attempt
+}
+
+func newQueue(c Config) *queue {
+	q := &queue{c: c, wake: make(chan struct{}, 1)}
+	q.mu.groups, q.mu.pacer = map[rule.Key]*group{}, newPacer()
+	return q
+}
+
+// alert returns the alert with an ID, which it adds if necessary.
+func (g *group) alert(id string) *alert {
+	a := g.alerts[id]
+	if a == nil {
+		a = &alert{group: g, id: id}
+		a.entry.LedgerKey = outbound.LedgerKey{Group: g.key, Alert: id}
+		g.alerts[id] = a
+	}
+	return a
+}
+
+// entryDirty reports whether the alert's progress differs from its ledger entry.
+func (a *alert) entryDirty() bool { return !a.backlog.Progress.Equal(a.entry.Progress) }
+
+// observe queues the changes that an evaluation of a group shows. Alerts that it does not list have resolved.
+func (q *queue) observe(key rule.Key, at time.Time, current map[string]notification.Notification) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	g := q.mu.groups[key]
+	if g == nil {
+		g = &group{key: key, alerts: map[string]*alert{}, syncAt: q.c.Clock.Monotonic() + q.c.Handover}
+		q.mu.groups[key] = g
+	}
+	g.evaluated = at
+	for id, n := range current {
+		g.alert(id).latest = n
+	}
+	for id, a := range g.alerts {
+		o := notification.Observation{Ended: at, Annotations: a.latest.Annotations}
+		if n, listed := current[id]; listed {
+			o.Fired, o.Ended = n.Fired, n.Ended
+		}
+		a.firing = o.Ended.IsZero()
+		if !g.loaded {
+			a.buffer(o)
+			continue
+		}
+		q.apply(a, o)
+		if !a.firing && !a.busy && !a.entryDirty() && len(a.backlog.Firings) == 0 {
+			delete(g.alerts, id)
+		}
+	}
+	q.rescan()
+}
+
+// buffer keeps an observation until the group is loaded. Of consecutive ones in the same state, the first counts.
+func (a *alert) buffer(o notification.Observation) {
+	if n := len(a.early); n > 0 && a.early[n-1].Fired.Equal(o.Fired) && a.early[n-1].Ended.IsZero() == a.firing {
+		return
+	}
+	a.early = append(a.early[max(len(a.early)-2*notification.FiringsMax, 0):], o)
+}
+
+// apply adds an observation to an alert's backlog.
+func (q *queue) apply(a *alert, o notification.Observation) {
+	if a.backlog.Observe(o, q.c.Clock.Now()) {
+		a.recordDirty = true
+		q.count(notification.Overflowed, a.backlog.Trim())
+	}
+}
+
+// count adds notifications that have left the queue.
+func (q *queue) count(outcome notification.Outcome, n int) {
+	q.mu.outcomes[outcome] += uint64(n)
+	if n > 0 && outcome.IsLoss() {
+		q.mu.lastDrop = q.c.Clock.Monotonic()
+	}
+}
+
+// rescan makes the dispatcher look at all alerts.
+func (q *queue) rescan() {
+	q.mu.nextScan = 0
+	q.signal()
+}
+
+func (q *queue) signal() {
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}

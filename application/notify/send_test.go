@@ -1,0 +1,144 @@
+package notify_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+)
+
+var (
+	groupKey = outbound.LedgerKey{Group: testGroup.Key()}
+	alertKey = outbound.LedgerKey{Group: testGroup.Key(), Alert: `{"alertname":"a"}`}
+	anyArg   = gomock.Any()
+)
+
+// mocked is a node that has just taken over a group with one firing alert.
+type mocked struct {
+	ledger  *outboundmock.MockNotificationLedger
+	webhook *outboundmock.MockWebhook
+	groups  *groups
+	node    *notify.Notifier
+	alert   rule.Alert
+}
+
+func withMocks(t *testing.T, expect func(*mocked)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		ctrl := gomock.NewController(t)
+		m := &mocked{
+			ledger: outboundmock.NewMockNotificationLedger(ctrl), webhook: outboundmock.NewMockWebhook(ctrl),
+			groups: &groups{}, alert: firing("a"),
+		}
+		store := outboundmock.NewMockNotificationStore(ctrl)
+		store.EXPECT().Load(anyArg, anyArg, anyArg).AnyTimes()
+		store.EXPECT().Save(anyArg, anyArg, anyArg).AnyTimes()
+		expect(m)
+		c := (&environment{}).config()
+		c.Ledger, c.Store, c.Webhook, c.Groups = m.ledger, store, m.webhook, m.groups
+		m.node, _ = start(t, c)
+		m.node.Notify(testGroup, time.Now(), []rule.Alert{m.alert})
+		wait(30 * time.Second)
+	})
+}
+
+// entry returns the result of a read that finds the alert in a phase. Later phases have later versions.
+func (m *mocked) entry(phase notification.Phase) []outbound.LedgerEntry {
+	return []outbound.LedgerEntry{{
+		LedgerKey: alertKey, Progress: notification.Progress{Fired: m.alert.FiredAt, Phase: phase},
+		Version: metric.Timestamp(m.alert.FiredAt.UnixMicro()) + metric.Timestamp(phase),
+	}}
+}
+
+func inPhase(phase notification.Phase) gomock.Matcher {
+	return gomock.Cond(func(entries []outbound.LedgerEntry) bool { return len(entries) == 1 && entries[0].Phase == phase })
+}
+
+func TestLedgerIsReadAgainBeforeSending(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		gomock.InOrder(
+			m.ledger.EXPECT().Read(anyArg, groupKey).Return(m.entry(notification.Pending), nil),
+			// The previous owner has recorded its delivery only now.
+			m.ledger.EXPECT().Read(anyArg, alertKey).Return(m.entry(notification.Delivered), nil),
+			m.ledger.EXPECT().Read(anyArg, groupKey).Return(m.entry(notification.Delivered), nil),
+		)
+		m.webhook.EXPECT().Post(anyArg, anyArg).Times(0)
+	})
+}
+
+func TestFormerOwnerSendsNothing(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		m.ledger.EXPECT().Read(anyArg, groupKey).Return(m.entry(notification.Pending), nil)
+		m.ledger.EXPECT().Read(anyArg, alertKey).DoAndReturn(
+			func(context.Context, outbound.LedgerKey) ([]outbound.LedgerEntry, error) {
+				m.groups.lost.Store(true)
+				return m.entry(notification.Pending), nil
+			})
+		m.webhook.EXPECT().Post(anyArg, anyArg).Times(0)
+	})
+}
+
+func TestFormerOwnerStoresNothing(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		m.ledger.EXPECT().Read(anyArg, groupKey).DoAndReturn(
+			func(context.Context, outbound.LedgerKey) ([]outbound.LedgerEntry, error) {
+				m.groups.lost.Store(true)
+				return nil, nil
+			})
+		m.ledger.EXPECT().Write(anyArg, anyArg).Times(0)
+	})
+}
+
+func TestTransientWebhookErrorIsRetried(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		m.ledger.EXPECT().Read(anyArg, anyArg).Return(m.entry(notification.Pending), nil).Times(3)
+		gomock.InOrder(
+			m.webhook.EXPECT().Post(anyArg, anyArg).Return(errDown),
+			m.webhook.EXPECT().Post(anyArg, anyArg),
+			m.ledger.EXPECT().Write(anyArg, inPhase(notification.Delivered)),
+		)
+	})
+}
+
+func TestTransientLedgerErrorsAreRetried(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		m.ledger.EXPECT().Read(anyArg, anyArg).AnyTimes()
+		gomock.InOrder(
+			m.ledger.EXPECT().Write(anyArg, inPhase(notification.Pending)).Return(errDown),
+			m.ledger.EXPECT().Write(anyArg, inPhase(notification.Pending)),
+			m.webhook.EXPECT().Post(anyArg, anyArg),
+			m.ledger.EXPECT().Write(anyArg, inPhase(notification.Delivered)).Return(errDown),
+			m.ledger.EXPECT().Write(anyArg, inPhase(notification.Delivered)),
+		)
+	})
+}
+
+func TestLateRecordDoesNotUndoTheNextOwners(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		gomock.InOrder(
+			m.ledger.EXPECT().Read(anyArg, anyArg).Return(m.entry(notification.Pending), nil).Times(2),
+			m.webhook.EXPECT().Post(anyArg, anyArg),
+			m.ledger.EXPECT().Write(anyArg, anyArg).Return(errDown),
+			m.ledger.EXPECT().Read(anyArg, alertKey).Return(m.entry(notification.Done), nil),
+			m.ledger.EXPECT().Read(anyArg, groupKey).Return(m.entry(notification.Done), nil),
+		)
+	})
+}
+
+func TestFullStoreHoldsUpNothing(t *testing.T) {
+	withMocks(t, func(m *mocked) {
+		m.ledger.EXPECT().Read(anyArg, anyArg).AnyTimes()
+		m.ledger.EXPECT().Write(anyArg, anyArg).Return(fault.New(fault.Unprocessable, "series_limit", "full")).Times(2)
+		m.webhook.EXPECT().Post(anyArg, anyArg)
+	})
+}
