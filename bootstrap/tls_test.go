@@ -95,7 +95,7 @@ func TestTLSRejections(t *testing.T) {
 	f("TLS_CERT_FILE", "", "TLS_CERT_FILE: is missing")
 	f("TLS_CERT_FILE", "no such file", "TLS_CERT_FILE: is \"no such file\"")
 	f("TLS_KEY_FILE", write(t, string(other.Key)), "TLS_CERT_FILE: the certificate and its key")
-	f("TLS_CLIENT_CA_FILE", write(t, "none"), "TLS_CERT_FILE: the file of authorities")
+	f("TLS_CLIENT_CA_FILE", write(t, "none"), "TLS_CERT_FILE: the CA file")
 	if _, err := load(map[string]string{"TLS_CLIENT_CA_FILE": write(t, string(pair.Certificate))}, nil); err == nil || !strings.HasPrefix(err.Error(), "TLS_CLIENT_CA_FILE") {
 		t.Errorf("TLS_CLIENT_CA_FILE alone: %v", err)
 	}
