@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -154,11 +155,15 @@ func aggregateOf(m metric.Metric) inbound.AggregateRequest {
 	return inbound.AggregateRequest{Request: aggregate.Request{Query: must(aggregate.NewQuery(aggregate.QuerySpec{Metric: m}))}}
 }
 
+// TestMetricOfOthersAppearsNotToExist also checks that the lookup needs no more consistency than the query.
 func TestMetricOfOthersAppearsNotToExist(t *testing.T) {
+	req := aggregateOf(must(metric.New("m")))
+	req.Requirement = consistency.Of(consistency.None)
 	next := inboundmock.NewMockQueries(gomock.NewController(t))
-	next.EXPECT().ListSeries(anything, anything).DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.ListSeries)
+	next.EXPECT().ListSeries(anything, gomock.Cond(func(r inbound.ListRequest) bool { return r.Requirement == req.Requirement })).
+		DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.ListSeries)
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
-	_, err := authz.NewQueries(next, cluster.ListedNames.Level()).Aggregate(ctx, aggregateOf(must(metric.New("m"))))
+	_, err := authz.NewQueries(next, cluster.ListedNames.Level()).Aggregate(ctx, req)
 	if fault.KindOf(err) != fault.NotFound {
 		t.Errorf("Aggregate = %v, want NotFound", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -154,5 +155,46 @@ func TestSeriesThatMovesToAnotherRuleIsNotMarkedStale(t *testing.T) {
 		r.engine.Record(anything, anything, &g.Rules[1], anything).Return(r.samples("a"), nil)
 		r.evaluate(g, state)
 		r.wantWrites("a=1", "__rules__", "a=1", "__rules__")
+	})
+}
+
+func TestQueryOffsetShiftsResultsButNotTheJournal(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		g := groupOf(rule.Rule{Record: "a"})
+		g.QueryOffset = time.Minute
+		at := func(want time.Time) gomock.Matcher {
+			return gomock.Cond(func(req inbound.RecordRequest) bool {
+				return req.Observations[0].At(0).Timestamp().Time().Equal(want)
+			})
+		}
+		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
+		r.engine.Record(anything, anything, anything, anything)
+		var state *rules.State
+		for range 2 { // a result, and then its stale marker
+			gomock.InOrder(
+				r.recorder.Record(anything, at(time.Now().Add(-time.Minute))), r.recorder.Record(anything, at(time.Now())),
+			)
+			state, _ = r.evaluate(g, state)
+			time.Sleep(g.Interval)
+		}
+	})
+}
+
+// TestUnreadableScrapeLog retries after a transient error. After any other, a false alert is better than none.
+func TestUnreadableScrapeLog(t *testing.T) {
+	inRig(t, func(t *testing.T, r *rig) {
+		g := groupOf(rule.Rule{Alert: "A"})
+		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).AnyTimes()
+		r.inputs, r.readErr = []rule.Input{{}}, errUnavailable
+		if _, _, err := r.Evaluate(t.Context(), g, nil, time.Now()); !errors.Is(err, errUnavailable) {
+			t.Errorf("Evaluate = %v, want %v", err, errUnavailable)
+		}
+		r.acceptWrites()
+		for _, r.readErr = range []error{errTooSlow, errPermanent} {
+			r.observer.TaskFailed(anything, r.readErr)
+			if _, status := r.evaluate(g, nil); status[0].State != rule.Firing {
+				t.Errorf("after %v the rule is %s, want it firing", r.readErr, status[0].State)
+			}
+		}
 	})
 }

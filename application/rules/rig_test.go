@@ -46,6 +46,10 @@ type rig struct {
 	notifier *outboundmock.MockNotifierMockRecorder
 	observer *outboundmock.MockRuleObserverMockRecorder
 
+	inputs  []rule.Input // of every rule
+	readErr error        // of every query
+	offered [ownership.Kinds][]uint64
+
 	notOwner, unsynchronized atomic.Bool
 	mu                       sync.Mutex
 	writes                   []inbound.RecordRequest
@@ -68,10 +72,10 @@ func inRig(t *testing.T, test func(t *testing.T, r *rig)) {
 			Ownership: owners, Recorder: recorder, Queries: queries, Notifier: notifier, Observer: observer,
 			Clock: r, Timer: r,
 		})
-		r.engine.Inputs(anything).AnyTimes()
+		r.engine.Inputs(anything).DoAndReturn(func(*rule.Rule) []rule.Input { return r.inputs }).AnyTimes()
 		r.engine.Reads(anything).
 			DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, true }).AnyTimes()
-		owners.EXPECT().Offer(anything, anything).AnyTimes()
+		owners.EXPECT().Offer(anything, anything).Do(func(kind ownership.Kind, ids []uint64) { r.offered[kind] = ids }).AnyTimes()
 		owners.EXPECT().Unassigned(anything).AnyTimes()
 		owners.EXPECT().Owns(anything).DoAndReturn(func(ownership.Task) bool { return !r.notOwner.Load() }).AnyTimes()
 		queries.EXPECT().Samples(anything, anything).DoAndReturn(r.read).AnyTimes()
@@ -91,7 +95,7 @@ func (r *rig) read(_ context.Context, req inbound.SamplesRequest) (result rawdat
 			return s.Series.Name() != selector.Metric || at < selector.Range.From() || at > selector.Range.To()
 		}))
 	}
-	return result, func() {}, nil
+	return result, func() {}, r.readErr
 }
 
 // store makes queries return a sample.

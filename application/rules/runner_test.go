@@ -1,6 +1,7 @@
 package rules_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -111,4 +113,39 @@ func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
 		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).AnyTimes()
 		pass(90 * time.Second)
 	})
+}
+
+// TestStaleMarkersOfARemovedGroupWait gives another group two intervals to continue its series.
+func TestStaleMarkersOfARemovedGroupWait(t *testing.T) {
+	inRig(t, func(_ *testing.T, r *rig) {
+		slot := r.run(groupOf(rule.Rule{Record: "a"}))
+		r.acceptWrites()
+		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a", `a{moved="1"}`), nil)
+		r.observer.Evaluated(anything)
+		pass(time.Second)
+		r.registry.Set("files", nil)
+		pass(2 * time.Minute)
+		r.wantWrites(`a=1 a{moved="1"}=1`, "__rules__")
+		r.store(`a{moved="1"}`, slot.Add(2*time.Minute), 1)
+		pass(time.Minute)
+		r.wantWrites("a=stale")
+	})
+}
+
+// TestGroupsAreOfferedByKind matters because alerting groups move to nodes that can deliver notifications.
+func TestGroupsAreOfferedByKind(t *testing.T) {
+	for kind, g := range map[ownership.Kind]rule.Group{
+		ownership.RecordingGroup: groupOf(rule.Rule{Record: "a"}),
+		ownership.AlertingGroup:  groupOf(rule.Rule{Record: "a"}, rule.Rule{Alert: "A"}),
+	} {
+		inRig(t, func(t *testing.T, r *rig) {
+			r.notOwner.Store(true)
+			r.run(g)
+			pass(time.Second)
+			want := []uint64{ownership.ID(g.Key().String())}
+			if !slices.Equal(r.offered[kind], want) || len(slices.Concat(r.offered[:]...)) != 1 {
+				t.Errorf("offered %v, want only %v of kind %v", r.offered, want, kind)
+			}
+		})
+	}
 }

@@ -291,3 +291,19 @@ func TestRejectedSamplesAreNotCounted(t *testing.T) {
 		}
 	})
 }
+
+func TestQueryOffsetShiftsStaleMarkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, start := oneRule()
+		g.QueryOffset = 10 * time.Minute
+		end := start.Add(2 * time.Minute)
+		r := newRig(t, g)
+		r.noForeign()
+		r.expectRange(start, end).DoAndReturn(r.resultAt(start, end))
+		written := r.logWrites(start)
+		_, err := r.backfill(request(start, end))
+		if want := []string{"-10=1", "-9=stale", "-8=1"}; err != nil || !slices.Equal(*written, want) {
+			t.Errorf("Backfill = %v and wrote %q, want %q", err, *written, want)
+		}
+	})
+}

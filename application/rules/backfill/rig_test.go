@@ -111,11 +111,11 @@ func (r *rig) output() metric.Series {
 
 // resultAt returns a RecordRange whose series has the value 1 at those of the timestamps that are in the range.
 func (r *rig) resultAt(times ...time.Time) recordRange {
-	return func(_ context.Context, _ *rule.Group, _ *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
+	return func(_ context.Context, g *rule.Group, _ *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
 		result := rule.SeriesResult{Series: r.output()}
 		for _, at := range times {
 			if !at.Before(from) && !at.After(to) {
-				result.Points = append(result.Points, rule.Point{At: stamp(at), Value: 1})
+				result.Points = append(result.Points, rule.Point{At: stamp(at.Add(-g.QueryOffset)), Value: 1})
 			}
 		}
 		return use(result)
@@ -128,8 +128,8 @@ type recordRange = func(context.Context, *rule.Group, *rule.Rule, time.Time, tim
 func (r *rig) logWrites(start time.Time) *[]string {
 	var log []string
 	record := func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-		if !req.Replace {
-			r.t.Error("a write is not idempotent")
+		if !req.Replace || !req.Special {
+			r.t.Error("a write is not idempotent, or does not allow stale markers")
 		}
 		for _, o := range req.Observations {
 			s := o.At(0)
