@@ -122,7 +122,7 @@ func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
 // TestHeavyRuleIsRetriedOnlyAtFirst has a rule that always times out after 16 seconds, next to one that works.
 func TestHeavyRuleIsRetriedOnlyAtFirst(t *testing.T) {
 	inRig(t, func(t *testing.T, r *rig) {
-		r.run(groupOf(rule.Rule{Record: "heavy"}, rule.Rule{Record: "light"}))
+		r.configure(groupOf(rule.Rule{Record: "heavy"}, rule.Rule{Record: "light"}))
 		r.acceptWrites()
 		var attempts atomic.Int32
 		r.engine.Record(anything, anything, recording("light"), anything).Return(r.samples("light"), nil).Times(2)
@@ -135,7 +135,7 @@ func TestHeavyRuleIsRetriedOnlyAtFirst(t *testing.T) {
 		r.observer.TaskFailed(anything, errTooSlow)
 		r.observer.Evaluated(gomock.Cond(func(g rule.GroupStatus) bool { return g.Rules[0].Error != "" })).Times(2)
 		for _, want := range []int32{2, 1} {
-			pass(55 * time.Second)
+			r.runFor(55 * time.Second)
 			r.wantWrites("light=1", "__rules__")
 			if got := attempts.Swap(0); got != want {
 				t.Errorf("%d attempts, want %d", got, want)

@@ -50,6 +50,7 @@ type rig struct {
 	readErr error        // of every query
 	offered [ownership.Kinds][]uint64
 
+	start                    sync.Once
 	notOwner, unsynchronized atomic.Bool
 	mu                       sync.Mutex
 	writes                   []inbound.RecordRequest
@@ -173,20 +174,17 @@ func (r *rig) evaluate(g rule.Group, before *rules.State) (*rules.State, []rule.
 	return after, status
 }
 
-// run starts the evaluator with a group, a second after one of its timestamps, which it returns.
-func (r *rig) run(g rule.Group) time.Time {
+// configure sets the only group, a second after one of its timestamps, which it returns.
+func (r *rig) configure(g rule.Group) time.Time {
 	slot := g.Next(time.Now())
 	time.Sleep(time.Until(slot) + time.Second)
 	r.registry.Set("files", []rule.Group{g})
-	go func() {
-		time.Sleep(time.Millisecond) // lets the test set expectations for the returned timestamp
-		_ = r.Run(r.t.Context())
-	}()
 	return slot
 }
 
-// pass lets virtual time pass, and waits until the evaluator is idle.
-func pass(d time.Duration) {
+// runFor runs the evaluator for a while of virtual time, and waits until it is idle.
+func (r *rig) runFor(d time.Duration) {
+	r.start.Do(func() { go func() { _ = r.Run(r.t.Context()) }() })
 	time.Sleep(d)
 	synctest.Wait()
 }

@@ -18,34 +18,34 @@ func TestNothingIsEvaluatedWithoutOwnershipOrClusterTime(t *testing.T) {
 		inRig(t, func(_ *testing.T, r *rig) {
 			r.notOwner.Store(!owner)
 			r.unsynchronized.Store(owner)
-			slot := r.run(groupOf(rule.Rule{Record: "a"}))
-			pass(2 * time.Minute)
+			slot := r.configure(groupOf(rule.Rule{Record: "a"}))
+			r.runFor(2 * time.Minute)
 
 			r.acceptWrites()
 			r.engine.Record(anything, anything, anything, slot.Add(2*time.Minute))
 			r.observer.Evaluated(anything)
 			r.notOwner.Store(false)
 			r.unsynchronized.Store(false)
-			pass(time.Second)
+			r.runFor(time.Second)
 		})
 	}
 }
 
 func TestFullDiskRetriesTheSameTimestamp(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		slot := r.run(groupOf(rule.Rule{Record: "a"}))
+		slot := r.configure(groupOf(rule.Rule{Record: "a"}))
 		r.engine.Record(anything, anything, anything, slot).Return(r.samples("a"), nil)
 		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).Times(3)
 		r.acceptWrites()
 		gomock.InOrder(r.observer.TaskFailed(anything, errDiskFull), r.observer.Evaluated(anything))
-		pass(10 * time.Second)
+		r.runFor(10 * time.Second)
 		r.wantWrites("a=1", "__rules__")
 	})
 }
 
 func TestCatchUpNotifiesOnlyOfTheLatestEvaluation(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		slot := r.run(groupOf(rule.Rule{Alert: "A"}))
+		slot := r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.store(journal, slot.Add(-3*time.Minute), 0)
 		r.acceptWrites()
 		gomock.InOrder(
@@ -55,30 +55,30 @@ func TestCatchUpNotifiesOnlyOfTheLatestEvaluation(t *testing.T) {
 			r.notifier.Notify(anything, slot, gomock.Len(1)),
 		)
 		r.observer.Evaluated(anything).Times(3)
-		pass(time.Second)
+		r.runFor(time.Second)
 	})
 }
 
 // TestStalledOwnerDoesNotNotify sets no expectation on the notifier.
 func TestStalledOwnerDoesNotNotify(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		r.run(groupOf(rule.Rule{Alert: "A"}))
+		r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.acceptWrites()
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active)
 		r.observer.Evaluated(anything).Do(func(rule.GroupStatus) { r.store(journal, time.Now(), 0) })
-		pass(time.Second)
+		r.runFor(time.Second)
 	})
 }
 
 func TestPendingAlertsAreNotNotified(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		slot := r.run(groupOf(rule.Rule{Alert: "A", For: time.Minute}))
+		slot := r.configure(groupOf(rule.Rule{Alert: "A", For: time.Minute}))
 		r.acceptWrites()
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).Times(2)
 		r.observer.Evaluated(anything).Times(2)
 		r.notifier.Notify(anything, slot, gomock.Len(0))
 		r.notifier.Notify(anything, slot.Add(time.Minute), gomock.Len(1))
-		pass(time.Minute)
+		r.runFor(time.Minute)
 	})
 }
 
@@ -86,12 +86,12 @@ func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
 	inRig(t, func(t *testing.T, r *rig) {
 		g := groupOf(rule.Rule{Record: "a"})
 		g.Interval = time.Hour
-		slot := r.run(g)
+		slot := r.configure(g)
 		r.store(journal, slot.Add(-30*time.Hour), 0)
 		r.acceptWrites()
 		r.engine.Record(anything, anything, anything, anything).AnyTimes()
 		r.observer.Evaluated(anything).Times(24)
-		pass(time.Second)
+		r.runFor(time.Second)
 		if got := r.Local()[0]; got.Skipped != 6 || !got.LastEvaluation.Equal(slot) {
 			t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
 		}
@@ -101,7 +101,7 @@ func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
 // TestEarlyNotificationIsSavedInTheReserve has a full disk, which accepts only writes that may use the reserve.
 func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		r.run(groupOf(rule.Rule{Alert: "A"}))
+		r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).AnyTimes()
 		r.observer.TaskFailed(anything, errDiskFull)
 		gomock.InOrder(
@@ -111,23 +111,23 @@ func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
 			r.notifier.Notify(anything, anything, gomock.Len(1)),
 		)
 		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).AnyTimes()
-		pass(90 * time.Second)
+		r.runFor(90 * time.Second)
 	})
 }
 
 // TestStaleMarkersOfARemovedGroupWait gives another group two intervals to continue its series.
 func TestStaleMarkersOfARemovedGroupWait(t *testing.T) {
 	inRig(t, func(_ *testing.T, r *rig) {
-		slot := r.run(groupOf(rule.Rule{Record: "a"}))
+		slot := r.configure(groupOf(rule.Rule{Record: "a"}))
 		r.acceptWrites()
 		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a", `a{moved="1"}`), nil)
 		r.observer.Evaluated(anything)
-		pass(time.Second)
+		r.runFor(time.Second)
 		r.registry.Set("files", nil)
-		pass(2 * time.Minute)
+		r.runFor(2 * time.Minute)
 		r.wantWrites(`a=1 a{moved="1"}=1`, "__rules__")
 		r.store(`a{moved="1"}`, slot.Add(2*time.Minute), 1)
-		pass(time.Minute)
+		r.runFor(time.Minute)
 		r.wantWrites("a=stale")
 	})
 }
@@ -140,8 +140,8 @@ func TestGroupsAreOfferedByKind(t *testing.T) {
 	} {
 		inRig(t, func(t *testing.T, r *rig) {
 			r.notOwner.Store(true)
-			r.run(g)
-			pass(time.Second)
+			r.configure(g)
+			r.runFor(time.Second)
 			want := []uint64{ownership.ID(g.Key().String())}
 			if !slices.Equal(r.offered[kind], want) || len(slices.Concat(r.offered[:]...)) != 1 {
 				t.Errorf("offered %v, want only %v of kind %v", r.offered, want, kind)
