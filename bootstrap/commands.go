@@ -1,12 +1,12 @@
 package bootstrap
 
 import (
-	"context"
 	"net"
 	"slices"
 	"strconv"
 
 	"github.com/rs/zerolog"
+	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -18,10 +18,10 @@ import (
 )
 
 // clientCommands returns all commands except serve and version.
-func clientCommands(getenv func(string) string, alerts []byte) []cli.Command {
-	list := commands.All(func(call cli.Call) (client.Server, error) { return config.ServerOf(call, getenv) }, commands.ServerDecoders(), alerts)
+func clientCommands(getenv func(string) string, alerts []byte) []*cobra.Command {
+	list := commands.All(func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) }, commands.ServerDecoders(), alerts)
 	for _, c := range append(offlineCommands(getenv), healthCommand(getenv)) {
-		c.Group = commands.Cluster
+		c.GroupID = commands.Cluster
 		list = append(list, c)
 	}
 	return list
@@ -29,37 +29,37 @@ func clientCommands(getenv func(string) string, alerts []byte) []cli.Command {
 
 // healthCommand returns the command for container health checks. It takes all options of the server, because they
 // determine its address.
-func healthCommand(getenv func(string) string) cli.Command {
+func healthCommand(getenv func(string) string) *cobra.Command {
 	shown := []string{config.FileOption, "PORT", "BIND_ADDR", "AUTH_TOKEN"}
 	all := config.Options()
 	for i := range all {
 		all[i].Hidden = !slices.Contains(shown, all[i].Name)
 	}
-	return cli.Command{
-		Name: "health", Short: "show the health of the server on this machine; exit code 0 unless it rejects requests", Options: all,
-		Run: func(ctx context.Context, call cli.Call) error {
-			c, err := config.LoadForCommand(call.Flags, getenv)
-			if err != nil {
-				return err
-			}
-			server, err := c.Local()
-			if err != nil {
-				return err
-			}
-			return client.Probe(ctx, server, call.Out)
-		},
+	cmd := &cobra.Command{Use: "health", Short: "show the health of the local server; exit code 0 unless it rejects requests"}
+	flags := cli.AddOptions(cmd, all)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := config.LoadForCommand(flags, getenv)
+		if err != nil {
+			return err
+		}
+		server, err := c.Local()
+		if err != nil {
+			return err
+		}
+		return client.Probe(cmd.Context(), server, cmd.OutOrStdout())
 	}
+	return cmd
 }
 
 // offlineCommands returns the commands that create the data directory of a new node while no node runs on it.
-func offlineCommands(getenv func(string) string) []cli.Command {
+func offlineCommands(getenv func(string) string) []*cobra.Command {
 	return offline.Commands(offline.Program{
 		Options: func(names ...string) []cli.Option {
 			return slices.DeleteFunc(config.Options(), func(o cli.Option) bool { return o.Name != config.FileOption && !slices.Contains(names, o.Name) })
 		},
-		Server: func(call cli.Call) (client.Server, error) { return config.ServerOf(call, getenv) },
-		Settings: func(call cli.Call) (offline.Settings, error) {
-			c, err := config.Load(call.Flags, getenv)
+		Server: func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) },
+		Settings: func(flags map[string]string) (offline.Settings, error) {
+			c, err := config.Load(flags, getenv)
 			return offline.Settings{
 				DataDir: c.DataDir, NodeID: c.NodeID, Storage: c.Storage,
 				Shards: c.Shards, MetricSpread: c.MetricSpread, ReplicationFactor: c.ReplicationFactor,

@@ -27,7 +27,7 @@ func TestCommandTrustsGivenCA(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	doRequest := func(authority string) (string, error) {
-		to, err := config.ServerOf(cli.Call{Flags: map[string]string{"SERVER": strings.Replace(server.URL, "127.0.0.1", "localhost", 1), "TOKEN": "t", "CA": authority}}, func(string) string { return "" })
+		to, err := config.ServerOf(cli.ConnectionFlags{Server: strings.Replace(server.URL, "127.0.0.1", "localhost", 1), Token: "t", CA: authority}, func(string) string { return "" })
 		if err != nil {
 			return "", err
 		}

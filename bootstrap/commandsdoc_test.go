@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/spf13/cobra"
 )
 
 // TestCommandsAreDocumented compares the tables in docs/commands.md with --help.
@@ -24,16 +24,16 @@ func TestCommandsAreDocumented(t *testing.T) {
 		documented[strings.ReplaceAll(row[1], `\|`, "|")] = regexp.MustCompile(`--[a-z-]+`).FindAllString(row[2], -1)
 	}
 	got := map[string]bool{}
-	var visit func(parents []string, commands []cli.Command)
-	visit = func(parents []string, commands []cli.Command) {
+	var visit func(parents []string, commands []*cobra.Command)
+	visit = func(parents []string, commands []*cobra.Command) {
 		for _, c := range commands {
-			path := append(slices.Clone(parents), c.Name)
-			if c.Run != nil {
-				line := strings.Join(append(slices.Clone(path), c.Arguments...), " ")
+			path := append(slices.Clone(parents), c.Name())
+			if c.Runnable() {
+				line := strings.Join(append(slices.Clone(parents), c.Use), " ")
 				got[line] = true
 				checkOptions(t, path, line, documented)
 			}
-			visit(path, c.Commands)
+			visit(path, c.Commands())
 		}
 	}
 	visit(nil, clientCommands(os.Getenv, nil))

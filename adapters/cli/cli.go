@@ -31,24 +31,40 @@ type FoundError string
 // Error implements error.
 func (f FoundError) Error() string { return string(f) }
 
-// Option is a setting: an environment variable and the flag of the same name.
+// Option is a server option: an environment variable and the flag of the same name.
 type Option struct {
-	Name    string // as the environment variable: DATA_DIR; the flag is --data-dir
+	Name    string // of the environment variable: DATA_DIR for --data-dir
 	Default string
 	Help    string
-
-	// These are for commands other than the server.
-	Flag     bool   // is no environment variable
-	Letter   string // of the short form, such as "o" for -o
-	Switch   bool   // takes no value
-	Repeated bool   // may be given more than once
-	Required bool   // must be given as a flag
-	Hidden   bool   // works, but is not in --help
-	Complete Completer
+	Hidden  bool // omitted from --help
 }
 
-func (o Option) flag() string {
-	return strings.ToLower(strings.ReplaceAll(o.Name, "_", "-"))
+// AddOptions adds a flag for each option to cmd. Parsing stores the flags that are set in the returned map, by option name.
+func AddOptions(cmd *cobra.Command, options []Option) map[string]string {
+	values := map[string]string{}
+	for _, o := range options {
+		help := o.Name + ": " + o.Help
+		if o.Default != "" {
+			help += " (default " + o.Default + ")"
+		}
+		name := strings.ToLower(strings.ReplaceAll(o.Name, "_", "-"))
+		cmd.Flags().VarPF(optionValue{values, o.Name}, name, "", help).Hidden = o.Hidden
+	}
+	return values
+}
+
+// optionValue is the pflag.Value of an Option.
+type optionValue struct {
+	values map[string]string
+	name   string
+}
+
+func (v optionValue) String() string { return v.values[v.name] }
+func (optionValue) Type() string     { return "string" }
+
+func (v optionValue) Set(value string) error {
+	v.values[v.name] = value
+	return nil
 }
 
 // Limit is a bound on what requests may ask of the server.
@@ -68,13 +84,13 @@ type Program struct {
 	// Groups are the titles under which --help lists Commands, in this order.
 	Groups []string
 	// Commands are those in addition to serve and version.
-	Commands []Command
+	Commands []*cobra.Command
 }
 
 // usageError is a mistake in the arguments themselves.
 type usageError struct{ error }
 
-func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
 // Run executes args (without the program's name) and returns the exit code. What the user asked
 // to see goes to stdout, errors go to stderr.
@@ -99,13 +115,14 @@ func Run(ctx context.Context, args []string, program Program, stdout, stderr io.
 }
 
 func (p Program) root() *cobra.Command {
-	root := p.command("raftmetrics", "a metrics store that loses nothing", p.Serve)
+	hidden := slices.Clone(p.Options)
+	for i := range hidden {
+		hidden[i].Hidden = true // so that the list of commands fits on the screen
+	}
+	root := p.serveCommand("raftmetrics", "a metrics store that loses nothing", hidden)
 	root.Long = "raftmetrics: a metrics store that loses nothing. Without a command it starts the server, as serve does.\n" +
 		"raftmetrics serve --help lists the options of the server, which this form takes, too, and its limits."
 	root.Args = rootArguments
-	for _, o := range p.Options {
-		root.Flags().Lookup(o.flag()).Hidden = true // so that the commands stay on the screen
-	}
 	root.Version = p.Version
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SilenceErrors = true
@@ -117,25 +134,27 @@ func (p Program) root() *cobra.Command {
 	root.SetHelpCommand(&cobra.Command{Use: "no-help", Hidden: true, GroupID: serverGroup})
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if help(cmd, args); cmd.Name() == serveName {
+		help(cmd, args)
+		if cmd.Name() == serveName {
 			p.printLimits(cmd.OutOrStdout())
 		}
 	})
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	serve := p.command(serveName, "start the server", p.Serve)
+	serve := p.serveCommand(serveName, "start the server", p.Options)
 	serve.GroupID = serverGroup
 	root.AddCommand(
 		serve,
 		&cobra.Command{
-			Use: "version", Short: "print the version", Args: noArguments, GroupID: serverGroup,
+			Use: "version", Short: "print the version", Args: checkArgs, GroupID: serverGroup,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), p.Version)
 				return err
 			},
 		},
 	)
-	for _, c := range p.Commands {
-		root.AddCommand(c.cobra())
+	for _, cmd := range p.Commands {
+		applyConventions(cmd)
+		root.AddCommand(cmd)
 	}
 	root.InitDefaultCompletionCmd()
 	if completion, _, err := root.Find([]string{"completion"}); err == nil {
@@ -159,45 +178,15 @@ func (p Program) printLimits(out io.Writer) {
 	_ = table.Flush() // fails only when the reader has closed the pipe
 }
 
-// command makes a command that takes every option as a flag.
-func (p Program) command(use, short string, run func(context.Context, map[string]string) error) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Args: noArguments}
+// serveCommand returns a command that starts the server.
+func (p Program) serveCommand(use, short string, options []Option) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: checkArgs}
 	cmd.Long = "raftmetrics: " + short + ".\n\n" +
 		"Every option is a flag, an environment variable (the name in capitals) or a line of CONFIG_FILE;\n" +
-		"a flag wins over a variable, a variable over the file. An empty value counts as unset."
-	values := make([]string, len(p.Options))
-	for i, o := range p.Options {
-		cmd.Flags().StringVar(&values[i], o.flag(), "", o.usage())
-	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		flags := map[string]string{}
-		for i, o := range p.Options {
-			if cmd.Flags().Changed(o.flag()) {
-				flags[o.Name] = values[i]
-			}
-		}
-		return run(cmd.Context(), flags)
-	}
+		"a flag overrides a variable, and a variable overrides the file. An empty value counts as unset."
+	flags := AddOptions(cmd, options)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return p.Serve(cmd.Context(), flags) }
 	return cmd
-}
-
-// usage is the option's line in --help.
-func (o Option) usage() string {
-	text := o.Help
-	if !o.Flag {
-		text = o.Name + ": " + text
-	}
-	if o.Default != "" {
-		text += " (default " + o.Default + ")"
-	}
-	return text
-}
-
-func noArguments(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return usage("unknown argument %q for %s", args[0], nameOf(cmd))
-	}
-	return nil
 }
 
 // rootArguments refuses what is no command, and proposes the commands that it may have been meant to be.
@@ -207,7 +196,7 @@ func rootArguments(cmd *cobra.Command, args []string) error {
 	}
 	cmd.SuggestionsMinimumDistance = 2 // letters that are wrong
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		return usage("unknown command %q; did you mean %s?", args[0], strings.Join(near, " or "))
+		return usagef("unknown command %q; did you mean %s?", args[0], strings.Join(near, " or "))
 	}
-	return usage("unknown command %q", args[0])
+	return usagef("unknown command %q", args[0])
 }

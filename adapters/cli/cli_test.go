@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -94,26 +96,33 @@ func TestHelpListsLimits(t *testing.T) {
 }
 
 func TestOtherCommands(t *testing.T) {
-	var call Call
-	program := Program{Commands: []Command{{Name: "tool", Short: "does things", Commands: []Command{{
-		Name: "make", Arguments: []string{"FILE"}, Short: "makes a file",
-		Options: []Option{{Name: "DATA_DIR"}, {Name: "FROM", Repeated: true, Required: true}, {Name: "DRY_RUN", Switch: true}},
-		Run: func(_ context.Context, c Call) error {
-			call = c
-			_, err := io.WriteString(c.Out, "made\n")
-			return err
-		},
-	}}}}}
+	var files, from []string
+	var options map[string]string
+	program := func() Program {
+		sub := &cobra.Command{
+			Use: "make FILE", Short: "makes a file", PreRunE: RequireFlags("from"),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				files = args
+				_, err := io.WriteString(cmd.OutOrStdout(), "made\n")
+				return err
+			},
+		}
+		sub.Flags().StringArrayVar(&from, "from", nil, "")
+		options = AddOptions(sub, []Option{{Name: "DATA_DIR"}, {Name: "PORT"}})
+		tool := &cobra.Command{Use: "tool", Short: "does things"}
+		tool.AddCommand(sub)
+		return Program{Commands: []*cobra.Command{tool}}
+	}
 	f := func(args string, code int, want string) {
 		t.Helper()
 		var out, complaints bytes.Buffer
-		if got := Run(t.Context(), strings.Fields(args), program, &out, &complaints); got != code || !strings.Contains(out.String()+complaints.String(), want) {
+		if got := Run(t.Context(), strings.Fields(args), program(), &out, &complaints); got != code || !strings.Contains(out.String()+complaints.String(), want) {
 			t.Errorf("%q: %d %s %s; want %d %s", args, got, out.String(), complaints.String(), code, want)
 		}
 	}
-	f("tool make x --from a --from b --dry-run --data-dir d", ExitStopped, "made")
-	if call.Arguments[0] != "x" || strings.Join(call.Lists["FROM"], " ") != "a b" || call.Flags["DRY_RUN"] != "true" || call.Flags["DATA_DIR"] != "d" {
-		t.Errorf("call %+v", call)
+	f("tool make x --from a --from b --data-dir d", ExitStopped, "made")
+	if files[0] != "x" || strings.Join(from, " ") != "a b" || !maps.Equal(options, map[string]string{"DATA_DIR": "d"}) {
+		t.Errorf("arguments %v, --from %v, options %v", files, from, options)
 	}
 	f("tool make x", ExitUsage, "--from is missing")
 	f("tool make --from a", ExitUsage, "needs FILE")

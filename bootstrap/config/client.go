@@ -65,15 +65,15 @@ func (c Config) isLocal(address string) bool {
 
 // ServerOf returns the server that a command connects to. Tokens in files are for the node on this machine, and are
 // never sent to another server.
-func ServerOf(call cli.Call, getenv func(string) string) (client.Server, error) {
-	server := client.Server{URL: call.Flags["SERVER"], Token: call.Flags["TOKEN"]}
+func ServerOf(flags cli.ConnectionFlags, getenv func(string) string) (client.Server, error) {
+	server := client.Server{URL: flags.Server, Token: flags.Token}
 	if server.URL == "" {
 		server.URL = getenv(serverVariable)
 	}
 	if server.URL != "" && !strings.Contains(server.URL, "://") {
 		server.URL = "http://" + server.URL
 	}
-	authorities, err := trustingCAs(call.Flags["CA"])
+	authorities, err := trustingCAs(flags.CA)
 	if err != nil {
 		return server, err
 	}

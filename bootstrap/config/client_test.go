@@ -15,7 +15,7 @@ func TestLocalTokensAreNotSentElsewhere(t *testing.T) {
 	f := func(server, given string, environment map[string]string, want string) {
 		t.Helper()
 		getenv := func(name string) string { return environment[name] }
-		got, err := ServerOf(cli.Call{Flags: map[string]string{"SERVER": server, "TOKEN": given}}, getenv)
+		got, err := ServerOf(cli.ConnectionFlags{Server: server, Token: given}, getenv)
 		if err != nil || got.Token != want {
 			t.Errorf("--server %q --token %q with %v: token %q, %v, want %q", server, given, environment, got.Token, err, want)
 			return

@@ -10,10 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/archive"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -22,31 +23,35 @@ import (
 )
 
 // backupCommand returns the commands for backups.
-func backupCommand(p Program) cli.Command {
-	return cli.Command{
-		Name: "backup", Short: "copy a running cluster into a file, check such a file, make a node of it",
-		Commands: []cli.Command{
-			{
-				Name: "create", Arguments: []string{"FILE"}, Short: "copy a running cluster into a file", Options: commands.Options(),
-				Long: "Any node of the cluster can serve the backup. The server keeps running, and its clients are not interrupted.",
-				Run:  func(ctx context.Context, call cli.Call) error { return createBackup(ctx, call, p) },
-			},
-			{
-				Name: "verify", Arguments: []string{"FILE"}, Short: "check that a backup is complete and unchanged",
-				Run: func(_ context.Context, call cli.Call) error { return verifyBackup(call) },
-			},
-			{
-				Name: "restore", Arguments: []string{"FILE"}, Short: "make the data directory of a new node from a backup",
-				Long:    "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.",
-				Options: p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...),
-				Run:     func(ctx context.Context, call cli.Call) error { return restoreBackup(ctx, call, p) },
-			},
-		},
+func backupCommand(p Program) *cobra.Command {
+	var connection cli.ConnectionFlags
+	create := &cobra.Command{
+		Use: "create FILE", Short: "back up a running cluster to a file",
+		Long: "Any node of the cluster can serve the backup. The server keeps running, and its clients are not interrupted.",
+		RunE: func(cmd *cobra.Command, args []string) error { return createBackup(cmd, args[0], connection, p) },
 	}
+	connection.AddTo(create)
+
+	verify := &cobra.Command{
+		Use: "verify FILE", Short: "check that a backup is complete and unchanged",
+		RunE: func(cmd *cobra.Command, args []string) error { return verifyBackup(cmd, args[0]) },
+	}
+
+	restore := &cobra.Command{
+		Use: "restore FILE", Short: "create the data directory of a new node from a backup",
+		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.",
+	}
+	flags := cli.AddOptions(restore, p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
+	restore.RunE = func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, args[0], flags, p) }
+
+	cmd := &cobra.Command{Use: "backup", Short: "create, verify and restore backups"}
+	cmd.AddCommand(create, verify, restore)
+	return cmd
 }
 
-func createBackup(ctx context.Context, call cli.Call, program Program) error {
-	server, err := program.Server(call)
+func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlags, program Program) error {
+	ctx := cmd.Context()
+	server, err := program.Server(connection)
 	if err != nil {
 		return err
 	}
@@ -56,11 +61,10 @@ func createBackup(ctx context.Context, call cli.Call, program Program) error {
 	if err != nil {
 		return err
 	}
-	path := call.Arguments[0]
 	var made outbound.Backup
 	err = archive.WriteFile(path, func(to io.Writer) error {
 		return from.Get(ctx, "/cluster/backup", func(from io.Reader) (err error) {
-			p := cli.NewProgress(call.Progress, -1)
+			p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 			defer p.End()
 			var wrong []shard.ID
 			made, wrong, err = archive.Check(io.TeeReader(p.Reader(from), to), estimating(p, count))
@@ -73,7 +77,7 @@ func createBackup(ctx context.Context, call cli.Call, program Program) error {
 	if err != nil {
 		return err
 	}
-	return describe(call.Out, path, made)
+	return describe(cmd.OutOrStdout(), path, made)
 }
 
 func countShards(ctx context.Context, server *client.Client) (int, error) {
@@ -120,25 +124,25 @@ func wrongChecksums(shards []shard.ID) error {
 	return fault.New(fault.Corrupt, "backup_damaged", "the data of these shards is not what was written: "+strings.Join(names, ", "))
 }
 
-func verifyBackup(call cli.Call) (err error) {
-	file, size, err := openBackup(call.Arguments[0])
+func verifyBackup(cmd *cobra.Command, path string) (err error) {
+	file, size, err := openBackup(path)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	p := cli.NewProgress(call.Progress, size)
+	p := cli.NewProgress(cmd.ErrOrStderr(), size)
 	b, wrong, err := archive.Check(p.Reader(file), func(id shard.ID, _ int64) { p.Step("shard %v", id) })
 	p.End()
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(call.Out, "%d of %d checksums right\n", len(b.Shards)-len(wrong), len(b.Shards)); err != nil {
+	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%d of %d checksums right\n", len(b.Shards)-len(wrong), len(b.Shards)); err != nil {
 		return err
 	}
 	if len(wrong) > 0 {
 		return wrongChecksums(wrong)
 	}
-	return describe(call.Out, call.Arguments[0], b)
+	return describe(cmd.OutOrStdout(), path, b)
 }
 
 // openBackup opens the file of a backup and returns its size.
@@ -153,8 +157,8 @@ func openBackup(path string) (file *os.File, bytes int64, err error) {
 	return file, info.Size(), nil
 }
 
-func restoreBackup(ctx context.Context, call cli.Call, program Program) (err error) {
-	file, size, err := openBackup(call.Arguments[0])
+func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, program Program) (err error) {
+	file, size, err := openBackup(path)
 	if err != nil {
 		return err
 	}
@@ -164,7 +168,7 @@ func restoreBackup(ctx context.Context, call cli.Call, program Program) (err err
 		return err
 	}
 	b := from.Backup()
-	s, err := settingsFor(call, program, b)
+	s, err := settingsFor(flags, program, b)
 	if err != nil {
 		return err
 	}
@@ -176,21 +180,21 @@ func restoreBackup(ctx context.Context, call cli.Call, program Program) (err err
 	if err != nil {
 		return err
 	}
-	p := cli.NewProgress(call.Progress, size)
-	err = backup.Restore(ctx, progressReader{from, p}, to, to.state.Blueprint().Shards)
+	p := cli.NewProgress(cmd.ErrOrStderr(), size)
+	err = backup.Restore(cmd.Context(), progressReader{from, p}, to, to.state.Blueprint().Shards)
 	p.End()
 	if err != nil {
 		return errors.Join(err, to.discard())
 	}
-	if err := describe(call.Out, call.Arguments[0], b); err != nil {
+	if err := describe(cmd.OutOrStdout(), path, b); err != nil {
 		return err
 	}
-	return printStartCommand(call.Out, to)
+	return printStartCommand(cmd.OutOrStdout(), to)
 }
 
 // settingsFor returns the settings for a new node. Unset options are taken from the cluster that b describes.
-func settingsFor(call cli.Call, program Program, b outbound.Backup) (Settings, error) {
-	s, err := program.Settings(call)
+func settingsFor(flags map[string]string, program Program, b outbound.Backup) (Settings, error) {
+	s, err := program.Settings(flags)
 	if err != nil {
 		return s, err
 	}

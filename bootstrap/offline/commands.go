@@ -5,6 +5,8 @@
 package offline
 
 import (
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
@@ -15,9 +17,9 @@ type Program struct {
 	// Options returns the options of the server that have these names, and the one for its configuration file.
 	Options func(names ...string) []cli.Option
 	// Server returns the server that a command connects to.
-	Server func(cli.Call) (client.Server, error)
+	Server func(cli.ConnectionFlags) (client.Server, error)
 	// Settings returns the settings of a new node from the options.
-	Settings func(cli.Call) (Settings, error)
+	Settings func(flags map[string]string) (Settings, error)
 }
 
 // Settings describe a new node.
@@ -43,4 +45,6 @@ type Settings struct {
 var nodeOptions = []string{"NODE_ID", "DUCKDB_MEMORY_LIMIT", "MEMTABLE_MEMORY_LIMIT", "DUCKDB_THREADS"}
 
 // Commands returns the commands backup and recover.
-func Commands(p Program) []cli.Command { return []cli.Command{backupCommand(p), recoverCommand(p)} }
+func Commands(p Program) []*cobra.Command {
+	return []*cobra.Command{backupCommand(p), recoverCommand(p)}
+}

@@ -8,61 +8,74 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// recoverCommand returns the command that builds a node from the data directories that survived a disaster.
-func recoverCommand(p Program) cli.Command {
-	return cli.Command{
-		Name: "recover", Short: "make one node of the data directories that a disaster has left",
-		Long: "For clusters that have permanently lost the quorum of a shard. Stop all nodes first. It shows the best replica of\n" +
-			"each shard and what may be missing. The directories that it reads are not changed.",
-		Options: append([]cli.Option{
-			{Name: "FROM", Repeated: true, Required: true, Help: "data directory of a node of the cluster, or a copy of one; give all that are left"},
-			{Name: "TO", Required: true, Help: "data directory to make; must be empty"},
-			{Name: "DRY_RUN", Switch: true, Help: "show what would be done, and change nothing"},
-			{Name: "ALLOW_MISSING_SHARDS", Switch: true, Help: "continue if no directory has a replica of some shards; these become empty"},
-		}, p.Options(nodeOptions...)...),
-		Run: func(ctx context.Context, call cli.Call) error { return recoverNode(ctx, call, p) },
-	}
+type recoverOptions struct {
+	from                       []string
+	to                         string
+	dryRun, allowMissingShards bool
+	server                     map[string]string // server options, by name
 }
 
-func recoverNode(ctx context.Context, call cli.Call, program Program) (err error) {
-	s, err := program.Settings(call)
+// recoverCommand returns the command that builds a node from the data directories that survived a disaster.
+func recoverCommand(p Program) *cobra.Command {
+	var o recoverOptions
+	cmd := &cobra.Command{
+		Use: "recover", Short: "build one node from the data directories that survived a disaster",
+		Long: "For clusters that have permanently lost the quorum of a shard. Stop all nodes first. It shows the best replica of\n" +
+			"each shard and what may be missing. The directories that it reads are not changed.",
+		PreRunE: cli.RequireFlags("from", "to"),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return recoverNode(cmd, o, p) },
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&o.from, "from", nil, "data `directory` of a node of the cluster, or a copy of one; give all that are left")
+	flags.StringVar(&o.to, "to", "", "data `directory` to create; must be empty")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
+	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false, "continue if some shards have no replica in any directory; they become empty")
+	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
+	return cmd
+}
+
+func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err error) {
+	ctx := cmd.Context()
+	s, err := program.Settings(o.server)
 	if err != nil {
 		return err
 	}
-	s.DataDir = call.Flags["TO"]
+	s.DataDir = o.to
 	scratch, err := makeScratch(s.DataDir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	from, err := openSources(ctx, s, call.Lists["FROM"], scratch)
+	from, err := openSources(ctx, s, o.from, scratch)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.close()) }()
-	p := cli.NewProgress(call.Progress, -1)
+	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	err = from.Survey(ctx, p)
 	p.End()
 	if err != nil {
 		return err
 	}
-	missing, err := from.Show(call.Out)
+	missing, err := from.Show(cmd.OutOrStdout())
 	if err != nil {
 		return err
 	}
-	if len(missing) > 0 && call.Flags["ALLOW_MISSING_SHARDS"] == "" {
+	if len(missing) > 0 && !o.allowMissingShards {
 		return fault.Newf(fault.Corrupt, "shards_missing", "no directory has a copy of these shards: %s; add directories with --from, "+
 			"or go on without what was in them with --allow-missing-shards", strings.Join(missing, ", "))
 	}
-	if call.Flags["DRY_RUN"] != "" {
-		_, err := fmt.Fprintln(call.Out, "Nothing was changed. Without --dry-run this makes a node of a new cluster.")
+	if o.dryRun {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "Nothing was changed. Without --dry-run this makes a node of a new cluster.")
 		return err
 	}
-	return fillNode(ctx, s, from, call)
+	return fillNode(ctx, s, from, cmd)
 }
 
 // makeScratch creates a temporary directory next to the new data directory, because the copies need that disk's space.
@@ -79,7 +92,7 @@ func makeScratch(to string) (string, error) {
 }
 
 // fillNode makes the new node.
-func fillNode(ctx context.Context, s Settings, from *sources, call cli.Call) error {
+func fillNode(ctx context.Context, s Settings, from *sources, cmd *cobra.Command) error {
 	blueprint := from.State().Blueprint()
 	s.Shards, s.MetricSpread, s.ReplicationFactor = blueprint.Shards.Count(), blueprint.Shards.Spread(), blueprint.ReplicationFactor
 	s.ShardMap = blueprint.Shards.Version()
@@ -87,14 +100,14 @@ func fillNode(ctx context.Context, s Settings, from *sources, call cli.Call) err
 	if err != nil {
 		return err
 	}
-	p := cli.NewProgress(call.Progress, -1)
+	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	err = from.Fill(ctx, to, p)
 	p.End()
 	if err != nil {
 		return errors.Join(err, to.discard())
 	}
-	if _, err := fmt.Fprintln(call.Out, "Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), "Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
 		return err
 	}
-	return printStartCommand(call.Out, to)
+	return printStartCommand(cmd.OutOrStdout(), to)
 }

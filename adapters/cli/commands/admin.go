@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -19,30 +21,33 @@ import (
 // removalPoll is the time between two questions whether a node has been removed.
 const removalPoll = time.Second
 
-func (c connector) node() cli.Command {
-	nodes := c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) { return s.nodeIDs(ctx) })
-	return cli.Command{
-		Name: "node", Short: "list, add and remove nodes",
-		Commands: []cli.Command{
-			{Name: "ls", Short: "list the nodes of the cluster", Options: shown(), Run: c.run(func(ctx context.Context, s *session) error {
-				_, err := printed(ctx, s, client.Request{Path: "/cluster"}, nodeTable)
-				return err
-			})},
-			{
-				Name: "add", Arguments: []string{"HOST:PORT"}, Short: "take a waiting node into the cluster, or correct the address of a member",
-				Options: with(), Run: c.run(runNodeAdd),
-			},
-			{
-				Name: "rm", Arguments: []string{"NODE"}, Short: "empty a node and remove it from the cluster", Complete: nodes,
-				Long:    "The node gives its copies to others first. Its process ends by itself afterwards. In a terminal it asks before.",
-				Options: with(cli.Option{Name: "WAIT", Flag: true, Switch: true, Help: "wait until it is removed"}, yes()), Run: c.run(runNodeRemove),
-			},
-		},
-	}
+func (c *factory) node() *cobra.Command {
+	ls := c.tableCommand(&cobra.Command{Use: "ls", Short: "list the nodes of the cluster"}, runNodeList)
+	add := c.clientCommand(&cobra.Command{
+		Use: "add HOST:PORT", Short: "add a waiting node to the cluster, or update the address of a member",
+	}, runNodeAdd)
+
+	var wait bool
+	rm := c.clientCommand(&cobra.Command{
+		Use: "rm NODE", Short: "drain a node and remove it from the cluster",
+		Long:              "The node's replicas move to other nodes first, then its process exits. In a terminal it prompts for confirmation.",
+		ValidArgsFunction: c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) { return s.nodeIDs(ctx) }),
+	}, func(ctx context.Context, s *session) error { return runNodeRemove(ctx, s, wait) })
+	rm.Flags().BoolVar(&wait, "wait", false, "wait until the node is removed")
+	c.addYesFlag(rm)
+
+	cmd := &cobra.Command{Use: "node", Short: "list, add and remove nodes"}
+	cmd.AddCommand(ls, add, rm)
+	return cmd
+}
+
+func runNodeList(ctx context.Context, s *session) error {
+	_, err := printed(ctx, s, client.Request{Path: "/cluster"}, nodeTable)
+	return err
 }
 
 func runNodeAdd(ctx context.Context, s *session) error {
-	body, err := json.Marshal(map[string]string{"address": s.Arguments[0]})
+	body, err := json.Marshal(map[string]string{"address": s.args[0]})
 	if err != nil {
 		return err
 	}
@@ -96,8 +101,8 @@ func (c clusterResponse) without(node string) string {
 	return text + "; writes stop when one of their nodes fails."
 }
 
-func runNodeRemove(ctx context.Context, s *session) error {
-	node := s.Arguments[0]
+func runNodeRemove(ctx context.Context, s *session, wait bool) error {
+	node := s.args[0]
 	cluster, err := ask[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
 	if err != nil {
 		return err
@@ -109,7 +114,7 @@ func runNodeRemove(ctx context.Context, s *session) error {
 	if err := s.confirmHere(ctx, "Remove "+node+"?"); err != nil {
 		return err
 	}
-	p := cli.NewProgress(s.Progress, -1)
+	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for last := -1; ; {
 		left, gone, err := s.removeNode(ctx, node)
@@ -119,7 +124,7 @@ func runNodeRemove(ctx context.Context, s *session) error {
 		case gone:
 			p.End()
 			return s.say("%s is removed; its process ends by itself, and its data directory may be deleted", node)
-		case s.Flags["WAIT"] == "":
+		case !wait:
 			return s.say("%s is being removed: it still has %s to give to others; --wait waits for that", node, pluralOf(left, "copy", "copies"))
 		}
 		if left != last {
@@ -163,29 +168,30 @@ type (
 	}
 )
 
-func (c connector) retention() cli.Command {
-	return cli.Command{
-		Name: "retention", Short: "show and set how long samples are kept",
-		Commands: []cli.Command{
-			{Name: "show", Short: "show how long samples are kept", Options: shown(), Run: c.run(func(ctx context.Context, s *session) error {
-				_, err := printed(ctx, s, client.Request{Path: "/cluster/retention"}, retentionTable)
-				return err
-			})},
-			{
-				Name: "set", Arguments: []string{"KEEP", "[PATTERN=KEEP...]"}, Short: "set how long samples are kept",
-				Long: "KEEP is hours, days, weeks or years such as 30d, or 0 for ever. Rules for metrics may follow,\n" +
-					"such as 'debug_*=7d'; the first one that matches applies. What is too old by then is deleted at once:\n" +
-					"it says how much that is, and in a terminal it asks before.",
-				Options: shown(yes()), Run: c.run(runSetRetention),
-			},
-			{
-				Name: "confirm", Short: "say that the cluster's clocks are right, and delete what is too old by them",
-				Long: "After a long stop, or when the clocks have jumped, samples are kept until clients agree with the clocks or you do. It first\n" +
-					"shows what would be deleted.",
-				Options: with(yes()), Run: c.run(runConfirmRetention),
-			},
-		},
-	}
+func (c *factory) retention() *cobra.Command {
+	get := c.tableCommand(&cobra.Command{Use: "show", Short: "show how long samples are kept"}, runShowRetention)
+	set := c.tableCommand(&cobra.Command{
+		Use: "set KEEP [PATTERN=KEEP...]", Short: "set how long samples are kept",
+		Long: "KEEP is hours, days, weeks or years, such as 30d, or 0 for unlimited retention. Rules for metrics may follow,\n" +
+			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are deleted at once:\n" +
+			"the command shows how many, and in a terminal it prompts for confirmation.",
+	}, runSetRetention)
+	c.addYesFlag(set)
+	confirm := c.clientCommand(&cobra.Command{
+		Use: "confirm", Short: "confirm that the cluster's clocks are right, and delete the expired samples",
+		Long: "After a long downtime or a clock jump, expired samples are kept until clients' timestamps or this command confirm\n" +
+			"the clocks. It first shows what would be deleted.",
+	}, runConfirmRetention)
+	c.addYesFlag(confirm)
+
+	cmd := &cobra.Command{Use: "retention", Short: "show and set how long samples are kept"}
+	cmd.AddCommand(get, set, confirm)
+	return cmd
+}
+
+func runShowRetention(ctx context.Context, s *session) error {
+	_, err := printed(ctx, s, client.Request{Path: "/cluster/retention"}, retentionTable)
+	return err
 }
 
 func retentionTable(r retentionResponse) *show.Table {
@@ -200,8 +206,8 @@ func retentionTable(r retentionResponse) *show.Table {
 }
 
 func runSetRetention(ctx context.Context, s *session) error {
-	policy := retentionResponse{Default: s.Arguments[0], Rules: []retentionRule{}}
-	for _, rule := range s.Arguments[1:] {
+	policy := retentionResponse{Default: s.args[0], Rules: []retentionRule{}}
+	for _, rule := range s.args[1:] {
 		cut := strings.LastIndexByte(rule, '=')
 		if cut < 0 {
 			return fault.Field("the rule", "is "+rule, "PATTERN=KEEP, such as debug_*=7d")
@@ -289,7 +295,7 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	for _, span := range b.Spans {
 		t.Add(span.Metric, span.Keep, span.From, span.To, span.Samples)
 	}
-	if err := t.Text(s.Out); err != nil {
+	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
 	if err := s.confirm(ctx, "Are the clocks right? There is no way back."); err != nil {
@@ -305,35 +311,37 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	return s.say("Samples are deleted by the clocks again.")
 }
 
-func (c connector) flush() cli.Command {
-	return cli.Command{
-		Name: "flush", Short: "write recent samples of all nodes to their files", Options: with(),
-		Run: c.run(func(ctx context.Context, s *session) error {
-			if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
-				return err
-			}
-			return s.say("all samples are in the files of every node")
-		}),
-	}
+func (c *factory) flush() *cobra.Command {
+	return c.clientCommand(&cobra.Command{
+		Use: "flush", Short: "flush recent samples to the shard files on all nodes",
+	}, runFlush)
 }
 
-func (c connector) rebalance() cli.Command {
-	return cli.Command{
-		Name: "rebalance", Short: "even out the copies on the nodes now", Options: with(),
-		Run: c.run(func(ctx context.Context, s *session) error {
-			type moves struct {
-				Moves []struct{ Group, From, To string }
-			}
-			m, err := ask[moves](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/rebalance"})
-			if err != nil {
-				return err
-			}
-			for _, move := range m.Moves {
-				s.note("%s moves from %s to %s", move.Group, orNobody(move.From), orNobody(move.To))
-			}
-			return s.say("%s began", plural(len(m.Moves), "move"))
-		}),
+func runFlush(ctx context.Context, s *session) error {
+	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
+		return err
 	}
+	return s.say("all samples are in the files of every node")
+}
+
+func (c *factory) rebalance() *cobra.Command {
+	return c.clientCommand(&cobra.Command{
+		Use: "rebalance", Short: "rebalance the replicas across the nodes now",
+	}, runRebalance)
+}
+
+func runRebalance(ctx context.Context, s *session) error {
+	type moves struct {
+		Moves []struct{ Group, From, To string }
+	}
+	m, err := ask[moves](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/rebalance"})
+	if err != nil {
+		return err
+	}
+	for _, move := range m.Moves {
+		s.note("%s moves from %s to %s", move.Group, orNobody(move.From), orNobody(move.To))
+	}
+	return s.say("%s began", plural(len(m.Moves), "move"))
 }
 
 func orNobody(node string) string {
@@ -343,10 +351,10 @@ func orNobody(node string) string {
 	return node
 }
 
-func (c connector) verify() cli.Command {
-	return cli.Command{
-		Name: "verify", Short: "compare all copies of every shard; exit code 0 when they are equal", Options: shown(), Run: c.run(runVerify),
-	}
+func (c *factory) verify() *cobra.Command {
+	return c.tableCommand(&cobra.Command{
+		Use: "verify", Short: "compare the replicas of every shard; exit code 0 if they are equal",
+	}, runVerify)
 }
 
 func runVerify(ctx context.Context, s *session) error {

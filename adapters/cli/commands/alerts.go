@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -30,11 +32,10 @@ type alertResponse struct {
 	Value               string
 }
 
-func (c connector) showAlerts() cli.Command {
-	return cli.Command{
-		Name: "alerts", Short: "show the alerts; exit code 0 when none fires, 3 when some do", Options: shown(), Run: c.run(runAlerts),
-		Commands: []cli.Command{c.testAlert()},
-	}
+func (c *factory) showAlerts() *cobra.Command {
+	cmd := &cobra.Command{Use: "alerts", Short: "show the alerts; exit code 0 if none is firing, otherwise 3"}
+	cmd.AddCommand(c.testAlert())
+	return c.tableCommand(cmd, runAlerts)
 }
 
 func runAlerts(ctx context.Context, s *session) error {

@@ -1,13 +1,13 @@
-// Package commands has the commands that ask a running server over HTTP, such as query, import and status.
+// Package commands implements the client commands, such as query, import and status, which call a server's HTTP API.
 //
-// All returns them; bootstrap adds those that need no server. A command is a cli.Command, which names its arguments and
-// options. Its Run gets a session: the call, and a client that is connected to the server the user means. Most commands
-// build a client.Request and give it to printed, which sends it and prints the answer as a table, JSON or CSV.
+// All returns them as cobra commands; bootstrap adds those that need no server. A command runs with a session, which holds
+// its arguments, its streams and a client for the selected server. Most commands pass a client.Request to printed, which
+// sends it and prints the response as a table, JSON or CSV.
 //
-// To add a command, write a method of connector next to a similar one, such as flush in admin.go, name it in All, and
-// describe it in docs/commands.md. Tests run it against a fake server, see commands_test.go.
+// To add a command, write a method of factory next to a similar one, such as flush in admin.go, list it in All, and
+// describe it in docs/commands.md. Tests run it against a fake server; see commands_test.go.
 //
-// Package cli parses the command line, client sends requests, and show draws tables and charts.
+// Package cli builds the root command, client sends requests, and show renders tables and charts.
 package commands
 
 import (
@@ -18,8 +18,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -33,55 +34,93 @@ const (
 	Cluster = "Cluster"
 )
 
-// Connector returns the server that a call is for.
-type Connector func(cli.Call) (client.Server, error)
+// Connector resolves the connection flags to a server.
+type Connector func(cli.ConnectionFlags) (client.Server, error)
 
-// Options are the options of all commands that ask a server.
-func Options() []cli.Option {
-	return []cli.Option{
-		{Name: "SERVER", Flag: true, Help: "`URL` of the server; default: RAFTMETRICS_SERVER, or the one on this machine, at PORT"},
-		{Name: "TOKEN", Flag: true, Help: "bearer `token`; default: AUTH_TOKEN, for the node on this machine also the one in its token files"},
-		{Name: "CA", Flag: true, Help: "`file` with certificates of authorities to trust, in PEM; default: those of this machine"},
+// All returns the commands. alerts is the rule file with the alerts about the cluster itself.
+func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
+	c := &factory{connect: connect, decoders: decoders, alerts: alerts}
+	data := []*cobra.Command{
+		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importing(), c.export(), c.remove(), c.demo(), c.prove(),
 	}
-}
-
-// All returns the commands. alerts is the rule file with the alerts about a cluster.
-func All(connect Connector, decoders Decoders, alerts []byte) []cli.Command {
-	c := connector{connect, decoders, alerts}
-	data := []cli.Command{c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importing(), c.export(), c.remove(), c.demo(), c.prove()}
-	cluster := []cli.Command{c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(), c.verify(), c.flush(), c.rebalance()}
-	for i := range data {
-		data[i].Group = Data
+	cluster := []*cobra.Command{
+		c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(),
+		c.verify(), c.flush(), c.rebalance(),
 	}
-	for i := range cluster {
-		cluster[i].Group = Cluster
+	for _, cmd := range data {
+		cmd.GroupID = Data
+	}
+	for _, cmd := range cluster {
+		cmd.GroupID = Cluster
 	}
 	return append(data, cluster...)
 }
 
-// connector makes commands out of functions that need a session.
-type connector struct {
+// factory builds the commands and holds their dependencies.
+type factory struct {
 	connect  Connector
 	decoders Decoders
 	alerts   []byte
+	flags    sharedFlags
 }
 
-// session is a call with a connection to the server that it is for.
+// sharedFlags holds the flags that several commands have. They can share the variables because only one command runs.
+type sharedFlags struct {
+	cli.ConnectionFlags
+	output          string
+	yes             bool
+	since, from, to string
+	tags            []string
+}
+
+// session is one invocation of a command, with a client for its server.
 type session struct {
-	cli.Call
 	*client.Client
+	cmd            *cobra.Command
+	args           []string
+	flags          *sharedFlags
+	stdin          io.Reader
+	stdout, stderr io.Writer
 }
 
-func (c connector) run(do func(context.Context, *session) error) func(context.Context, cli.Call) error {
-	return func(ctx context.Context, call cli.Call) error {
-		server, err := c.connect(call)
-		if err != nil {
-			return err
-		}
-		s := &session{Call: call, Client: client.New(server)}
-		defer s.Close()
-		return do(ctx, s)
+func (c *factory) newSession(cmd *cobra.Command, args []string, server *client.Client) *session {
+	return &session{
+		Client: server, cmd: cmd, args: args, flags: &c.flags,
+		stdin: cmd.InOrStdin(), stdout: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr(),
 	}
+}
+
+// runFunc is the body of a client command.
+type runFunc func(context.Context, *session) error
+
+// withSession calls run with a session for the server that the flags select.
+func (c *factory) withSession(cmd *cobra.Command, args []string, run runFunc) error {
+	server, err := c.connect(c.flags.ConnectionFlags)
+	if err != nil {
+		return err
+	}
+	s := c.newSession(cmd, args, client.New(server))
+	defer s.Close()
+	return run(cmd.Context(), s)
+}
+
+// clientCommand adds the connection flags to cmd and makes it call run.
+func (c *factory) clientCommand(cmd *cobra.Command, run runFunc) *cobra.Command {
+	c.flags.AddTo(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return c.withSession(cmd, args, run) }
+	return cmd
+}
+
+// tableCommand is clientCommand for commands that print a table, JSON or CSV.
+func (c *factory) tableCommand(cmd *cobra.Command, run runFunc) *cobra.Command {
+	c.addOutputFlag(cmd, "output `format`: table, json or csv; default: table in a terminal, json elsewhere",
+		formTable, formJSON, formCSV)
+	return c.clientCommand(cmd, run)
+}
+
+func (c *factory) addOutputFlag(cmd *cobra.Command, help string, formats ...string) {
+	cmd.Flags().StringVarP(&c.flags.output, "output", "o", "", help)
+	cli.CompleteFlag(cmd, "output", cli.CompleteValues(formats...))
 }
 
 // Forms of output.
@@ -91,22 +130,11 @@ const (
 	formCSV   = "csv"
 )
 
-// with returns the options of a command: its own and those of all.
-func with(own ...cli.Option) []cli.Option { return append(own, Options()...) }
-
-// shown is with, and the option for the form of the output.
-func shown(own ...cli.Option) []cli.Option {
-	return with(append(own, cli.Option{
-		Name: "OUTPUT", Flag: true, Letter: "o", Help: "`form` of the output: table, json or csv; default: table in a terminal, json elsewhere",
-		Complete: cli.Values(formTable, formJSON, formCSV),
-	})...)
-}
-
 // form returns the form of the output.
 func (s *session) form() (string, error) {
-	form := s.Flags["OUTPUT"]
+	form := s.flags.output
 	switch {
-	case form == "" && cli.IsTerminal(s.Out):
+	case form == "" && cli.IsTerminal(s.stdout):
 		return formTable, nil
 	case form == "":
 		return formJSON, nil
@@ -118,7 +146,7 @@ func (s *session) form() (string, error) {
 
 // say prints a line for the user.
 func (s *session) say(format string, args ...any) error {
-	_, err := fmt.Fprintf(s.Out, format+"\n", args...)
+	_, err := fmt.Fprintf(s.stdout, format+"\n", args...)
 	return err
 }
 
@@ -146,9 +174,9 @@ func (s *session) print(text []byte, table func() *show.Table) error {
 	case form == formJSON:
 		return s.printRaw(bytes.NewReader(text))
 	case form == formCSV:
-		return table().CSV(s.Out)
+		return table().CSV(s.stdout)
 	}
-	return table().Text(s.Out)
+	return table().Text(s.stdout)
 }
 
 // ask sends a request and decodes the answer.
@@ -170,23 +198,24 @@ func decodeInto(value any) func(io.Reader) error {
 // completionMax bounds the wait for the server when a shell completes a word.
 const completionMax = 2 * time.Second
 
-// completes returns a Completer that asks the server. Nothing is completed when that fails.
-func (c connector) completes(list func(context.Context, *session, string) ([]string, error)) cli.Completer {
-	return func(ctx context.Context, call cli.Call, typed string) (words []string) {
-		ctx, cancel := context.WithTimeout(ctx, completionMax)
-		defer cancel()
-		_ = c.run(func(ctx context.Context, s *session) (err error) {
-			words, err = list(ctx, s, typed)
+// completes returns a completion function that gets its words from the server. It offers none if that fails.
+func (c *factory) completes(list func(context.Context, *session, string) ([]string, error)) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		var words []string
+		_ = c.withSession(cmd, args, func(ctx context.Context, s *session) (err error) {
+			ctx, cancel := context.WithTimeout(ctx, completionMax)
+			defer cancel()
+			words, err = list(ctx, s, prefix)
 			return err
-		})(ctx, call)
-		return slices.DeleteFunc(words, func(word string) bool { return !strings.HasPrefix(word, typed) })
+		})
+		return cli.CompleteValues(words...)(cmd, args, prefix)
 	}
 }
 
 // metrics completes the name of a metric as the only argument.
-func (c connector) metrics() cli.Completer {
+func (c *factory) metrics() cobra.CompletionFunc {
 	return c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) {
-		if len(s.Arguments) > 0 {
+		if len(s.args) > 0 {
 			return nil, nil
 		}
 		return s.metricNames(ctx)

@@ -63,7 +63,7 @@ func (f *fake) run(args ...string) (code int, out, errs string) {
 	defer server.Close()
 	f.requests, f.keys = nil, nil
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.Call) (client.Server, error) {
+	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 		return client.Server{URL: server.URL + "/", Token: "t0ken"}, nil
 	}, decoders, []byte("groups: []"))}
 	code = cli.Run(f.t.Context(), args, program, &stdout, &stderr)
@@ -340,7 +340,7 @@ func TestExportIsWhole(t *testing.T) {
 		"export b -o csv": "b0 b2 b4",
 	} {
 		var out, errs bytes.Buffer
-		program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.Call) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+		program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
 		code := cli.Run(t.Context(), strings.Fields(line), program, &out, &errs)
 		if got := strings.Join(strings.Split(strings.TrimSpace(out.String()), "\n"), " "); code != 0 || strings.ReplaceAll(got, "timestamp ", "") != strings.ReplaceAll(want, "timestamp ", "") ||
 			strings.Contains(line, "csv") && strings.Count(got, "timestamp") != 1 {
@@ -368,7 +368,7 @@ func TestNoServer(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
 	var out, errs bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.Call) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
 	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 || !strings.Contains(errs.String(), "no server answers at "+server.URL) {
 		t.Errorf("%d %s", code, errs.String())
 	}
@@ -377,8 +377,8 @@ func TestNoServer(t *testing.T) {
 func TestHelpHasOnlyOwnOptions(t *testing.T) {
 	f := &fake{t: t}
 	for _, c := range All(nil, decoders, nil) {
-		_, out, _ := f.run(c.Name, "--help")
-		if strings.Contains(out, "DATA_DIR") || len(c.Commands) == 0 && !strings.Contains(out, "--server URL") {
+		_, out, _ := f.run(c.Name(), "--help")
+		if strings.Contains(out, "DATA_DIR") || len(c.Commands()) == 0 && !strings.Contains(out, "--server URL") {
 			t.Errorf("%s --help: %s", c.Name, out)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/demodata"
@@ -20,20 +22,21 @@ const (
 	livePeriod = time.Second
 )
 
-func (c connector) demo() cli.Command {
-	return cli.Command{
-		Name: "demo", Short: "fill the running server with real data, and show what to ask",
-		Long: "Two weeks of metrics of seven servers in a cloud (from the Numenta Anomaly Benchmark), moved so that they end now. Their\n" +
-			"names begin with demo_. A second call replaces them.",
-		Options: with(
-			cli.Option{Name: "LIVE", Flag: true, Switch: true, Help: "then send a sample of each server every second, until Ctrl-C"},
-			cli.Option{Name: "REMOVE", Flag: true, Switch: true, Help: "delete the data"},
-		),
-		Run: c.run(runDemo),
+type demoOptions struct{ live, remove bool }
+
+func (c *factory) demo() *cobra.Command {
+	var o demoOptions
+	cmd := &cobra.Command{
+		Use: "demo", Short: "load real sample data into the running server and suggest queries",
+		Long: "The data is two weeks of metrics from seven cloud servers (from the Numenta Anomaly Benchmark), shifted to end now.\n" +
+			"The metric names begin with demo_. Running the command again replaces them.",
 	}
+	cmd.Flags().BoolVar(&o.live, "live", false, "then write a sample for each server every second, until Ctrl-C")
+	cmd.Flags().BoolVar(&o.remove, "remove", false, "delete the demo data")
+	return c.clientCommand(cmd, o.run)
 }
 
-func runDemo(ctx context.Context, s *session) error {
+func (o *demoOptions) run(ctx context.Context, s *session) error {
 	series, err := demodata.Load()
 	if err != nil {
 		return err
@@ -41,7 +44,7 @@ func runDemo(ctx context.Context, s *session) error {
 	if err := s.removeDemo(ctx, series); err != nil {
 		return err
 	}
-	if s.Flags["REMOVE"] != "" {
+	if o.remove {
 		return s.say("The data of the demo is deleted.")
 	}
 	now, err := s.now(ctx)
@@ -53,7 +56,7 @@ func runDemo(ctx context.Context, s *session) error {
 		return err
 	}
 	server := ""
-	if named := s.Flags["SERVER"]; named != "" {
+	if named := s.flags.Server; named != "" {
 		server = " --server " + named
 	}
 	if err := s.say(`Stored %d samples: two weeks of %d real servers, which end now. Three questions to begin with:
@@ -68,7 +71,7 @@ func runDemo(ctx context.Context, s *session) error {
 `, stored, len(series), cli.Name(), s.URL(), server); err != nil {
 		return err
 	}
-	if s.Flags["LIVE"] == "" {
+	if !o.live {
 		return nil
 	}
 	if err := s.say("A sample of each server comes every second now; Ctrl-C ends that."); err != nil {
@@ -96,10 +99,10 @@ func (s *session) removeDemo(ctx context.Context, series []demodata.Series) erro
 
 // loadDemo stores all series, moved so that each ends at the same time. It leaves out what the cluster keeps no longer.
 func (s *session) loadDemo(ctx context.Context, series []demodata.Series, end time.Time) (stored int, err error) {
-	p := cli.NewProgress(s.Progress, -1)
+	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for _, one := range series {
-		if cli.IsTerminal(s.Progress) {
+		if cli.IsTerminal(s.stderr) {
 			p.Step("%s of %s", one.Metric, one.Instance)
 		}
 		shift := end.Sub(one.Points[len(one.Points)-1].At)

@@ -71,13 +71,13 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 			t.Rows[i] = append(t.Rows[i], show.Spark(lines[i].Values, sparkColumns))
 		}
 	} else if len(lines) > 0 {
-		if chart := show.Chart(lines, from, to, zoneOfTimes(query), cli.Columns(s.Out)); chart != "" {
+		if chart := show.Chart(lines, from, to, zoneOfTimes(query), cli.Columns(s.stdout)); chart != "" {
 			if err := s.say("%s\n", chart); err != nil {
 				return err
 			}
 		}
 	}
-	return t.Text(s.Out)
+	return t.Text(s.stdout)
 }
 
 // lines returns a line for each group of total, in its order; none if the query has no range of time to draw.
@@ -143,18 +143,18 @@ func (g groupResponse) name() string {
 
 // span returns the length of the range that the user asks for, if it is known.
 func (s *session) span(ctx context.Context) (span time.Duration, known bool, err error) {
-	if since, err := aggregate.ParseWindow(strings.TrimPrefix(s.Flags["SINCE"], "-")); err == nil {
+	if since, err := aggregate.ParseWindow(strings.TrimPrefix(s.flags.since, "-")); err == nil {
 		return time.Duration(since.Width()) * time.Microsecond, true, nil
 	}
-	if _, known = s.Flags["FROM"]; !known {
+	if !s.isSet("from") {
 		return 0, false, nil
 	}
-	from, err := s.moment(ctx, "FROM")
+	from, err := s.moment(ctx, "from", s.flags.from)
 	if err != nil {
 		return 0, true, err
 	}
-	if _, ends := s.Flags["TO"]; ends {
-		to, err := s.moment(ctx, "TO")
+	if s.isSet("to") {
+		to, err := s.moment(ctx, "to", s.flags.to)
 		return to.Time().Sub(from.Time()), true, err
 	}
 	now, err := s.now(ctx)

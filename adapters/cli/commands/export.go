@@ -11,50 +11,51 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-func (c connector) export() cli.Command {
-	return cli.Command{
-		Name: "export", Arguments: []string{"[METRIC]"}, Short: "print samples as they are stored", Complete: c.metrics(),
-		Long: "`raftmetrics import` reads them again. --from and --to choose a part.",
-		Options: with(append([]cli.Option{
-			{Name: "ALL", Flag: true, Switch: true, Help: "all metrics, as ndjson"},
-			{
-				Name: "OUTPUT", Flag: true, Letter: "o", Help: "`form` of the samples: ndjson, csv or parquet; default: ndjson",
-				Complete: cli.Values(formNDJSON, formCSV, formParquet),
-			},
-			{Name: "SPREADSHEET", Flag: true, Switch: true, Help: "with -o csv: write tags such as =1+1 with a ' before them, because spreadsheets run them as formulas"},
-		}, c.filterOptions()...)...),
-		Run: c.run(runExport),
+type exportOptions struct{ all, spreadsheet bool }
+
+func (c *factory) export() *cobra.Command {
+	var o exportOptions
+	cmd := &cobra.Command{
+		Use: "export [METRIC]", Short: "print raw samples", ValidArgsFunction: c.metrics(),
+		Long: "`raftmetrics import` reads the output. --from and --to select a time range.",
 	}
+	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson")
+	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
+		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
+	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson", formNDJSON, formCSV, formParquet)
+	c.addFilterFlags(cmd)
+	return c.clientCommand(cmd, o.run)
 }
 
-func runExport(ctx context.Context, s *session) (err error) {
+func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	query, err := s.filter()
 	if err != nil {
 		return err
 	}
-	format, given := s.Flags["OUTPUT"]
+	format, given := s.flags.output, s.isSet("output")
 	if given {
 		query.Set("format", format)
 	}
-	all := s.Flags["ALL"] != ""
 	switch {
-	case all == (len(s.Arguments) > 0):
+	case o.all == (len(s.args) > 0):
 		return fault.Field("the argument", "is missing, or given with --all", "the name of a metric, or --all")
-	case all && given && format != formNDJSON:
+	case o.all && given && format != formNDJSON:
 		return fault.Field("--output", "is "+format+" with --all", "ndjson, because the other forms have no names of metrics")
-	case format == formParquet && cli.IsTerminal(s.Out):
+	case format == formParquet && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}
 	out := s.rawOutput()
 	defer func() { err = errors.Join(err, out.Close()) }()
 	var samples io.Writer = out
-	if s.Flags["SPREADSHEET"] != "" {
+	if o.spreadsheet {
 		if format != formCSV {
 			return fault.Field("--spreadsheet", "is given without -o csv", "both")
 		}
@@ -62,8 +63,8 @@ func runExport(ctx context.Context, s *session) (err error) {
 		defer func() { err = errors.Join(err, sheet.close()) }()
 		samples = sheet
 	}
-	names := s.Arguments
-	if all {
+	names := s.args
+	if o.all {
 		names, err = s.allMetricNames(ctx)
 	} else {
 		err = s.checkMetric(ctx, names[0])
@@ -71,8 +72,8 @@ func runExport(ctx context.Context, s *session) (err error) {
 	if err != nil {
 		return err
 	}
-	progress := s.Progress
-	if cli.IsTerminal(s.Out) {
+	progress := s.stderr
+	if cli.IsTerminal(s.stdout) {
 		progress = io.Discard // the samples are on the screen
 	}
 	p := cli.NewProgress(progress, -1)

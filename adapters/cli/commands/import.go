@@ -5,8 +5,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
@@ -28,48 +29,56 @@ type Decoders struct {
 	Influx func(precision string) (samplefile.Decoder, error)
 }
 
-func (c connector) importing() cli.Command {
-	return cli.Command{
-		Name: "import", Arguments: []string{"FILE"}, Short: "store the samples in a file, of Prometheus' data directory, or of standard input with -",
-		Long: "Reads CSV and other tables with a header, JSON, line protocol, Prometheus' text format, and what InfluxDB, VictoriaMetrics and\n" +
-			"Grafana export; also compressed by gzip or zstd. --dry-run shows how a file is understood.\n" +
-			"In a table the columns with the time, with values and with tags are found by their names and cells. Times without an offset are\n" +
-			"in UTC, unless --time-zone is given.\n" +
-			"Of the data directory of Prometheus it only reads, so the server may go on.",
-		Options: with(
-			cli.Option{Name: "DRY_RUN", Flag: true, Switch: true, Help: "show the first samples as understood, and store nothing"},
-			cli.Option{
-				Name: "FORMAT", Flag: true, Help: "`form` of the file: csv, ndjson (any JSON), influx or prometheus; default: by its content",
-				Complete: cli.Values(samplefile.FormatTable, samplefile.FormatJSON, samplefile.FormatInflux, samplefile.FormatPrometheus),
-			},
-			cli.Option{Name: "METRIC", Flag: true, Help: "`name` of the metric in a table; default: its column metric_name, or the names of the columns with values"},
-			cli.Option{Name: "TIME", Flag: true, Repeated: true, Help: "`column` of a table with the time; twice for date and time of day"},
-			cli.Option{Name: "VALUE", Flag: true, Repeated: true, Help: "`column` of a table with values; default: value, or all with numbers that are no tags"},
-			cli.Option{Name: "TAG", Flag: true, Repeated: true, Help: "`column` of a table with a tag; default: those with texts, and with numbers such as host_id"},
-			cli.Option{Name: "TIME_ZONE", Flag: true, Help: "`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC"},
-			cli.Option{Name: "TIME_FORMAT", Flag: true, Help: "`order` of day, month and year, such as dd/mm/yyyy; excel for days as a spreadsheet counts them"},
-			cli.Option{Name: "DECIMAL_COMMA", Flag: true, Switch: true, Help: "numbers in a table are written as 1.234,5"},
-			cli.Option{Name: "DECIMAL_POINT", Flag: true, Switch: true, Help: "numbers in a table are written as 1,234.5"},
-			cli.Option{Name: "PRECISION", Flag: true, Help: "`unit` of the times in line protocol: ns, us, ms or s; default: by their size", Complete: cli.Values("ns", "us", "ms", "s")},
-			cli.Option{Name: "REPLACE", Flag: true, Switch: true, Help: "replace the values that are stored for the same series and times; always so for line protocol"},
-			cli.Option{Name: "FROM", Flag: true, Help: "`time` of the first sample of a data directory, such as -90d; default: the oldest"},
-			cli.Option{Name: "TO", Flag: true, Help: "`time` of the last one; default: the newest"},
-			cli.Option{Name: "AGAIN", Flag: true, Switch: true, Help: "store everything, also what was imported before"},
-		),
-		Run: c.run(c.runImport),
-	}
+type importOptions struct {
+	decoders                   Decoders
+	file                       samplefile.Options
+	timeZone, precision        string
+	decimalComma, decimalPoint bool
+	dryRun, replace, again     bool
 }
 
-func (c connector) runImport(ctx context.Context, s *session) (err error) {
-	if info, err := os.Stat(s.Arguments[0]); err == nil && info.IsDir() {
-		return s.importHistory(ctx, s.Arguments[0])
+func (c *factory) importing() *cobra.Command {
+	o := importOptions{decoders: c.decoders}
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "import samples from a file, a Prometheus data directory, or standard input (-)",
+		Long: "Reads CSV and other tables with a header, JSON, line protocol, the Prometheus text format, and the exports of InfluxDB,\n" +
+			"VictoriaMetrics and Grafana, also compressed with gzip or zstd. --dry-run shows how a file is parsed.\n" +
+			"In a table, the time, value and tag columns are detected from their names and cells. Times without an offset are\n" +
+			"in UTC unless --time-zone is given.\n" +
+			"A Prometheus data directory is only read, so Prometheus can keep running.",
 	}
-	for _, option := range []string{"FROM", "TO"} {
-		if s.Flags[option] != "" {
-			return fault.Field("--"+strings.ToLower(option), "is given for a file", "it for the data directory of Prometheus")
-		}
+	flags := cmd.Flags()
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the first samples as parsed, and store nothing")
+	flags.StringVar(&o.file.Format, "format", "", "file `format`: csv, ndjson (any JSON), influx or prometheus; default: detected")
+	flags.StringVar(&o.file.Metric, "metric", "", "metric `name` for a table; default: its metric_name column, or the names of the value columns")
+	flags.StringArrayVar(&o.file.Times, "time", nil, "time `column` of a table; give it twice for date and time of day")
+	flags.StringArrayVar(&o.file.Values, "value", nil, "value `column` of a table; default: value, or all numeric columns that are not tags")
+	flags.StringArrayVar(&o.file.Tags, "tag", nil, "tag `column` of a table; default: string columns, and numeric ones such as host_id")
+	flags.StringVar(&o.timeZone, "time-zone", "", "`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
+	flags.StringVar(&o.file.TimeFormat, "time-format", "", "`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
+	flags.BoolVar(&o.decimalComma, "decimal-comma", false, "numbers in a table are written as 1.234,5")
+	flags.BoolVar(&o.decimalPoint, "decimal-point", false, "numbers in a table are written as 1,234.5")
+	flags.StringVar(&o.precision, "precision", "", "`unit` of line protocol timestamps: ns, us, ms or s; default: by their magnitude")
+	flags.BoolVar(&o.replace, "replace", false, "replace stored values with the same series and time; always on for line protocol")
+	flags.StringVar(&c.flags.from, "from", "", "start `time` for a data directory, such as -90d; default: the oldest sample")
+	flags.StringVar(&c.flags.to, "to", "", "end `time` for a data directory; default: the newest sample")
+	flags.BoolVar(&o.again, "again", false, "store everything, including samples that were imported before")
+	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON, samplefile.FormatInflux, samplefile.FormatPrometheus))
+	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
+	return c.clientCommand(cmd, o.run)
+}
+
+func (o *importOptions) run(ctx context.Context, s *session) (err error) {
+	if info, err := os.Stat(s.args[0]); err == nil && info.IsDir() {
+		return s.importHistory(ctx, s.args[0], o.dryRun)
 	}
-	options, err := c.fileOptions(ctx, s)
+	if s.flags.from != "" {
+		return fault.Field("--from", "is given for a file", "a Prometheus data directory")
+	}
+	if s.flags.to != "" {
+		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
+	}
+	options, err := o.fileOptions(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -78,36 +87,33 @@ func (c connector) runImport(ctx context.Context, s *session) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
-	if s.Flags["DRY_RUN"] != "" {
+	if o.dryRun {
 		return s.showFile(ctx, in)
 	}
-	return s.storeFile(ctx, in)
+	return s.storeFile(ctx, in, o)
 }
 
-// fileOptions returns what the user has said about the file.
-func (c connector) fileOptions(ctx context.Context, s *session) (o samplefile.Options, err error) {
-	o = samplefile.Options{
-		Name: s.Arguments[0], Format: s.Flags["FORMAT"], Metric: s.Flags["METRIC"], Times: s.Lists["TIME"], Values: s.Lists["VALUE"], Tags: s.Lists["TAG"],
-		TimeFormat: s.Flags["TIME_FORMAT"],
-		TagsOf:     func(name string) ([]string, bool) { return s.tagsOf(ctx, name) },
+// fileOptions returns the options for parsing the file.
+func (o *importOptions) fileOptions(ctx context.Context, s *session) (file samplefile.Options, err error) {
+	file = o.file
+	file.Name = s.args[0]
+	file.TagsOf = func(name string) ([]string, bool) { return s.tagsOf(ctx, name) }
+	if file.Zone, err = zoneOf(o.timeZone); err != nil {
+		return file, err
 	}
-	if o.Zone, err = zoneOf(s.Flags["TIME_ZONE"]); err != nil {
-		return o, err
-	}
-	comma, point := s.Flags["DECIMAL_COMMA"] != "", s.Flags["DECIMAL_POINT"] != ""
 	switch {
-	case comma && point:
-		return o, fault.Field("--decimal-comma", "is given with --decimal-point", "one of them")
-	case comma:
-		o.Decimal = ','
-	case point:
-		o.Decimal = '.'
+	case o.decimalComma && o.decimalPoint:
+		return file, fault.Field("--decimal-comma", "is given with --decimal-point", "one of them")
+	case o.decimalComma:
+		file.Decimal = ','
+	case o.decimalPoint:
+		file.Decimal = '.'
 	}
-	if o.JSON, err = c.decoders.JSON(); err != nil {
-		return o, err
+	if file.JSON, err = o.decoders.JSON(); err != nil {
+		return file, err
 	}
-	o.Influx, err = c.decoders.Influx(s.Flags["PRECISION"])
-	return o, err
+	file.Influx, err = o.decoders.Influx(o.precision)
+	return file, err
 }
 
 // zoneOf returns the time zone of an option: its name, or an offset. It is nil without one.
@@ -141,8 +147,8 @@ type input struct {
 }
 
 func openInput(s *session, o samplefile.Options) (in *input, err error) {
-	in = &input{path: s.Arguments[0], stream: true, influx: o.Influx, json: o.JSON}
-	from, size := s.In, int64(-1)
+	in = &input{path: s.args[0], stream: true, influx: o.Influx, json: o.JSON}
+	from, size := s.stdin, int64(-1)
 	if in.path != "-" {
 		file, err := os.Open(in.path)
 		if err != nil {
@@ -164,7 +170,7 @@ func openInput(s *session, o samplefile.Options) (in *input, err error) {
 			}
 		}
 	}
-	in.progress = cli.NewProgress(s.Progress, size)
+	in.progress = cli.NewProgress(s.stderr, size)
 	if in.stream {
 		in.File, err = samplefile.Stream(from, o)
 	} else {

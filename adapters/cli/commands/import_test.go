@@ -187,7 +187,7 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.Call) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
 	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program, &stdout, &stderr)
 	return code, stdout.String() + stderr.String()
 }

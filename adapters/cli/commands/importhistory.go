@@ -35,15 +35,18 @@ const (
 
 // importHistory stores what a Prometheus server has in its data directory, the oldest part first: the server need not look
 // for what newer samples replace. They replace those of the same series and times, so the same import can be started again.
-func (s *session) importHistory(ctx context.Context, path string) (err error) {
-	h := &historian{session: s, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64, series: map[uint64]bool{}, metrics: map[string]bool{}}
-	for option, at := range map[string]*int64{"FROM": &h.from, "TO": &h.to} {
-		if s.Flags[option] != "" {
-			moment, err := s.moment(ctx, option)
+func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (err error) {
+	h := &historian{session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64, series: map[uint64]bool{}, metrics: map[string]bool{}}
+	for _, bound := range []struct {
+		flag, value string
+		at          *int64
+	}{{"from", s.flags.from, &h.from}, {"to", s.flags.to, &h.to}} {
+		if bound.value != "" {
+			at, err := s.moment(ctx, bound.flag, bound.value)
 			if err != nil {
 				return err
 			}
-			*at = moment.Time().UnixMilli()
+			*bound.at = at.Time().UnixMilli()
 		}
 	}
 	parts, err := promtsdb.Open(path)
@@ -56,7 +59,7 @@ func (s *session) importHistory(ctx context.Context, path string) (err error) {
 	for _, p := range wanted {
 		total += p.Size()
 	}
-	progress := cli.NewProgress(s.Progress, total)
+	progress := cli.NewProgress(s.stderr, total)
 	defer progress.End()
 	var damaged []error
 	for i, p := range wanted {
@@ -68,7 +71,7 @@ func (s *session) importHistory(ctx context.Context, path string) (err error) {
 		}
 		if err != nil {
 			progress.End()
-			if at := p.Begin(); i > 0 && at != math.MinInt64 && s.Flags["DRY_RUN"] == "" {
+			if at := p.Begin(); i > 0 && at != math.MinInt64 && !dryRun {
 				s.note("what is older had been stored; the same import with --from %s goes on", time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
 			}
 			return err
@@ -84,7 +87,7 @@ func (s *session) importHistory(ctx context.Context, path string) (err error) {
 // report says what was stored.
 func (h *historian) report() error {
 	verb, left := "stored", ""
-	if h.Flags["DRY_RUN"] != "" {
+	if h.dryRun {
 		verb = "would store"
 	}
 	if h.expired > 0 {
@@ -106,6 +109,7 @@ func (h *historian) report() error {
 // historian stores the history of a Prometheus server.
 type historian struct {
 	*session
+	dryRun   bool
 	cutoffs  metric.Cutoffs
 	from, to int64 // milliseconds since 1970
 
@@ -128,7 +132,7 @@ func (h *historian) store(ctx context.Context, p promtsdb.Part, progress *cli.Pr
 	group, sending := errgroup.WithContext(ctx)
 	group.SetLimit(historySenders)
 	flush := func() {
-		if batch := h.batch; len(batch) > 0 && h.Flags["DRY_RUN"] == "" {
+		if batch := h.batch; len(batch) > 0 && !h.dryRun {
 			group.Go(func() error { return h.send(sending, batch) })
 		}
 		h.batch, h.weight = nil, 0

@@ -79,7 +79,7 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 	server := httptest.NewServer(r)
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.Call) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
 	code = cli.Run(t.Context(), append([]string{"import"}, args...), program, &stdout, &stderr)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -36,7 +36,7 @@ const roundsMax = 4
 //
 // It works in rounds: compare, send what is missing, and count. A second round is needed only if the server took a request for
 // one that it had, although some of its samples have been deleted since.
-func (s *session) storeFile(ctx context.Context, in *input) (err error) {
+func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (err error) {
 	defer in.progress.End()
 	in.progress.Step("import %s", in.path)
 	found := newSurvey(s.cutoffs(ctx))
@@ -49,16 +49,16 @@ func (s *session) storeFile(ctx context.Context, in *input) (err error) {
 		}
 	}
 	out, first := &sender{session: s, form: jsonForm()}, &comparison{}
-	replacing := in.Format == samplefile.FormatInflux || s.Flags["REPLACE"] != ""
+	replacing := in.Format == samplefile.FormatInflux || o.replace
 	if replacing {
 		out.form = replacingForm(in.influx)
 	}
 	switch {
-	case in.stream || s.Flags["AGAIN"] != "" || replacing:
+	case in.stream || o.again || replacing:
 		if replacing && !in.stream {
 			first, err = s.compare(ctx, in, found)
 		}
-		if !in.stream || s.Flags["AGAIN"] != "" {
+		if !in.stream || o.again {
 			out.run = rand.Text()
 		}
 		if err == nil && (in.stream || first.same+found.expired < found.samples) { // all of them, because a later line may replace an earlier one

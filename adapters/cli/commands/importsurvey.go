@@ -176,7 +176,7 @@ func (s *session) showFile(ctx context.Context, in *input) error {
 	if err != nil {
 		return err
 	}
-	if err := t.Text(s.Out); err != nil {
+	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
 	return s.say("would store %s", found.text(in.Notes(), &comparison{}))

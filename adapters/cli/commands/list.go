@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -84,11 +86,11 @@ func (s *session) tagsOf(ctx context.Context, name string) (keys []string, store
 }
 
 // tagKeys completes tag keys, those of the metric in the first argument if there is one.
-func (c connector) tagKeys() cli.Completer {
+func (c *factory) tagKeys() cobra.CompletionFunc {
 	return c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) {
 		query := url.Values{"list": {"tag_keys"}}
-		if len(s.Arguments) > 0 {
-			query.Set("metric", s.Arguments[0])
+		if len(s.args) > 0 {
+			query.Set("metric", s.args[0])
 		}
 		found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: query})
 		return found.TagKeys, err
@@ -96,13 +98,13 @@ func (c connector) tagKeys() cli.Completer {
 }
 
 // tags completes key=value.
-func (c connector) tags() cli.Completer {
+func (c *factory) tags() cobra.CompletionFunc {
 	keys := c.tagKeys()
 	values := c.completes(func(ctx context.Context, s *session, typed string) ([]string, error) {
 		key, _, _ := strings.Cut(typed, "=")
 		query := url.Values{"list": {"tag_values"}, "key": {key}}
-		if len(s.Arguments) > 0 {
-			query.Set("metric", s.Arguments[0])
+		if len(s.args) > 0 {
+			query.Set("metric", s.args[0])
 		}
 		found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: query})
 		for i := range found.TagValues {
@@ -110,45 +112,52 @@ func (c connector) tags() cli.Completer {
 		}
 		return found.TagValues, err
 	})
-	return func(ctx context.Context, call cli.Call, typed string) []string {
-		if strings.Contains(typed, "=") {
-			return values(ctx, call, typed)
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if strings.Contains(prefix, "=") {
+			return values(cmd, args, prefix)
 		}
-		var words []string
-		for _, key := range keys(ctx, call, typed) {
-			words = append(words, key+"=")
+		words, directive := keys(cmd, args, prefix)
+		for i := range words {
+			words[i] += "="
+			directive |= cobra.ShellCompDirectiveNoSpace // the value follows
 		}
-		return words
+		return words, directive
 	}
 }
 
-func (c connector) list() cli.Command {
-	return cli.Command{
-		Name: "ls", Arguments: []string{"[metrics|tags|series]"}, Short: "list metrics, tags or series",
-		Complete: cli.Values("metrics", "tags", "series"),
-		Options: shown(
-			cli.Option{Name: "METRIC", Flag: true, Help: "only tags or series of the metric with this `name`", Complete: c.metrics()},
-			cli.Option{Name: "KEY", Flag: true, Help: "the values of the tag with this `key`", Complete: c.tagKeys()},
-			cli.Option{Name: "TOP", Flag: true, Switch: true, Help: "the metrics with most series, or the tags with most values"},
-			cli.Option{Name: "LIMIT", Flag: true, Help: "at most this `number`; default: 1000, with --top 20"},
-		),
-		Run: c.run(runList),
-	}
+type listOptions struct {
+	metric, limit string
+	top           bool
 }
 
-func runList(ctx context.Context, s *session) error {
+func (c *factory) list() *cobra.Command {
+	var o listOptions
+	cmd := &cobra.Command{
+		Use: "ls [metrics|tags|series]", Short: "list metrics, tags or series",
+		ValidArgsFunction: cli.CompleteValues("metrics", "tags", "series"),
+	}
+	cmd.Flags().StringVar(&o.metric, "metric", "", "only the tags or series of the metric with this `name`")
+	cmd.Flags().String("key", "", "list the values of the tag with this `key`")
+	cmd.Flags().BoolVar(&o.top, "top", false, "list the metrics with the most series, or the tags with the most values")
+	cmd.Flags().StringVar(&o.limit, "limit", "", "maximum `number` of results; default: 1000, or 20 with --top")
+	cli.CompleteFlag(cmd, "metric", c.metrics())
+	cli.CompleteFlag(cmd, "key", c.tagKeys())
+	return c.tableCommand(cmd, o.run)
+}
+
+func (o *listOptions) run(ctx context.Context, s *session) error {
 	what := "metrics"
-	if len(s.Arguments) > 0 {
-		what = s.Arguments[0]
+	if len(s.args) > 0 {
+		what = s.args[0]
 	}
 	if what != "metrics" && what != "tags" && what != "series" {
 		return fault.Field("the argument", "is "+strconv.Quote(what), "metrics, tags or series")
 	}
-	if s.Flags["TOP"] != "" {
-		return s.listTop(ctx, what)
+	if o.top {
+		return o.listTop(ctx, s, what)
 	}
 	query := url.Values{}
-	s.pass(query, "METRIC", "LIMIT", "KEY")
+	s.forward(query, "metric", "limit", "key")
 	list := map[string]string{"metrics": "metrics", "tags": "tag_keys", "series": "series"}[what]
 	if query.Has("key") {
 		list = "tag_values"

@@ -18,18 +18,18 @@ import (
 const topDefault = 20
 
 // listTop prints the metrics with most series, or the tags with most values.
-func (s *session) listTop(ctx context.Context, what string) error {
-	name, ofMetric := s.Flags["METRIC"]
+func (o *listOptions) listTop(ctx context.Context, s *session, what string) error {
+	ofMetric := s.isSet("metric")
 	switch {
 	case what == "series":
 		return fault.Field("--top", "is given for series", "metrics or tags")
 	case ofMetric && what == "tags":
-		return s.listTopOf(ctx, name)
+		return o.listTopOf(ctx, s)
 	case ofMetric:
 		return fault.Field("--metric", "is given with --top", "ls tags --top --metric NAME")
 	}
 	query := url.Values{"by": {strings.TrimSuffix(what, "s")}}
-	s.pass(query, "LIMIT")
+	s.forward(query, "limit")
 	type ranking struct {
 		Metrics []struct {
 			Name   string `json:"metric_name"`
@@ -65,25 +65,25 @@ type topTag struct {
 
 // listTopOf prints the tags of one metric with most values. The server keeps counts for all metrics together only, so this
 // lists the values of each tag.
-func (s *session) listTopOf(ctx context.Context, name string) error {
+func (o *listOptions) listTopOf(ctx context.Context, s *session) error {
 	limit := topDefault
-	if given, has := s.Flags["LIMIT"]; has {
+	if s.isSet("limit") {
 		var err error
-		if limit, err = strconv.Atoi(given); err != nil || limit < 1 {
-			return fault.Field("--limit", "is "+strconv.Quote(given), "a number from 1 on")
+		if limit, err = strconv.Atoi(o.limit); err != nil || limit < 1 {
+			return fault.Field("--limit", "is "+strconv.Quote(o.limit), "a number from 1 on")
 		}
 	}
 	if _, err := s.form(); err != nil {
 		return err
 	}
-	keys, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "list": {"tag_keys"}}})
+	keys, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {o.metric}, "list": {"tag_keys"}}})
 	if err != nil {
 		return err
 	}
 	tags := make([]topTag, 0, len(keys.TagKeys))
 	for _, key := range keys.TagKeys {
 		values, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{
-			"metric": {name}, "list": {"tag_values"}, "key": {key}, "limit": {strconv.Itoa(listedMax)},
+			"metric": {o.metric}, "list": {"tag_values"}, "key": {key}, "limit": {strconv.Itoa(listedMax)},
 		}})
 		if err != nil {
 			return err

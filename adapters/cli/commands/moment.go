@@ -21,13 +21,13 @@ func (s *session) now(ctx context.Context) (time.Time, error) {
 	return health.Time, err
 }
 
-// moment reads the time in an option as the server reads its parameters.
-func (s *session) moment(ctx context.Context, option string) (at metric.Timestamp, err error) {
-	text, now := s.Flags[option], time.Time{}
-	if strings.HasPrefix(text, "-") || strings.HasPrefix(text, "now") {
+// moment parses the value of a time flag the way the server parses its parameters.
+func (s *session) moment(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
+	var now time.Time
+	if strings.HasPrefix(value, "-") || strings.HasPrefix(value, "now") {
 		if now, err = s.now(ctx); err != nil {
 			return 0, err
 		}
 	}
-	return aggregate.ParseTime("--"+strings.ToLower(option), text, now, option == "TO")
+	return aggregate.ParseTime("--"+flag, value, now, flag == "to")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -128,28 +129,30 @@ func (a *promResponse) table(timed bool) *show.Table {
 	return t
 }
 
-func (c connector) promql() cli.Command {
-	return cli.Command{
-		Name: "promql", Arguments: []string{"EXPRESSION"}, Short: "ask with an expression of PromQL",
-		Long: "It answers as of now, or of --time. With a range of time it answers for each step, and a terminal gets a chart.",
-		Options: shown(append([]cli.Option{
-			{Name: "TIME", Flag: true, Help: "as of this `time`; default: now"},
-			{Name: "STEP", Flag: true, Help: "with a range: the `span` between two values, such as 5m; default: what fits to the range"},
-		}, timeOptions()...)...),
-		Run: c.run(runPromQL),
+type promQLOptions struct{ time, step string }
+
+func (c *factory) promql() *cobra.Command {
+	var o promQLOptions
+	cmd := &cobra.Command{
+		Use: "promql EXPRESSION", Short: "run a PromQL query",
+		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, and draws a chart in a terminal.",
 	}
+	cmd.Flags().StringVar(&o.time, "time", "", "evaluation `time` of an instant query; default: now")
+	cmd.Flags().StringVar(&o.step, "step", "", "`duration` between the points of a range query, such as 5m; default: chosen to fit the range")
+	c.addSinceFlags(cmd)
+	return c.tableCommand(cmd, o.run)
 }
 
-func runPromQL(ctx context.Context, s *session) error {
+func (o *promQLOptions) run(ctx context.Context, s *session) error {
 	form, err := s.form()
 	if err != nil {
 		return err
 	}
-	query, span, err := s.promRange(ctx)
+	query, span, err := o.promRange(ctx, s)
 	if err != nil {
 		return err
 	}
-	query.Set("query", s.Arguments[0])
+	query.Set("query", s.args[0])
 	path := "/api/v1/query"
 	if span > 0 {
 		path = "/api/v1/query_range"
@@ -174,13 +177,13 @@ func runPromQL(ctx context.Context, s *session) error {
 		s.note("%s", remark)
 	}
 	if len(response.series) == 0 {
-		reason := s.unknownMetric(ctx, s.Arguments[0])
-		if _, moment := s.Flags["TIME"]; reason == "" && span == 0 && !moment {
-			reason = s.oldMetric(ctx, s.Arguments[0])
+		reason := s.unknownMetric(ctx, s.args[0])
+		if reason == "" && span == 0 && !s.isSet("time") {
+			reason = s.oldMetric(ctx, s.args[0])
 		}
 		s.note("no series match%s", reason)
 	}
-	if span > 0 && s.Flags["OUTPUT"] == "" {
+	if span > 0 && s.flags.output == "" {
 		if drawn, err := s.drawPromQL(response, query); drawn || err != nil {
 			return err
 		}
@@ -189,35 +192,34 @@ func runPromQL(ctx context.Context, s *session) error {
 }
 
 // promRange returns the parameters of the times that the user asks for, and how long they are; 0: a moment.
-func (s *session) promRange(ctx context.Context) (query url.Values, span time.Duration, err error) {
+func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Values, span time.Duration, err error) {
 	query = url.Values{}
 	if _, err := s.filter(); err != nil { // reads --since
 		return nil, 0, err
 	}
-	_, begins := s.Flags["FROM"]
-	_, moment := s.Flags["TIME"]
+	begins, moment := s.isSet("from"), s.isSet("time")
 	switch {
 	case begins && moment:
 		return nil, 0, fault.Field("--time", "is given with a range", "one of them")
 	case moment:
-		at, err := s.moment(ctx, "TIME")
+		at, err := s.moment(ctx, "time", o.time)
 		query.Set("time", seconds(at.Time()))
 		return query, 0, err
 	case !begins:
-		for _, name := range []string{"TO", "STEP"} {
-			if _, given := s.Flags[name]; given {
-				return nil, 0, fault.Field("--"+map[string]string{"TO": "to", "STEP": "step"}[name], "is given without a begin", "also --from or --since")
+		for _, name := range []string{"to", "step"} {
+			if s.isSet(name) {
+				return nil, 0, fault.Field("--"+name, "is given without a begin", "also --from or --since")
 			}
 		}
 		return query, 0, nil
 	}
-	from, err := s.moment(ctx, "FROM")
+	from, err := s.moment(ctx, "from", s.flags.from)
 	if err != nil {
 		return nil, 0, err
 	}
 	var to time.Time
-	if _, ends := s.Flags["TO"]; ends {
-		last, err := s.moment(ctx, "TO")
+	if s.isSet("to") {
+		last, err := s.moment(ctx, "to", s.flags.to)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -229,8 +231,8 @@ func (s *session) promRange(ctx context.Context) (query url.Values, span time.Du
 		return nil, 0, fault.Field("--to", "is not after the begin", "a later time")
 	}
 	step := windowFor(span)
-	if text, given := s.Flags["STEP"]; given {
-		step = text
+	if s.isSet("step") {
+		step = o.step
 	}
 	width, err := aggregate.ParseWindow(step)
 	if err != nil || width.Width() <= 0 {
@@ -274,11 +276,11 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 		for i := range t.Rows {
 			t.Rows[i] = append(t.Rows[i], show.Spark(lines[i].Values, sparkColumns))
 		}
-		return true, t.Text(s.Out)
+		return true, t.Text(s.stdout)
 	}
 	chart := ""
 	if len(lines) > 0 {
-		chart = show.Chart(lines, time.Unix(int64(start), 0), time.Unix(int64(end), 0), nil, cli.Columns(s.Out))
+		chart = show.Chart(lines, time.Unix(int64(start), 0), time.Unix(int64(end), 0), nil, cli.Columns(s.stdout))
 	}
 	if chart == "" {
 		return false, nil

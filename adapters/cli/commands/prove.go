@@ -1,18 +1,19 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/prove"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -28,28 +29,35 @@ const (
 	proveRemoveMax = 30 * time.Second
 )
 
-func (c connector) prove() cli.Command {
-	return cli.Command{
-		Name: "prove", Arguments: []string{"[URL...]"}, Short: "write numbered samples while you kill nodes, and count what is there afterwards",
-		Long: "It takes any store that Prometheus can write to and that answers PromQL. Name several nodes of a cluster, so that it can go\n" +
-			"on when one dies. Kill, cut off or restart whatever you like meanwhile; Ctrl-C ends the writing and counts.\n" +
-			"The exit code is 1 if an acknowledged sample is missing or counts twice.",
-		Options: with(
-			cli.Option{Name: "FOR", Flag: true, Help: "how `long` it writes; default: 1m"},
-			cli.Option{Name: "KEEP", Flag: true, Switch: true, Help: "leave the samples in the store"},
-		),
-		Run: c.runProve,
+type proveOptions struct {
+	duration string
+	keep     bool
+}
+
+func (c *factory) prove() *cobra.Command {
+	var o proveOptions
+	cmd := &cobra.Command{
+		Use: "prove [URL...]", Short: "write numbered samples while you kill nodes, then check that none is lost",
+		Long: "It works with any store that accepts Prometheus remote write and serves PromQL. Give the URLs of several nodes, so\n" +
+			"that it can fail over. Meanwhile kill, partition or restart whatever you like; Ctrl-C stops writing and counts.\n" +
+			"The exit code is 1 if an acknowledged sample is missing or duplicated.",
+		RunE: func(cmd *cobra.Command, args []string) error { return c.runProve(cmd, args, o) },
 	}
+	cmd.Flags().StringVar(&o.duration, "for", "", "`duration` of the writing; default: 1m")
+	cmd.Flags().BoolVar(&o.keep, "keep", false, "leave the samples in the store")
+	c.flags.AddTo(cmd)
+	return cmd
 }
 
 // stores returns a client for each URL, or for the server that the options name.
-func (c connector) stores(call cli.Call) (list []*client.Client, err error) {
-	for _, address := range append(call.Arguments, "")[:max(len(call.Arguments), 1)] {
-		one := call
-		if one.Flags = maps.Clone(call.Flags); address != "" {
-			one.Flags["SERVER"] = address
-		}
-		server, err := c.connect(one)
+func (c *factory) stores(urls []string) (list []*client.Client, err error) {
+	if len(urls) == 0 {
+		urls = []string{""}
+	}
+	for _, address := range urls {
+		flags := c.flags.ConnectionFlags
+		flags.Server = cmp.Or(address, flags.Server)
+		server, err := c.connect(flags)
 		if err != nil {
 			return list, err
 		}
@@ -58,23 +66,24 @@ func (c connector) stores(call cli.Call) (list []*client.Client, err error) {
 	return list, nil
 }
 
-func (c connector) runProve(ctx context.Context, call cli.Call) (err error) {
+func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (err error) {
+	ctx := cmd.Context()
 	length := time.Minute
-	if text, given := call.Flags["FOR"]; given {
-		span, err := aggregate.ParseWindow(text)
+	if cmd.Flags().Changed("for") {
+		span, err := aggregate.ParseWindow(o.duration)
 		if err != nil {
-			return fault.Field("--for", "is "+text, "a span such as 30s, 10m or 1h")
+			return fault.Field("--for", "is "+o.duration, "a span such as 30s, 10m or 1h")
 		}
 		length = time.Duration(span.Width()) * time.Microsecond
 	}
-	stores, err := c.stores(call)
+	stores, err := c.stores(args)
 	for _, one := range stores {
 		defer one.Close()
 	}
 	if err != nil {
 		return err
 	}
-	s := &session{Call: call, Client: stores[0]}
+	s := c.newSession(cmd, args, stores[0])
 	own, err := s.isOwn(ctx)
 	if err != nil {
 		return err
@@ -101,7 +110,7 @@ func (c connector) runProve(ctx context.Context, call cli.Call) (err error) {
 	}
 	after := context.WithoutCancel(ctx) // Ctrl-C ended the writing only
 	found := p.Count(after)
-	if call.Flags["KEEP"] == "" {
+	if !o.keep {
 		after, cancel := context.WithTimeout(after, proveRemoveMax)
 		defer cancel()
 		if err := p.Remove(after); err != nil {

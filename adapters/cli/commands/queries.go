@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 )
@@ -27,7 +28,7 @@ type queriesResponse struct {
 	Running, Slowest []queryResponse
 }
 
-func (c connector) queries() cli.Command {
+func (c *factory) queries() *cobra.Command {
 	running := c.completes(func(ctx context.Context, s *session, _ string) (ids []string, err error) {
 		found, err := ask[queriesResponse](ctx, s, client.Request{Path: "/queries"})
 		for _, q := range found.Running {
@@ -35,28 +36,28 @@ func (c connector) queries() cli.Command {
 		}
 		return ids, err
 	})
-	return cli.Command{
-		Name: "queries", Short: "show the running queries, or the slowest ones; end one",
-		Options: shown(cli.Option{Name: "SLOW", Flag: true, Switch: true, Help: "the slowest queries of the last half hour or so"}),
-		Run: c.run(func(ctx context.Context, s *session) error {
-			_, err := printed(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
-				if s.Flags["SLOW"] != "" {
-					return queryTable(q.Slowest)
-				}
-				return queryTable(q.Running)
-			})
-			return err
-		}),
-		Commands: []cli.Command{{
-			Name: "kill", Arguments: []string{"ID"}, Short: "end a running query", Options: with(), Complete: running,
-			Run: c.run(func(ctx context.Context, s *session) error {
-				if _, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: "/queries/" + url.PathEscape(s.Arguments[0])}); err != nil {
-					return err
-				}
-				return s.say("ended %s", s.Arguments[0])
-			}),
-		}},
+	kill := &cobra.Command{Use: "kill ID", Short: "cancel a running query", ValidArgsFunction: running}
+
+	var slow bool
+	cmd := &cobra.Command{Use: "queries", Short: "show the running or the slowest queries, or cancel one"}
+	cmd.Flags().BoolVar(&slow, "slow", false, "show the slowest queries of about the last half hour")
+	cmd.AddCommand(c.clientCommand(kill, runKillQuery))
+	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
+		_, err := printed(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
+			if slow {
+				return queryTable(q.Slowest)
+			}
+			return queryTable(q.Running)
+		})
+		return err
+	})
+}
+
+func runKillQuery(ctx context.Context, s *session) error {
+	if _, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: "/queries/" + url.PathEscape(s.args[0])}); err != nil {
+		return err
 	}
+	return s.say("ended %s", s.args[0])
 }
 
 func queryTable(queries []queryResponse) *show.Table {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -41,28 +43,31 @@ func (a aggregateResponse) all() []groupResponse {
 	return a.Groups
 }
 
-// timeOptions are the options for a range of time.
-func timeOptions() []cli.Option {
-	const form = "2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -1h, or an epoch"
-	return []cli.Option{
-		{Name: "SINCE", Flag: true, Help: "only samples of the last `span`, such as 1h or 7d, or since a time"},
-		{Name: "FROM", Flag: true, Help: "only samples from this `time` on: " + form},
-		{Name: "TO", Flag: true, Help: "only samples up to this `time`"},
-	}
+// addRangeFlags adds --from and --to.
+func (c *factory) addRangeFlags(cmd *cobra.Command) {
+	const examples = "2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -1h, or a Unix timestamp"
+	cmd.Flags().StringVar(&c.flags.from, "from", "", "only samples from this `time` on: "+examples)
+	cmd.Flags().StringVar(&c.flags.to, "to", "", "only samples up to this `time`")
 }
 
-// filterOptions are the options that choose series and times.
-func (c connector) filterOptions() []cli.Option {
-	return append(timeOptions(), cli.Option{
-		Name: "TAG", Flag: true, Repeated: true, Help: "only series with this tag, `key=value`; repeated: with any of the values of a key", Complete: c.tags(),
-	})
+// addSinceFlags adds --from, --to and --since.
+func (c *factory) addSinceFlags(cmd *cobra.Command) {
+	c.addRangeFlags(cmd)
+	cmd.Flags().StringVar(&c.flags.since, "since", "", "only samples of the last `duration`, such as 1h or 7d, or since a time")
 }
 
-// filter returns the parameters of filterOptions.
+// addFilterFlags adds --from, --to, --since and --tag.
+func (c *factory) addFilterFlags(cmd *cobra.Command) {
+	c.addSinceFlags(cmd)
+	cmd.Flags().StringArrayVar(&c.flags.tags, "tag", nil, "only series with this `key=value` tag; repeat a key to match any of its values")
+	cli.CompleteFlag(cmd, "tag", c.tags())
+}
+
+// filter returns the query parameters for the flags of addFilterFlags. It resolves --since by setting --from.
 func (s *session) filter() (url.Values, error) {
 	query := url.Values{}
-	s.pass(query, "FROM", "TO")
-	if since, given := s.Flags["SINCE"]; given {
+	s.forward(query, "from", "to")
+	if since := s.flags.since; s.isSet("since") {
 		if query.Has("from") {
 			return nil, fault.Field("--since", "is given with --from", "one of them")
 		}
@@ -72,9 +77,11 @@ func (s *session) filter() (url.Values, error) {
 			return nil, fault.Field("--since", "is "+since, "a span such as 30m, 1h or 7d, or a time such as 2025-11-27")
 		}
 		query.Set("from", since)
-		s.Flags["FROM"] = since
+		if err := s.cmd.Flags().Set("from", since); err != nil {
+			return nil, err
+		}
 	}
-	for _, tag := range s.Lists["TAG"] {
+	for _, tag := range s.flags.tags {
 		key, value, ok := strings.Cut(tag, "=")
 		if !ok {
 			return nil, fault.Field("--tag", "is "+tag, "key=value")
@@ -92,25 +99,32 @@ func isSpan(text string) bool {
 // aggregationNames are those that are completed; there are more quantiles.
 var aggregationNames = append(aggregate.AggregationNames(), "p50", "p90", "p95", "p99", "p99.9")
 
-func (c connector) query() cli.Command {
-	return cli.Command{
-		Name: "query", Arguments: []string{"METRIC"}, Short: "ask for averages, quantiles and others of a metric, with a chart", Complete: c.metrics(),
-		Long: "In a terminal it draws a chart when there is a range of time, and windows fit to it unless --window says so.\n" +
+type queryOptions struct{ by, where, watch string }
+
+func (c *factory) query() *cobra.Command {
+	var o queryOptions
+	cmd := &cobra.Command{
+		Use: "query METRIC", Short: "query averages, quantiles and other aggregations of a metric, with a chart",
+		Long: "With a time range it draws a chart in a terminal, with windows that fit the range unless --window is given.\n" +
 			"With -o table each window has a row.",
-		Options: shown(append([]cli.Option{
-			{Name: "AGG", Flag: true, Help: "comma `list` of " + strings.Join(aggregate.AggregationNames(), ", ") + ", p50 to p99.99; default: avg,min,max,count", Complete: cli.List(cli.Values(aggregationNames...))},
-			{Name: "WINDOW", Flag: true, Help: "a result for each `span`, such as 5m, 1h, 1d, 1w, 1mo or 1y"},
-			{Name: "TIMEZONE", Flag: true, Help: "days, weeks, months and years, and times without an offset, are those of a `zone` such as Europe/Rome; default: UTC"},
-			{Name: "BY", Flag: true, Help: "a result for each value of these `tags`, a comma list", Complete: cli.List(c.tagKeys())},
-			{Name: "TOP", Flag: true, Help: "with --by: only this `number` of groups, with the greatest values"},
-			{Name: "WHERE", Flag: true, Help: "only samples with such a value, a `condition` like '>90'"},
-			{Name: "WATCH", Flag: true, Help: "ask again after each `span`, such as 2s, until Ctrl-C"},
-		}, c.filterOptions()...)...),
-		Run: c.run(runQuery),
+		ValidArgsFunction: c.metrics(),
 	}
+	flags := cmd.Flags()
+	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
+		", p50 to p99.99; default: avg,min,max,count")
+	flags.String("window", "", "one result per window of this `duration`, such as 5m, 1h, 1d, 1w, 1mo or 1y")
+	flags.String("timezone", "", "time `zone` of calendar windows and of times without an offset, such as Europe/Rome; default: UTC")
+	flags.StringVar(&o.by, "by", "", "group by these comma-separated `tags`")
+	flags.String("top", "", "with --by: only this `number` of groups, those with the greatest values")
+	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
+	flags.StringVar(&o.watch, "watch", "", "repeat the query at this `interval`, such as 2s, until Ctrl-C")
+	cli.CompleteFlag(cmd, "agg", cli.CompleteList(cli.CompleteValues(aggregationNames...)))
+	cli.CompleteFlag(cmd, "by", cli.CompleteList(c.tagKeys()))
+	c.addFilterFlags(cmd)
+	return c.tableCommand(cmd, o.run)
 }
 
-func runQuery(ctx context.Context, s *session) error {
+func (o *queryOptions) run(ctx context.Context, s *session) error {
 	form, err := s.form()
 	if err != nil {
 		return err
@@ -119,30 +133,29 @@ func runQuery(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	query.Set("metric", s.Arguments[0])
-	s.pass(query, "AGG", "WINDOW", "TIMEZONE", "TOP")
-	if by, given := s.Flags["BY"]; given {
-		query.Set("group_by", by)
+	query.Set("metric", s.args[0])
+	s.forward(query, "agg", "window", "timezone", "top")
+	if s.isSet("by") {
+		query.Set("group_by", o.by)
 	}
-	if where, given := s.Flags["WHERE"]; given {
-		query.Set("where", "value"+strings.TrimPrefix(where, "value"))
+	if s.isSet("where") {
+		query.Set("where", "value"+strings.TrimPrefix(o.where, "value"))
 	}
 	once := func() error { return s.answerQuery(ctx, query) }
-	if s.Flags["OUTPUT"] == "" && form == formTable {
+	if s.flags.output == "" && form == formTable {
 		once = func() error { return s.drawQuery(ctx, query) }
 	}
-	every, given := s.Flags["WATCH"]
-	if !given {
+	if !s.isSet("watch") {
 		return once()
 	}
-	interval, err := time.ParseDuration(every)
+	interval, err := time.ParseDuration(o.watch)
 	if err != nil || interval < watchShortest {
-		return fault.Field("--watch", "is "+every, "a span of at least 100ms, such as 2s")
+		return fault.Field("--watch", "is "+o.watch, "a span of at least 100ms, such as 2s")
 	}
 	for {
-		if cli.IsTerminal(s.Out) {
+		if cli.IsTerminal(s.stdout) {
 			const clearScreen = "\x1b[H\x1b[2J"
-			if err := s.say(clearScreen + s.Arguments[0]); err != nil {
+			if err := s.say(clearScreen + s.args[0]); err != nil {
 				return err
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"os"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -27,9 +29,9 @@ type ruleFile struct {
 
 type ruleFilesResponse struct{ Files []ruleFile }
 
-func (c connector) rules() cli.Command {
+func (c *factory) rules() *cobra.Command {
 	names := c.completes(func(ctx context.Context, s *session, _ string) (names []string, err error) {
-		if len(s.Arguments) > 0 {
+		if len(s.args) > 0 {
 			return nil, nil
 		}
 		response, err := ask[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
@@ -38,31 +40,32 @@ func (c connector) rules() cli.Command {
 		}
 		return names, err
 	})
-	return cli.Command{
-		Name: "rules", Short: "check, set and show rule files of Prometheus",
-		Commands: []cli.Command{
-			{
-				Name: "check", Arguments: []string{"FILE", "[FILE...]"}, Short: "say what is wrong in rule files, without a server",
-				Run: func(_ context.Context, call cli.Call) error { return c.checkRules(call) },
-			},
-			{
-				Name: "set", Arguments: []string{"NAME", "FILE"}, Short: "give the cluster a rule file, or of standard input with -", Complete: names,
-				Long:    "All nodes follow it from the next second on. A file with the same name is replaced. Nothing changes if the file is wrong.",
-				Options: with(cli.Option{Name: "HISTORY", Flag: true, Help: "also store what its recording rules would have recorded for `so long`, such as 30d"}, yes()),
-				Run:     c.run(c.setRules),
-			},
-			{Name: "show", Arguments: []string{"[NAME]"}, Short: "list the rule files of the cluster, or print one", Complete: names, Options: shown(), Run: c.run(runShowRules)},
-			{
-				Name: "rm", Arguments: []string{"NAME"}, Short: "remove a rule file from the cluster; what it has recorded stays", Complete: names,
-				Options: with(yes()), Run: c.run(runRemoveRules),
-			},
-		},
-	}
+	check := &cobra.Command{Use: "check FILE [FILE...]", Short: "validate rule files, without a server", RunE: c.checkRules}
+
+	var history string
+	set := c.clientCommand(&cobra.Command{
+		Use: "set NAME FILE", Short: "upload a rule file, or standard input (-), to the cluster", ValidArgsFunction: names,
+		Long: "All nodes apply it within a second. It replaces a file with the same name. An invalid file changes nothing.",
+	}, func(ctx context.Context, s *session) error { return c.setRules(ctx, s, history) })
+	set.Flags().StringVar(&history, "history", "", "also backfill its recording rules for this `duration`, such as 30d")
+	c.addYesFlag(set)
+
+	get := c.tableCommand(&cobra.Command{
+		Use: "show [NAME]", Short: "list the rule files of the cluster, or print one", ValidArgsFunction: names,
+	}, runShowRules)
+	rm := c.clientCommand(&cobra.Command{
+		Use: "rm NAME", Short: "remove a rule file from the cluster; its recorded samples are kept", ValidArgsFunction: names,
+	}, runRemoveRules)
+	c.addYesFlag(rm)
+
+	cmd := &cobra.Command{Use: "rules", Short: "check, set and show Prometheus rule files"}
+	cmd.AddCommand(check, set, get, rm)
+	return cmd
 }
 
-func (c connector) checkRules(call cli.Call) error {
+func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 	var wrong []error
-	for _, path := range call.Arguments {
+	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		groups, rules := 0, 0
 		if err == nil {
@@ -72,7 +75,7 @@ func (c connector) checkRules(call cli.Call) error {
 			wrong = append(wrong, err)
 			continue
 		}
-		if _, err := fmt.Fprintf(call.Out, "%s: %s in %s\n", path, plural(rules, "rule"), plural(groups, "group")); err != nil {
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s in %s\n", path, plural(rules, "rule"), plural(groups, "group")); err != nil {
 			return err
 		}
 	}
@@ -84,11 +87,11 @@ func (c connector) checkRules(call cli.Call) error {
 
 func rulesPath(name string) string { return "/rules/" + url.PathEscape(name) }
 
-func (c connector) setRules(ctx context.Context, s *session) (err error) {
-	name, path := s.Arguments[0], s.Arguments[1]
+func (c *factory) setRules(ctx context.Context, s *session, history string) (err error) {
+	name, path := s.args[0], s.args[1]
 	var text []byte
 	if path == "-" {
-		text, err = io.ReadAll(s.In)
+		text, err = io.ReadAll(s.stdin)
 	} else {
 		text, err = os.ReadFile(path)
 	}
@@ -102,10 +105,10 @@ func (c connector) setRules(ctx context.Context, s *session) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := s.say("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil || s.Flags["HISTORY"] == "" {
+	if err := s.say("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil || history == "" {
 		return err
 	}
-	return s.recordPast(ctx, name)
+	return s.recordPast(ctx, name, history)
 }
 
 // pastResponse says how far the past of rules is there.
@@ -130,9 +133,9 @@ func samplesIn(f *fault.Error) string {
 const pastTimeout = "5s"
 
 // recordPast has the server store what the recording rules of a file would have recorded.
-func (s *session) recordPast(ctx context.Context, name string) error {
-	query := url.Values{"from": {"-" + s.Flags["HISTORY"]}, "timeout": {pastTimeout}}
-	p := cli.NewProgress(s.Progress, -1)
+func (s *session) recordPast(ctx context.Context, name, history string) error {
+	query := url.Values{"from": {"-" + history}, "timeout": {pastTimeout}}
+	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for samples := 0; ; {
 		response, err := ask[pastResponse](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
@@ -163,15 +166,15 @@ func (s *session) recordPast(ctx context.Context, name string) error {
 }
 
 func runShowRules(ctx context.Context, s *session) error {
-	if len(s.Arguments) == 0 {
+	if len(s.args) == 0 {
 		_, err := printed(ctx, s, client.Request{Path: "/rules"}, ruleFileTable)
 		return err
 	}
-	text, err := s.Ask(ctx, client.Request{Path: rulesPath(s.Arguments[0])})
+	text, err := s.Ask(ctx, client.Request{Path: rulesPath(s.args[0])})
 	if err != nil {
 		return err
 	}
-	_, err = s.Out.Write(text)
+	_, err = s.stdout.Write(text)
 	return err
 }
 
@@ -186,7 +189,7 @@ func ruleFileTable(response ruleFilesResponse) *show.Table {
 }
 
 func runRemoveRules(ctx context.Context, s *session) error {
-	name := s.Arguments[0]
+	name := s.args[0]
 	if err := s.confirmHere(ctx, "Remove the rule file "+name+"?"); err != nil {
 		return err
 	}

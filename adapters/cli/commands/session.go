@@ -8,24 +8,26 @@ import (
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 )
 
-// pass adds the given options to a query, under their names in lower case.
-func (s *session) pass(query url.Values, names ...string) {
-	for _, name := range names {
-		if value, given := s.Flags[name]; given {
-			query.Set(strings.ToLower(name), value)
+// isSet reports whether a flag was given, even with an empty value.
+func (s *session) isSet(flag string) bool { return s.cmd.Flags().Changed(flag) }
+
+// forward copies those of the named flags that are set to query parameters of the same name. The server validates them.
+func (s *session) forward(query url.Values, flags ...string) {
+	for _, name := range flags {
+		if s.isSet(name) {
+			query.Set(name, s.cmd.Flag(name).Value.String())
 		}
 	}
 }
 
 // note prints a remark that is not part of the output.
 func (s *session) note(format string, args ...any) {
-	_, _ = fmt.Fprintf(s.Progress, format+"\n", args...) // The command has done its work.
+	_, _ = fmt.Fprintf(s.stderr, format+"\n", args...) // The command has done its work.
 }
 
 // warn passes on the warnings of an answer.
@@ -38,10 +40,10 @@ func (s *session) warn(warnings []string) {
 // rawOutput returns the writer for responses that are printed as they are. In a terminal it escapes control characters.
 // The caller closes it.
 func (s *session) rawOutput() io.WriteCloser {
-	if cli.IsTerminal(s.Out) {
-		return show.NewEscaper(s.Out)
+	if cli.IsTerminal(s.stdout) {
+		return show.NewEscaper(s.stdout)
 	}
-	return nopCloser{s.Out}
+	return nopCloser{s.stdout}
 }
 
 type nopCloser struct{ io.Writer }

@@ -11,29 +11,29 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-func (c connector) sql() cli.Command {
-	return cli.Command{
-		Name: "sql", Arguments: []string{"STATEMENT"}, Short: "ask with a SELECT statement, in which every metric is a table",
+func (c *factory) sql() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "sql STATEMENT", Short: "run a SELECT statement, in which every metric is a table",
 		Long: "Tables have the columns time and value, and one for each tag. - reads the statement from standard input.",
-		Options: with(cli.Option{
-			Name: "OUTPUT", Flag: true, Letter: "o", Help: "`form` of the output: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
-			Complete: cli.Values(formTable, formJSON, formCSV, formParquet, formArrow),
-		}),
-		Run: c.run(runSQL),
 	}
+	c.addOutputFlag(cmd, "output `format`: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
+		formTable, formJSON, formCSV, formParquet, formArrow)
+	return c.clientCommand(cmd, runSQL)
 }
 
 func runSQL(ctx context.Context, s *session) error {
-	form := s.Flags["OUTPUT"]
+	form := s.flags.output
 	binary := form == formParquet || form == formArrow
 	switch {
-	case binary && cli.IsTerminal(s.Out):
+	case binary && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is "+form+" in a terminal", "a file: raftmetrics sql … -o "+form+" > FILE")
 	case !binary:
 		var err error
@@ -41,10 +41,10 @@ func runSQL(ctx context.Context, s *session) error {
 			return err
 		}
 	}
-	text := []byte(s.Arguments[0])
-	if s.Arguments[0] == "-" {
+	text := []byte(s.args[0])
+	if s.args[0] == "-" {
 		var err error
-		if text, err = io.ReadAll(s.In); err != nil {
+		if text, err = io.ReadAll(s.stdin); err != nil {
 			return err
 		}
 	}
@@ -80,14 +80,14 @@ func (s *session) tableOfCSV(from io.Reader) error {
 		}
 		t.Add(cells...)
 	}
-	return t.Text(s.Out)
+	return t.Text(s.stdout)
 }
 
 // printPlan prints the result of EXPLAIN, whose values have several lines.
 func (s *session) printPlan(rows [][]string) error {
 	for _, row := range rows {
 		for line := range strings.Lines(row[1]) {
-			if _, err := fmt.Fprintln(s.Out, show.Plain(strings.TrimSuffix(line, "\n"))); err != nil {
+			if _, err := fmt.Fprintln(s.stdout, show.Plain(strings.TrimSuffix(line, "\n"))); err != nil {
 				return err
 			}
 		}

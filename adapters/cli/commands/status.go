@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -44,10 +45,10 @@ type (
 	}
 )
 
-func (c connector) status() cli.Command {
-	return cli.Command{
-		Name: "status", Short: "the cluster at a glance; exit code 0 when it is healthy", Options: shown(), Run: c.run(runStatus),
-	}
+func (c *factory) status() *cobra.Command {
+	return c.tableCommand(&cobra.Command{
+		Use: "status", Short: "show an overview of the cluster; exit code 0 if it is healthy",
+	}, runStatus)
 }
 
 func runStatus(ctx context.Context, s *session) error {
@@ -73,9 +74,9 @@ func runStatus(ctx context.Context, s *session) error {
 	}
 	switch form {
 	case formJSON:
-		err = json.NewEncoder(s.Out).Encode(map[string]json.RawMessage{"health": health, "cluster": cluster})
+		err = json.NewEncoder(s.stdout).Encode(map[string]json.RawMessage{"health": health, "cluster": cluster})
 	case formCSV:
-		err = nodeTable(c).CSV(s.Out)
+		err = nodeTable(c).CSV(s.stdout)
 	default:
 		err = s.showStatus(h, c)
 	}
@@ -107,7 +108,7 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 		nodes, plural(len(c.Shards), "shard"), pluralOf(copies, "copy", "copies"), keeps); err != nil {
 		return err
 	}
-	if err := nodeTable(c).Text(s.Out); err != nil {
+	if err := nodeTable(c).Text(s.stdout); err != nil {
 		return err
 	}
 	for _, p := range h.Problems {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -29,30 +31,31 @@ type targetResponse struct {
 	LastScrapeDuration                     float64
 }
 
-func (c connector) targets() cli.Command {
-	return cli.Command{
-		Name: "targets", Short: "show what is scraped; exit code 0 when nothing is down, 3 when something is", Options: shown(),
-		Run: c.run(func(ctx context.Context, s *session) error {
-			response, err := printed(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
-			if err != nil {
-				return err
-			}
-			down := 0
-			for _, t := range response.Data.ActiveTargets {
-				if t.Health == "down" {
-					down++
-				}
-			}
-			s.warn(response.Warnings)
-			switch {
-			case down > 0:
-				return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
-			case len(response.Warnings) > 0:
-				return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not answer")
-			}
-			return nil
-		}),
+func (c *factory) targets() *cobra.Command {
+	return c.tableCommand(&cobra.Command{
+		Use: "targets", Short: "show the scrape targets; exit code 0 if none is down, otherwise 3",
+	}, runTargets)
+}
+
+func runTargets(ctx context.Context, s *session) error {
+	response, err := printed(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
+	if err != nil {
+		return err
 	}
+	down := 0
+	for _, t := range response.Data.ActiveTargets {
+		if t.Health == "down" {
+			down++
+		}
+	}
+	s.warn(response.Warnings)
+	switch {
+	case down > 0:
+		return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
+	case len(response.Warnings) > 0:
+		return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not answer")
+	}
+	return nil
 }
 
 // targetTable has the targets that are down first.

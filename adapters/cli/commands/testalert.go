@@ -4,7 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -19,22 +20,23 @@ type receiversResponse struct {
 	}
 }
 
-func (c connector) testAlert() cli.Command {
-	return cli.Command{
-		Name: "test", Short: "send an alert for a test to all receivers, and show what each answers", Options: shown(),
-		Run: c.run(func(ctx context.Context, s *session) error {
-			response, err := printed(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
-			if err != nil {
-				return err
-			}
-			for _, r := range response.Receivers {
-				if !r.Accepted {
-					return fault.New(fault.Unavailable, "alert_refused", "a receiver did not take the alert")
-				}
-			}
-			return nil
-		}),
+func (c *factory) testAlert() *cobra.Command {
+	return c.tableCommand(&cobra.Command{
+		Use: "test", Short: "send a test alert to all receivers and show their responses",
+	}, runTestAlert)
+}
+
+func runTestAlert(ctx context.Context, s *session) error {
+	response, err := printed(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
+	if err != nil {
+		return err
 	}
+	for _, r := range response.Receivers {
+		if !r.Accepted {
+			return fault.New(fault.Unavailable, "alert_refused", "a receiver did not take the alert")
+		}
+	}
+	return nil
 }
 
 func receiverTable(response receiversResponse) *show.Table {

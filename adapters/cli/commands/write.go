@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -23,16 +25,15 @@ type sample struct {
 	Tags      map[string]string `json:"tags,omitempty"`
 }
 
-func (c connector) write() cli.Command {
-	return cli.Command{
-		Name: "write", Arguments: []string{"METRIC=VALUE", "[TAG=VALUE...]"}, Short: "store one sample",
-		Options: with(cli.Option{Name: "TIME", Flag: true, Help: "`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now"}),
-		Run:     c.run(runWrite),
-	}
+func (c *factory) write() *cobra.Command {
+	var timestamp string
+	cmd := &cobra.Command{Use: "write METRIC=VALUE [TAG=VALUE...]", Short: "store one sample"}
+	cmd.Flags().StringVar(&timestamp, "time", "", "`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
+	return c.clientCommand(cmd, func(ctx context.Context, s *session) error { return runWrite(ctx, s, timestamp) })
 }
 
-func runWrite(ctx context.Context, s *session) error {
-	name, value, err := assignment(s.Arguments[0], strings.LastIndexByte)
+func runWrite(ctx context.Context, s *session, timestamp string) error {
+	name, value, err := assignment(s.args[0], strings.LastIndexByte)
 	if err != nil {
 		return err
 	}
@@ -40,14 +41,14 @@ func runWrite(ctx context.Context, s *session) error {
 		return fault.Field("the value", "is "+strconv.Quote(value), "a number, as in cpu_usage=75.5")
 	}
 	one := sample{Metric: name, Value: json.Number(value), Tags: map[string]string{}}
-	if _, given := s.Flags["TIME"]; given {
-		at, err := s.moment(ctx, "TIME")
+	if s.isSet("time") {
+		at, err := s.moment(ctx, "time", timestamp)
 		if err != nil {
 			return err
 		}
 		one.Timestamp = at.String()
 	}
-	for _, argument := range s.Arguments[1:] {
+	for _, argument := range s.args[1:] {
 		key, tag, err := assignment(argument, strings.IndexByte)
 		if err != nil {
 			return err
@@ -64,7 +65,7 @@ func runWrite(ctx context.Context, s *session) error {
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}); err != nil {
 		return err
 	}
-	return s.say("stored %s", strings.Join(s.Arguments, " "))
+	return s.say("stored %s", strings.Join(s.args, " "))
 }
 
 // assignment cuts NAME=VALUE where index finds the sign.
@@ -76,25 +77,24 @@ func assignment(text string, index func(string, byte) int) (name, value string, 
 	return text[:cut], text[cut+1:], nil
 }
 
-func (c connector) remove() cli.Command {
-	return cli.Command{
-		Name: "rm", Arguments: []string{"METRIC"}, Short: "delete a metric, or a range of its samples", Complete: c.metrics(),
-		Options: with(append(timeOptions()[1:], yes())...),
-		Run:     c.run(runRemove),
-	}
+func (c *factory) remove() *cobra.Command {
+	cmd := &cobra.Command{Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.metrics()}
+	c.addRangeFlags(cmd)
+	c.addYesFlag(cmd)
+	return c.clientCommand(cmd, runRemove)
 }
 
 func runRemove(ctx context.Context, s *session) error {
-	name, query := s.Arguments[0], url.Values{}
-	for _, end := range []string{"FROM", "TO"} {
-		if _, given := s.Flags[end]; !given {
+	name, query := s.args[0], url.Values{}
+	for _, bound := range []struct{ flag, value string }{{"from", s.flags.from}, {"to", s.flags.to}} {
+		if !s.isSet(bound.flag) {
 			continue
 		}
-		at, err := s.moment(ctx, end)
+		at, err := s.moment(ctx, bound.flag, bound.value)
 		if err != nil {
 			return err
 		}
-		query.Set(strings.ToLower(end), at.String())
+		query.Set(bound.flag, at.String())
 	}
 	count, err := s.countSamples(ctx, name, query)
 	if err != nil {
@@ -165,14 +165,13 @@ func atOf(which string, of sample, err error) string {
 	return which + " at " + of.Timestamp
 }
 
-// yes is the option to answer a question beforehand.
-func yes() cli.Option {
-	return cli.Option{Name: "YES", Flag: true, Letter: "y", Switch: true, Help: "do not ask"}
+func (c *factory) addYesFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&c.flags.yes, "yes", "y", false, "do not prompt for confirmation")
 }
 
 // confirmHere is confirm for commands that scripts run without --yes: it asks in a terminal only.
 func (s *session) confirmHere(ctx context.Context, query string) error {
-	if !cli.IsTerminal(s.In) {
+	if !cli.IsTerminal(s.stdin) {
 		return nil
 	}
 	return s.confirm(ctx, query)
@@ -180,16 +179,16 @@ func (s *session) confirmHere(ctx context.Context, query string) error {
 
 // confirm asks a question before something is deleted, unless --yes is given. It returns an error unless the answer is yes.
 func (s *session) confirm(ctx context.Context, query string) error {
-	if s.Flags["YES"] != "" {
+	if s.flags.yes {
 		return nil
 	}
-	if !cli.IsTerminal(s.In) {
+	if !cli.IsTerminal(s.stdin) {
 		return fault.Field("--yes", "is missing", "it, because nobody can be asked here")
 	}
 	s.note("%s [y/N]", query)
 	typed := make(chan string, 1)
 	go func() { // ends with the program, since nothing ends the wait for a key
-		response, _ := bufio.NewReader(s.In).ReadString('\n') // the end of the input is a no
+		response, _ := bufio.NewReader(s.stdin).ReadString('\n') // the end of the input is a no
 		typed <- strings.ToLower(strings.TrimSpace(response))
 	}()
 	response := ""
