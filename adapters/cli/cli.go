@@ -1,5 +1,5 @@
-// Package cli is the command line. Run parses the arguments, calls the matching function of a Program, and returns
-// the exit code.
+// Package cli implements the command line. Run builds the cobra root command from a Program, executes it, and maps its
+// error to an exit code.
 package cli
 
 import (
@@ -20,12 +20,12 @@ import (
 // Exit codes of the program.
 const (
 	ExitStopped = 0 // success
-	ExitFailed  = 1 // tried and failed
-	ExitUsage   = 2 // wrong arguments or configuration
-	ExitFound   = 3 // success, and there is what needs somebody
+	ExitFailed  = 1 // the command failed
+	ExitUsage   = 2 // invalid arguments or configuration
+	ExitFound   = 3 // the command succeeded and found a problem, such as a firing alert
 )
 
-// FoundError is the error of a command that has worked, and has found what needs somebody.
+// FoundError is returned by a command that succeeded and found a problem that needs attention.
 type FoundError string
 
 // Error implements error.
@@ -67,33 +67,32 @@ func (v optionValue) Set(value string) error {
 	return nil
 }
 
-// Limit is a bound on what requests may ask of the server.
+// Limit describes a request limit of the server.
 type Limit struct {
 	What string
 	Most string
-	Over string // status and error code of a request beyond it
+	Over string // status and error code of a request that exceeds it
 }
 
-// Program is what the commands do. The functions get the flags that were given, by option name, and
+// Program describes the executable. Serve receives the flags that were set, by option name. Serve and the commands
 // return an error of kind Invalid when the user has to correct something.
 type Program struct {
 	Options []Option
-	Limits  []Limit // shown in the help of the commands that start the server
+	Limits  []Limit // shown in the help of serve
 	Serve   func(ctx context.Context, flags map[string]string) error
 	Version string
 	// Groups are the titles under which --help lists Commands, in this order.
 	Groups []string
-	// Commands are those in addition to serve and version.
+	// Commands are added next to serve and version. Their Use lines determine their argument checks.
 	Commands []*cobra.Command
 }
 
-// usageError is a mistake in the arguments themselves.
+// usageError is an error in the command line itself.
 type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// Run executes args (without the program's name) and returns the exit code. What the user asked
-// to see goes to stdout, errors go to stderr.
+// Run executes args (without the program name) and returns the exit code. Output goes to stdout, errors to stderr.
 func Run(ctx context.Context, args []string, program Program, stdout, stderr io.Writer) int {
 	root := program.root() //nolint:contextcheck // the commands take their context when they are executed
 	root.SetArgs(args)
@@ -121,8 +120,8 @@ func (p Program) root() *cobra.Command {
 	}
 	root := p.serveCommand("raftmetrics", "a metrics store that loses nothing", hidden)
 	root.Long = "raftmetrics: a metrics store that loses nothing. Without a command it starts the server, as serve does.\n" +
-		"raftmetrics serve --help lists the options of the server, which this form takes, too, and its limits."
-	root.Args = rootArguments
+		"raftmetrics serve --help lists the server's limits and options, which this form accepts too."
+	root.Args = rootArgs
 	root.Version = p.Version
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SilenceErrors = true
@@ -158,7 +157,7 @@ func (p Program) root() *cobra.Command {
 	}
 	root.InitDefaultCompletionCmd()
 	if completion, _, err := root.Find([]string{"completion"}); err == nil {
-		completion.Short = "print a script by which a shell completes commands and names"
+		completion.Short = "print a shell completion script"
 	}
 	return root
 }
@@ -189,12 +188,12 @@ func (p Program) serveCommand(use, short string, options []Option) *cobra.Comman
 	return cmd
 }
 
-// rootArguments refuses what is no command, and proposes the commands that it may have been meant to be.
-func rootArguments(cmd *cobra.Command, args []string) error {
+// rootArgs rejects an unknown command and suggests similar ones.
+func rootArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	cmd.SuggestionsMinimumDistance = 2 // letters that are wrong
+	cmd.SuggestionsMinimumDistance = 2 // edit distance
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 		return usagef("unknown command %q; did you mean %s?", args[0], strings.Join(near, " or "))
 	}

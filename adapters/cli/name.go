@@ -2,5 +2,5 @@ package cli
 
 import "os"
 
-// Name returns the program's name as the user typed it, for commands that a message proposes.
+// Name returns the program name as the user typed it, for messages that suggest a command.
 func Name() string { return os.Args[0] }

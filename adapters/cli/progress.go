@@ -8,17 +8,17 @@ import (
 	"github.com/schollz/progressbar/v3"
 )
 
-// Progress shows how far a long command is: on a terminal a bar with rate and time left, elsewhere a line for each step.
-// It is not safe for concurrent use.
+// Progress reports the progress of a long command: a bar with rate and remaining time on a terminal, one line per step
+// elsewhere. It is not safe for concurrent use.
 type Progress struct {
 	out   io.Writer
-	bar   *progressbar.ProgressBar // nil when out is no terminal
+	bar   *progressbar.ProgressBar // nil unless out is a terminal
 	ended bool
 }
 
 const (
 	progressInterval = 200 * time.Millisecond
-	// progressDelay is how long work takes before it shows its progress, so that quick commands do not flicker.
+	// progressDelay delays the bar, so that quick commands do not flicker.
 	progressDelay = 500 * time.Millisecond
 )
 
@@ -27,21 +27,21 @@ func NewProgress(out io.Writer, total int64) *Progress {
 	p := &Progress{out: out}
 	if IsTerminal(out) {
 		p.bar = progressbar.NewOptions64(total,
-			progressbar.OptionSetWriter(laterWriter{out, time.Now().Add(progressDelay)}), progressbar.OptionShowBytes(true), progressbar.OptionUseIECUnits(true),
+			progressbar.OptionSetWriter(delayedWriter{out, time.Now().Add(progressDelay)}), progressbar.OptionShowBytes(true), progressbar.OptionUseIECUnits(true),
 			progressbar.OptionThrottle(progressInterval), progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(true),
 			progressbar.OptionFullWidth())
 	}
 	return p
 }
 
-// laterWriter drops what is written before a time.
-type laterWriter struct {
+// delayedWriter discards writes before a given time.
+type delayedWriter struct {
 	out  io.Writer
 	from time.Time
 }
 
 // Write implements io.Writer.
-func (w laterWriter) Write(b []byte) (int, error) {
+func (w delayedWriter) Write(b []byte) (int, error) {
 	if time.Now().Before(w.from) {
 		return len(b), nil
 	}
@@ -55,24 +55,24 @@ func (p *Progress) Step(format string, args ...any) {
 		p.bar.Describe(text)
 		return
 	}
-	_, _ = fmt.Fprintln(p.out, text) // Nobody needs it.
+	_, _ = fmt.Fprintln(p.out, text) // best effort
 }
 
-// Expect changes the total number of bytes; 0 does not.
+// Expect sets the total number of bytes. It ignores 0.
 func (p *Progress) Expect(total int64) {
 	if p.bar != nil && total > 0 {
 		p.bar.ChangeMax64(total)
 	}
 }
 
-// Count counts bytes that are done.
+// Count adds completed bytes.
 func (p *Progress) Count(bytes int64) {
 	if p.bar != nil {
-		_ = p.bar.Add64(bytes) // The bar cannot stop the work.
+		_ = p.bar.Add64(bytes) // a display error must not stop the work
 	}
 }
 
-// Reader returns from with its bytes counted.
+// Reader wraps from to count the bytes that are read.
 func (p *Progress) Reader(from io.Reader) io.Reader {
 	if p.bar == nil {
 		return from
@@ -92,7 +92,7 @@ func (c counter) Write(b []byte) (int, error) {
 func (p *Progress) End() {
 	if p.bar != nil && !p.ended {
 		p.ended = true
-		// The library draws every 100 ms until it has drawn a full bar, which Finish leaves out for an empty one.
+		// The library redraws every 100 ms until it has drawn a full bar, and Finish skips drawing an empty one.
 		_ = p.bar.Finish()
 		p.bar.Describe("")
 	}

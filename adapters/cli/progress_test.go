@@ -11,7 +11,7 @@ import (
 	"github.com/creack/pty"
 )
 
-// screen keeps what is written to a terminal.
+// screen records what is written to a terminal.
 type screen struct {
 	bytes.Buffer
 	terminal *os.File
@@ -19,7 +19,7 @@ type screen struct {
 
 func (s *screen) Fd() uintptr { return s.terminal.Fd() }
 
-// TestProgressShowsTheTimeLeft of work whose size was not known when it began.
+// TestProgressShowsTheTimeLeft uses work whose size is unknown at the start.
 func TestProgressShowsTheTimeLeft(t *testing.T) {
 	terminal := openTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,7 @@ func openTerminal(t *testing.T) *os.File {
 	return terminal
 }
 
-// TestProgressEnds draws on a terminal until End. What comes later, such as the answer of a command, stays as it is.
+// TestProgressEnds checks that nothing is drawn after End, so that a command's output is not overwritten.
 func TestProgressEnds(t *testing.T) {
 	terminal := openTerminal(t)
 	for name, work := range map[string]func(p *Progress){

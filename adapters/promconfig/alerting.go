@@ -15,8 +15,8 @@ import (
 
 var alertingSection = subject{part: target.PartAlerting}
 
-// addAlerting adds the section alerting. If a part of it is invalid, the previous section stays in use; without one,
-// the valid entries are used.
+// addAlerting adds the alerting section. If part of it is invalid, the previous section stays in use; without one, the
+// valid entries are used.
 func (r *reader) addAlerting(section *node) {
 	if section == nil || isNull(section) {
 		return
@@ -33,8 +33,8 @@ func (r *reader) addAlerting(section *node) {
 	r.setup.Config.AlertingConfig = alerting
 }
 
-// alerting returns what is valid of the section, and the errors of the rest. If alert_relabel_configs are invalid,
-// nothing is: the Alertmanagers would get other alerts than intended.
+// alerting returns the valid part of the section, and the errors of the rest. Invalid alert_relabel_configs invalidate
+// all of it, because the Alertmanagers would receive other alerts than intended.
 func (r *reader) alerting(section *node) (alerting config.AlertingConfig, invalid error) {
 	var entries []*node
 	if list := child(section, "alertmanagers"); list != nil && isList(list) {
@@ -58,7 +58,7 @@ func (r *reader) alerting(section *node) (alerting config.AlertingConfig, invali
 		}
 		alerting.AlertmanagerConfigs = append(alerting.AlertmanagerConfigs, entry)
 	}
-	alerting.SetDirectory(r.folder)
+	alerting.SetDirectory(r.dir)
 	return alerting, invalid
 }
 
@@ -66,12 +66,12 @@ func (r *reader) alertmanager(n *node) (*config.AlertmanagerConfig, error) {
 	if isNull(n) {
 		return nil, errors.New("the entry is empty")
 	}
-	if textOf(n, "api_version") == string(config.AlertmanagerAPIVersionV1) {
+	if stringOf(n, "api_version") == string(config.AlertmanagerAPIVersionV1) {
 		_, line := take(n, "api_version")
-		r.leaveOut("line %d: api_version v1 is not supported; alerts are sent with v2", line)
+		r.skipf("line %d: api_version v1 is not supported; alerts are sent with v2", line)
 	}
 	if value, line := take(n, "sigv4"); value != nil {
-		r.leaveOut("line %d: sigv4 is not supported; alerts are sent unsigned", line)
+		r.skipf("line %d: sigv4 is not supported; alerts are sent unsigned", line)
 	}
 	entry := &config.AlertmanagerConfig{}
 	err := r.decode(alertingSection, n, func(text []byte) error { return yaml.UnmarshalStrict(text, entry) })
@@ -85,7 +85,7 @@ func (r *reader) alertmanager(n *node) (*config.AlertmanagerConfig, error) {
 }
 
 // WantsAlertmanager reports whether alerts are meant to reach an Alertmanager. They are not if alerting lists only
-// empty static targets, as the file that comes with Prometheus does.
+// empty static targets, as Prometheus' stock file does.
 func (s *Setup) WantsAlertmanager() bool {
 	for _, entry := range s.Config.AlertingConfig.AlertmanagerConfigs {
 		if WantsTargets(entry.ServiceDiscoveryConfigs) {
@@ -95,7 +95,7 @@ func (s *Setup) WantsAlertmanager() bool {
 	return slices.ContainsFunc(s.Failures, func(f target.Failure) bool { return f.Part == target.PartAlerting })
 }
 
-// WantsTargets reports whether discoveries are anything else than empty lists of static targets.
+// WantsTargets reports whether discoveries contain anything other than empty lists of static targets.
 func WantsTargets(discoveries discovery.Configs) bool {
 	return slices.ContainsFunc(discoveries, func(c discovery.Config) bool {
 		groups, static := c.(discovery.StaticConfig)

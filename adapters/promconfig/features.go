@@ -46,14 +46,14 @@ func ParseFeatures(names []string) (s Features, err error) {
 
 // Parser returns a PromQL parser for the enabled features. Its errors about a disabled function name the option.
 func (s Features) Parser() parser.Parser {
-	return explaining{parser.NewParser(parser.Options{EnableExperimentalFunctions: s.ExperimentalFunctions})}
+	return hintingParser{parser.NewParser(parser.Options{EnableExperimentalFunctions: s.ExperimentalFunctions})}
 }
 
-// explaining rewrites the parser's errors about experimental functions, which name Prometheus' flag or nothing.
-type explaining struct{ parser.Parser }
+// hintingParser rewrites the parser's errors about experimental functions, which name Prometheus' flag or nothing.
+type hintingParser struct{ parser.Parser }
 
 // ParseExpr implements parser.Parser.
-func (p explaining) ParseExpr(text string) (parser.Expr, error) {
+func (p hintingParser) ParseExpr(text string) (parser.Expr, error) {
 	const advice = "is experimental and must be enabled with ENABLE_FEATURE=" + experimentalFunctions
 	expression, err := p.Parser.ParseExpr(text)
 	all, _ := errors.AsType[parser.ParseErrors](err)

@@ -38,37 +38,37 @@ func (r *reader) readJobFile(f File) error {
 		if jobs == nil {
 			return fmt.Errorf("line %d: expected scrape_configs, found %s", key.Line, key.Value)
 		}
-		r.leaveOut("%s: line %d: %s is not known here", f.Name, key.Line, key.Value)
+		r.skipf("%s: line %d: %s is not supported", f.Name, key.Line, key.Value)
 	}
 	return r.addJobs(f.Name+": ", filepath.Dir(f.Path), jobs)
 }
 
-// addJobs adds the jobs of a list, which stands in a file that place names. Their paths are relative to folder. An
-// invalid job keeps its previous version, or is left out.
-func (r *reader) addJobs(place, folder string, list *node) error {
+// addJobs adds a list of jobs. prefix names their file in messages, and their paths are relative to dir. An invalid job
+// keeps its previous version or is skipped.
+func (r *reader) addJobs(prefix, dir string, list *node) error {
 	if list == nil || isNull(list) {
 		return nil
 	}
 	if !isList(list) {
-		return fmt.Errorf("line %d: scrape_configs is no list of jobs", list.Line)
+		return fmt.Errorf("line %d: scrape_configs is not a list of jobs", list.Line)
 	}
 	for _, n := range list.Content {
-		name := textOf(n, "job_name")
-		of := subject{part: target.PartJob, job: name, where: fmt.Sprintf("%sjob %q, ", place, name)}
-		job, err := r.job(of, folder, n)
+		name := stringOf(n, "job_name")
+		of := subject{part: target.PartJob, job: name, where: fmt.Sprintf("%sjob %q, ", prefix, name)}
+		job, err := r.job(of, dir, n)
 		old := slices.IndexFunc(r.previous.Config.ScrapeConfigs, func(job *config.ScrapeConfig) bool {
 			return err != nil && job.JobName == name
 		})
 		switch {
 		case r.jobs[name] || err == nil && r.jobs[job.JobName]:
-			r.fail(of, "line %d: the job is left out: another one has its name", n.Line)
+			r.fail(of, "line %d: the job is skipped: another one has its name", n.Line)
 		case err == nil:
 			r.addJob(job)
 		case old >= 0:
 			r.fail(of, "line %d: the job keeps its previous version: %v", n.Line, err)
 			r.addJob(r.previous.Config.ScrapeConfigs[old])
 		default:
-			r.fail(of, "line %d: the job is left out: %v", n.Line, err)
+			r.fail(of, "line %d: the job is skipped: %v", n.Line, err)
 		}
 	}
 	return nil
@@ -82,12 +82,12 @@ func (r *reader) addJob(job *config.ScrapeConfig) {
 	}
 }
 
-func (r *reader) job(of subject, folder string, n *node) (*config.ScrapeConfig, error) {
+func (r *reader) job(of subject, dir string, n *node) (*config.ScrapeConfig, error) {
 	if isNull(n) {
 		return nil, errors.New("it is empty")
 	}
 	var job *config.ScrapeConfig
-	leftOut, failures := len(r.setup.LeftOut), len(r.setup.Failures)
+	skipped, failures := len(r.setup.LeftOut), len(r.setup.Failures)
 	err := r.decode(of, n, func(text []byte) error {
 		job = &config.ScrapeConfig{}
 		return yaml.UnmarshalStrict(text, job)
@@ -98,9 +98,9 @@ func (r *reader) job(of subject, folder string, n *node) (*config.ScrapeConfig, 
 	if err := job.Validate(r.setup.Config.GlobalConfig); err != nil {
 		return nil, err
 	}
-	if len(job.ServiceDiscoveryConfigs) == 0 && len(r.setup.LeftOut) > leftOut && len(r.setup.Failures) == failures {
-		return nil, errors.New("it has no discovery") // which is probably the field that is not known
+	if len(job.ServiceDiscoveryConfigs) == 0 && len(r.setup.LeftOut) > skipped && len(r.setup.Failures) == failures {
+		return nil, errors.New("it has no discovery") // the unsupported field was probably its discovery
 	}
-	job.SetDirectory(folder)
+	job.SetDirectory(dir)
 	return job, nil
 }

@@ -1,4 +1,4 @@
-// Package promconfig reads configuration files of Prometheus. What is not known here is left out and named.
+// Package promconfig parses Prometheus configuration files. Unsupported parts are skipped and reported.
 package promconfig
 
 import (
@@ -20,22 +20,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// Setup is what a configuration file says, with the files that it names. Nobody changes it.
+// Setup is a parsed configuration file together with the files that it references. It is immutable.
 type Setup struct {
-	// Config has the sections global, alerting and scrape_configs, the latter with the jobs of scrape_config_files. Paths in it
-	// are complete. It is never nil.
+	// Config has the sections global, alerting and scrape_configs, the latter including the jobs of
+	// scrape_config_files. Its paths are absolute. It is never nil.
 	Config *config.Config
-	// Own is the job in Config by which the cluster scrapes itself. It is nil without one.
+	// Own is the self-scrape job in Config, or nil.
 	Own *config.ScrapeConfig
-	// RuleFiles are the files that match rule_files, by name, each once.
+	// RuleFiles are the files that match rule_files, sorted by name and without duplicates.
 	RuleFiles []File
-	// LeftOut are the parts that are not known here, the jobs that are wrong, and files that are missing: one line for each, which
-	// says where it stands.
+	// Skipped has one line, with its location, for each unsupported part, invalid job and missing file.
 	LeftOut []string
-	// Failures are the jobs, Alertmanagers and files that are configured and cannot work as they are written.
+	// Failures are the configured jobs, Alertmanagers and files that cannot work as written.
 	Failures []target.Failure
-	// Err says which files of scrape_config_files, or which parts of alerting, are invalid. What they defined in the
-	// previous setup is still in Config.
+	// Err reports the invalid files of scrape_config_files and the invalid parts of alerting. Config keeps what they
+	// defined in the previous setup.
 	Err error
 	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
 	Digest string
@@ -43,18 +42,18 @@ type Setup struct {
 	included map[string][]*config.ScrapeConfig // the jobs of scrape_config_files, by path
 }
 
-// File is a file that a configuration file names.
+// File is a file that a configuration file references.
 type File struct {
-	Name    string // relative to the folder of the configuration file, if it is in there
+	Name    string // relative to the configuration file's directory, if it is inside it
 	Path    string
 	Content []byte // nil if it cannot be read
 }
 
-// idle are the sections of Prometheus that change nothing here.
-var idle = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
+// ignoredSections are the sections of a Prometheus configuration that have no effect.
+var ignoredSections = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
 
-// parse reads a configuration file and the files that it names, as it stands in path. A job, an included file or an
-// alerting section that has become invalid stays as it is in previous.
+// parse parses the configuration file at path and the files that it references. A job, an included file or an alerting
+// section that has become invalid keeps its version from previous.
 func parse(path string, content []byte, named []File, previous *Setup, logger *slog.Logger) (*Setup, error) {
 	root, err := parseTree(content)
 	if err != nil {
@@ -62,13 +61,13 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	}
 	r := &reader{
 		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
-		folder: filepath.Dir(path), jobs: map[string]bool{},
+		dir: filepath.Dir(path), jobs: map[string]bool{},
 	}
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
-	for _, section := range idle {
+	for _, section := range ignoredSections {
 		if n, line := take(root, section); n != nil {
-			r.leaveOut("line %d: %s has no effect here", line, section)
+			r.skipf("line %d: %s has no effect here", line, section)
 		}
 	}
 	c := &config.Config{}
@@ -79,10 +78,10 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	if err != nil {
 		return nil, err
 	}
-	c.SetDirectory(r.folder)
+	c.SetDirectory(r.dir)
 	r.setup.Config = c
 	r.addAlerting(alerting)
-	if err := r.addJobs("", r.folder, jobs); err != nil {
+	if err := r.addJobs("", r.dir, jobs); err != nil {
 		return nil, err
 	}
 	for _, f := range named {
@@ -95,21 +94,21 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	}
 	r.checkFiles(slices.Concat(c.RuleFiles, c.ScrapeConfigFiles), named)
 	c.ScrapeConfigFiles = nil // their jobs are in ScrapeConfigs
-	r.leaveOutGlobals()
+	r.skipGlobals()
 	r.checkVariables(root)
 	r.setup.Digest = digest(content, named)
 	return r.setup, nil
 }
 
-// reader collects a setup.
+// reader builds a Setup.
 type reader struct {
 	setup    *Setup
 	previous *Setup
-	folder   string
+	dir      string
 	jobs     map[string]bool // by name
 }
 
-func (r *reader) leaveOut(format string, args ...any) {
+func (r *reader) skipf(format string, args ...any) {
 	r.setup.LeftOut = append(r.setup.LeftOut, target.ErrorText(fmt.Sprintf(format, args...)))
 }
 
@@ -117,10 +116,10 @@ func (r *reader) leaveOut(format string, args ...any) {
 type subject struct {
 	part  target.Part
 	job   string
-	where string // begins the messages about it
+	where string // prefix of its messages
 }
 
-// fail leaves out something whose absence loses samples or alerts.
+// fail skips a part whose absence loses samples or alerts, and records a failure.
 func (r *reader) fail(of subject, format string, args ...any) {
 	failure := target.NewFailure(of.part, of.job, "%s%s", of.where, fmt.Sprintf(format, args...))
 	r.setup.LeftOut, r.setup.Failures = append(r.setup.LeftOut, failure.Reason), append(r.setup.Failures, failure)
@@ -138,21 +137,22 @@ func (r *reader) addRuleFile(f File) {
 	r.setup.RuleFiles = append(r.setup.RuleFiles, f)
 }
 
-// checkFiles names the paths and patterns that match no file. Only a pattern may be meant to match none yet.
+// checkFiles reports the paths and patterns that match no file. Only a plain path is a failure, since a pattern may
+// match later.
 func (r *reader) checkFiles(patterns []string, named []File) {
 	for _, p := range patterns {
 		switch {
 		case slices.ContainsFunc(named, func(f File) bool { return matches([]string{p}, f.Path) }):
 		case strings.ContainsAny(p, wildcards):
-			r.leaveOut("no file matches %s", r.nameOf(p))
+			r.skipf("no file matches %s", r.nameOf(p))
 		default:
 			r.fail(subject{part: target.PartFile}, "there is no file %s", r.nameOf(p))
 		}
 	}
 }
 
-// leaveOutGlobals names the fields of global that Prometheus knows and that change nothing here.
-func (r *reader) leaveOutGlobals() {
+// skipGlobals reports the fields of global that Prometheus supports and that have no effect here.
+func (r *reader) skipGlobals() {
 	global := r.setup.Config.GlobalConfig
 	logsFailures := func(job *config.ScrapeConfig) bool { return job.ScrapeFailureLogFile != "" }
 	const ownLimits = "queries have the node's limits"
@@ -165,31 +165,32 @@ func (r *reader) leaveOutGlobals() {
 		{"query_max_samples_read", ownLimits, global.QueryMaxSamplesRead != 0},
 		{"query_max_duration", ownLimits, global.QueryMaxDuration != 0},
 		{
-			"scrape_failure_log_file", "targets that are down say why",
+			"scrape_failure_log_file", "targets that are down show their error",
 			global.ScrapeFailureLogFile != "" || slices.ContainsFunc(r.setup.Config.ScrapeConfigs, logsFailures),
 		},
 	} {
 		if field.set {
-			r.leaveOut("%s has no effect here: %s", field.name, field.instead)
+			r.skipf("%s has no effect here: %s", field.name, field.instead)
 		}
 	}
 }
 
-// checkVariables names the environment variables that external_labels use and that are empty on this node.
+// checkVariables reports the environment variables in external_labels that are empty on this node.
 func (r *reader) checkVariables(root *node) {
 	labels := child(child(root, "global"), "external_labels")
 	for i := 1; labels != nil && i < len(labels.Content); i += 2 {
 		value := labels.Content[i]
 		os.Expand(value.Value, func(name string) string {
 			if name != "$" && os.Getenv(name) == "" {
-				r.leaveOut("line %d: the environment variable %s is empty", value.Line, name)
+				r.skipf("line %d: the environment variable %s is empty", value.Line, name)
 			}
 			return ""
 		})
 	}
 }
 
-// decode decodes a part of a file. Fields that are not known are left out. If one is a kind of discovery, it fails.
+// decode decodes a part of a file, skipping unknown fields. An unknown kind of service discovery is recorded as a
+// failure.
 func (r *reader) decode(of subject, n *node, decode func(text []byte) error) error {
 	for {
 		text, lines, err := render(n)
@@ -208,12 +209,12 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 			switch f.removeFrom(n) {
 			case removed:
 				if strings.HasSuffix(f.name, "_sd_configs") {
-					r.fail(of, "line %d: %s is not known here", f.line, f.name)
+					r.fail(of, "line %d: %s is not supported", f.line, f.name)
 				} else {
-					r.leaveOut("%sline %d: %s is not known here", of.where, f.line, f.name)
+					r.skipf("%sline %d: %s is not supported", of.where, f.line, f.name)
 				}
 			case needed:
-				return fmt.Errorf("line %d: %s is not known here", f.line, f.name)
+				return fmt.Errorf("line %d: %s is not supported", f.line, f.name)
 			case missing:
 				return explain(err, lines)
 			}
@@ -221,11 +222,11 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 	}
 }
 
-func (r *reader) nameOf(path string) string { return nameIn(r.folder, path) }
+func (r *reader) nameOf(path string) string { return nameIn(r.dir, path) }
 
-// nameIn returns the path in folder, or the whole one if it is elsewhere.
-func nameIn(folder, path string) string {
-	if name, err := filepath.Rel(folder, path); err == nil && filepath.IsLocal(name) {
+// nameIn returns path relative to dir, or unchanged if it is outside.
+func nameIn(dir, path string) string {
+	if name, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(name) {
 		return filepath.ToSlash(name)
 	}
 	return path
@@ -249,4 +250,4 @@ func digest(content []byte, named []File) string {
 	return hex.EncodeToString(sum.Sum(nil)[:8])
 }
 
-var errTooLarge = errors.New("the file repeats too much by its anchors")
+var errTooLarge = errors.New("the file is too large once its aliases are expanded")

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// use writes files into a folder and uses prometheus.yml, as the first of them.
-func use(t *testing.T, s *Source, folder, content string) error {
+// use writes prometheus.yml into a directory and applies it.
+func use(t *testing.T, s *Source, dir, content string) error {
 	t.Helper()
-	write(t, folder, "prometheus.yml", content)
+	write(t, dir, "prometheus.yml", content)
 	paths := s.Named([]byte(content))
 	contents := make([][]byte, len(paths))
 	for i, path := range paths {
@@ -26,9 +26,9 @@ func use(t *testing.T, s *Source, folder, content string) error {
 	return s.Use([]byte(content), paths, contents)
 }
 
-func write(t *testing.T, folder, name, content string) {
+func write(t *testing.T, dir, name, content string) {
 	t.Helper()
-	path := filepath.Join(folder, name)
+	path := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		t.Fatal(err)
 	}
@@ -39,8 +39,8 @@ func write(t *testing.T, folder, name, content string) {
 
 func open(t *testing.T) (*Source, string) {
 	t.Helper()
-	folder := t.TempDir()
-	return NewSource(filepath.Join(folder, "prometheus.yml"), slog.New(slog.DiscardHandler)), folder
+	dir := t.TempDir()
+	return NewSource(filepath.Join(dir, "prometheus.yml"), slog.New(slog.DiscardHandler)), dir
 }
 
 const whole = `# An unmodified file.
@@ -76,13 +76,13 @@ scrape_configs:
     scrape_timeout: 3s
 `
 
-func TestUnknownPartsAreLeftOut(t *testing.T) {
+func TestUnsupportedPartsAreSkipped(t *testing.T) {
 	t.Parallel()
-	s, folder := open(t)
-	write(t, folder, "rules/b.yml", "groups: []")
-	write(t, folder, "jobs/more.yml", "scrape_configs:\n  - job_name: more\n    scrape_interval: 5s\n  - job_name: like-node\n")
+	s, dir := open(t)
+	write(t, dir, "rules/b.yml", "groups: []")
+	write(t, dir, "jobs/more.yml", "scrape_configs:\n  - job_name: more\n    scrape_interval: 5s\n  - job_name: like-node\n")
 	before := s.Changed()
-	if err := use(t, s, folder, whole); err != nil {
+	if err := use(t, s, dir, whole); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -99,7 +99,7 @@ func TestUnknownPartsAreLeftOut(t *testing.T) {
 		t.Errorf("jobs %q, want %q", jobs, want)
 	}
 	if job := got.Config.ScrapeConfigs[2]; time.Duration(job.ScrapeInterval) != 15*time.Second || time.Duration(job.ScrapeTimeout) != 3*time.Second ||
-		job.HTTPClientConfig.BasicAuth.PasswordFile != filepath.Join(folder, "secret.txt") {
+		job.HTTPClientConfig.BasicAuth.PasswordFile != filepath.Join(dir, "secret.txt") {
 		t.Errorf("job %+v", job)
 	}
 	if all, err := got.Config.GetScrapeConfigs(); err != nil || len(all) != len(jobs) {
@@ -113,28 +113,28 @@ func TestUnknownPartsAreLeftOut(t *testing.T) {
 	}
 	want := []string{
 		"line 8: remote_write has no effect here",
-		"line 5: unheard_of is not known here",
-		`job "cloud", line 20: moon_sd_configs is not known here`,
-		`job "wrong", line 23: the job is left out: `,
-		`job "node", line 25: the job is left out: another one has its name`,
-		`job "drops", line 26: the job is left out: line 28: source_label is not known here`,
-		`jobs/more.yml: job "like-node", line 4: the job is left out: another one has its name`,
+		"line 5: unheard_of is not supported",
+		`job "cloud", line 20: moon_sd_configs is not supported`,
+		`job "wrong", line 23: the job is skipped: `,
+		`job "node", line 25: the job is skipped: another one has its name`,
+		`job "drops", line 26: the job is skipped: line 28: source_label is not supported`,
+		`jobs/more.yml: job "like-node", line 4: the job is skipped: another one has its name`,
 		"there is no file gone.yml",
 	}
 	if len(got.LeftOut) != len(want) {
-		t.Errorf("left out %q, want %q", got.LeftOut, want)
+		t.Errorf("skipped %q, want %q", got.LeftOut, want)
 	}
 	for i, text := range got.LeftOut[:min(len(want), len(got.LeftOut))] {
 		if !strings.HasPrefix(text, want[i]) {
-			t.Errorf("left out %q, want %q", text, want[i])
+			t.Errorf("skipped %q, want %q", text, want[i])
 		}
 	}
 }
 
-func TestWrongFilesChangeNothing(t *testing.T) {
+func TestInvalidFilesChangeNothing(t *testing.T) {
 	t.Parallel()
-	s, folder := open(t)
-	if err := use(t, s, folder, "scrape_configs: [{job_name: a}]"); err != nil {
+	s, dir := open(t)
+	if err := use(t, s, dir, "scrape_configs: [{job_name: a}]"); err != nil {
 		t.Fatal(err)
 	}
 	before := s.Current()
@@ -142,18 +142,18 @@ func TestWrongFilesChangeNothing(t *testing.T) {
 		"a: [":                               "line 1",
 		"- a":                                "line 1: the file does not consist of sections",
 		"\nglobal: {scrape_interval: x}":     "not a valid duration",
-		"\n\nscrape_configs: {a: b}":         "line 3: scrape_configs is no list",
+		"\n\nscrape_configs: {a: b}":         "line 3: scrape_configs is not a list",
 		"\nglobal:\n  sample_limit: hunter2": "line 3: cannot unmarshal !!str a value into",
 		"rule_files: ['a/*/b']":              "invalid rule file path",
 	} {
-		if err := use(t, s, folder, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+		if err := use(t, s, dir, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %s", content, err, want)
 		}
 	}
 	if s.Current() != before {
 		t.Error("a wrong file has changed something")
 	}
-	if err := use(t, s, folder, ""); err != nil || len(s.Current().Config.ScrapeConfigs) != 0 || s.Current().Config.GlobalConfig.ScrapeInterval == 0 {
+	if err := use(t, s, dir, ""); err != nil || len(s.Current().Config.ScrapeConfigs) != 0 || s.Current().Config.GlobalConfig.ScrapeInterval == 0 {
 		t.Errorf("an empty file: %v, %v", err, s.Current().Config)
 	}
 }
@@ -161,14 +161,14 @@ func TestWrongFilesChangeNothing(t *testing.T) {
 // TestAnchorsAreBounded expands a few lines into billions of them.
 func TestAnchorsAreBounded(t *testing.T) {
 	t.Parallel()
-	s, folder := open(t)
+	s, dir := open(t)
 	var text strings.Builder
 	text.WriteString("a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n")
 	for i := range 9 {
 		before, now := string(rune('0'+i)), string(rune('1'+i))
 		text.WriteString("a" + now + ": &a" + now + " [" + strings.Repeat("*a"+before+",", 9) + "*a" + before + "]\n")
 	}
-	if err := use(t, s, folder, text.String()); err == nil {
+	if err := use(t, s, dir, text.String()); err == nil {
 		t.Error("no error")
 	}
 }
@@ -178,9 +178,9 @@ func TestDigestIsOfContents(t *testing.T) {
 	const text = "rule_files: [r*.yml]"
 	digests := map[string]int{}
 	for _, rules := range []string{"groups: []", "groups: []", "groups: [] # new"} {
-		s, folder := open(t)
-		write(t, folder, "r1.yml", rules)
-		if err := use(t, s, folder, text); err != nil {
+		s, dir := open(t)
+		write(t, dir, "r1.yml", rules)
+		if err := use(t, s, dir, text); err != nil {
 			t.Fatal(err)
 		}
 		digests[s.Current().Digest]++
@@ -190,13 +190,13 @@ func TestDigestIsOfContents(t *testing.T) {
 	}
 }
 
-func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
+func TestAlertingKeepsValidEntries(t *testing.T) {
 	t.Parallel()
 	f := func(entries string, want int, wantsOne, fails bool) {
 		t.Helper()
-		s, folder := open(t)
+		s, dir := open(t)
 		const before = "scrape_configs: [{job_name: a}]\nalerting:\n  alertmanagers:\n"
-		if err := use(t, s, folder, before+entries); err != nil {
+		if err := use(t, s, dir, before+entries); err != nil {
 			t.Fatal(err)
 		}
 		got := s.Current()
@@ -213,13 +213,13 @@ func TestAlertingCostsOnlyWhatIsWrong(t *testing.T) {
 }
 
 func TestUnreadableDirectoryKeepsItsFiles(t *testing.T) {
-	s, folder := open(t)
+	s, dir := open(t)
 	const content = "rule_files: [d/*.rules]\nscrape_config_files: [d/jobs.yml]\n"
-	write(t, folder, "d/a.rules", "groups: []")
-	write(t, folder, "d/jobs.yml", "scrape_configs: [{job_name: j}]")
-	directory := filepath.Join(folder, "d")
+	write(t, dir, "d/a.rules", "groups: []")
+	write(t, dir, "d/jobs.yml", "scrape_configs: [{job_name: j}]")
+	directory := filepath.Join(dir, "d")
 	// A link to itself cannot be read even by root.
-	if err := errors.Join(use(t, s, folder, content), os.RemoveAll(directory), os.Symlink("d", directory)); err != nil {
+	if err := errors.Join(use(t, s, dir, content), os.RemoveAll(directory), os.Symlink("d", directory)); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{directory, filepath.Join(directory, "a.rules"), filepath.Join(directory, "jobs.yml")}

@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// Source has the setup that is in use. It is safe for concurrent use.
+// Source holds the current setup. It is safe for concurrent use.
 type Source struct {
 	path   string // of the configuration file
 	logger *slog.Logger
@@ -26,12 +26,12 @@ type Source struct {
 	mu struct {
 		sync.Mutex
 		current *Setup
-		file    *Setup   // what the configuration file says
-		nodes   []string // that the cluster scrapes itself
+		file    *Setup   // from the configuration file alone
+		nodes   []string // targets of the self-scrape job
 		changed chan struct{}
 		content []byte // at the last call of Named
 		names   []string
-		paths   []string // that Named returned last
+		paths   []string // last result of Named
 	}
 }
 
@@ -62,7 +62,7 @@ func (s *Source) ExternalLabels() map[string]string {
 // Failures returns the parts of the files that are invalid and not in use.
 func (s *Source) Failures() []target.Failure { return s.Current().Failures }
 
-// JobNames returns the names of the scrape jobs in use, in the form of target.Failure.
+// JobNames returns the names of the current scrape jobs, sanitized as in target.Failure.
 func (s *Source) JobNames() (names []string) {
 	for _, job := range s.Current().Config.ScrapeConfigs {
 		names = append(names, target.ErrorText(job.JobName))
@@ -70,16 +70,16 @@ func (s *Source) JobNames() (names []string) {
 	return names
 }
 
-// Changed returns a channel that is closed when another setup is in use. Call it before Current.
+// Changed returns a channel that is closed when the setup changes. Call it before Current.
 func (s *Source) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.changed
 }
 
-// Named returns the paths of the files that a configuration file with this content names, also by patterns, in their order. It
-// does not read them. If a directory cannot be read, the paths include it and the files that it had, so that the
-// caller finds them unreadable and not removed.
+// Named returns the sorted paths of the files that a configuration file with this content references, with patterns
+// expanded. It does not read them. If a directory cannot be read, the paths include it and the files that it had, so
+// that the caller treats them as unreadable rather than removed.
 func (s *Source) Named(content []byte) (paths []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,7 +88,7 @@ func (s *Source) Named(content []byte) (paths []string) {
 			Rules []string `yaml:"rule_files"`
 			Jobs  []string `yaml:"scrape_config_files"`
 		}
-		_ = yaml.Unmarshal(content, &names) // Use says what is wrong
+		_ = yaml.Unmarshal(content, &names) // Use reports the errors
 		s.mu.content, s.mu.names = append([]byte{}, content...), slices.Concat(names.Rules, names.Jobs)
 	}
 	for _, pattern := range s.mu.names {
@@ -130,8 +130,8 @@ func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// Use uses a configuration file with this content, and the files that Named returned for it. A nil content stands for
-// a file that cannot be read, of which the last version stays in use. An error names the line, and changes nothing.
+// Use applies a configuration file with this content, and the files that Named returned for it. A nil content marks an
+// unreadable file, whose last version stays in use. An error names the line and leaves the setup unchanged.
 func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	named := make([]File, len(paths))
 	for i, path := range paths {

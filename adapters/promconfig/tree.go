@@ -13,13 +13,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// node is a part of a YAML file, which knows its line.
+// node is a YAML node, with its line number.
 type node = yaml.Node
 
-// nodesMax bounds a file after its anchors were replaced by what they stand for.
+// nodesMax bounds the size of a file after its aliases are expanded.
 const nodesMax = 1 << 20
 
-// parseTree returns the mapping that a file holds, without anchors. An empty file holds an empty one.
+// parseTree returns the top-level mapping of a file, with aliases expanded. An empty file yields an empty mapping.
 func parseTree(content []byte) (*node, error) {
 	var document node
 	if err := yaml.Unmarshal(content, &document); err != nil {
@@ -48,7 +48,7 @@ func expand(n *node, left *int) (*node, error) {
 		return nil, errTooLarge
 	}
 	whole := &node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line}
-	if isNull(n) && n.Value == "" { // Between braces it would be written as an empty string.
+	if isNull(n) && n.Value == "" { // In flow style it would be rendered as an empty string.
 		whole.Value = "null"
 	}
 	for _, part := range n.Content {
@@ -85,15 +85,15 @@ func child(n *node, name string) *node {
 	return nil
 }
 
-// textOf returns the text of a field.
-func textOf(n *node, name string) string {
+// stringOf returns the value of a scalar field, or "".
+func stringOf(n *node, name string) string {
 	if value := child(n, name); value != nil && !isNull(value) {
 		return value.Value
 	}
 	return ""
 }
 
-// render returns the text of a part, and for each of its lines, from 1 on, the line in the file.
+// render marshals a node, and maps each line of the result, from 1, to its line in the file.
 func render(n *node) (text []byte, lines map[int]int, err error) {
 	if text, err = yaml.Marshal(n); err != nil {
 		return nil, nil, err
@@ -133,13 +133,13 @@ var (
 	quotedValue = regexp.MustCompile("`[^`]*`")
 )
 
-// unknownFields returns the fields because of which decoding failed, or nothing if there are other reasons.
+// unknownFields returns the unknown fields that made decoding fail, or nil if there are other errors.
 func unknownFields(err error, lines map[int]int) (fields []field) {
-	wrong, ok := errors.AsType[*yaml2.TypeError](err)
+	typeErr, ok := errors.AsType[*yaml2.TypeError](err)
 	if !ok {
 		return nil
 	}
-	for _, text := range wrong.Errors {
+	for _, text := range typeErr.Errors {
 		m := unknownField.FindStringSubmatch(text)
 		if m == nil {
 			return nil
@@ -153,11 +153,11 @@ func unknownFields(err error, lines map[int]int) (fields []field) {
 	return fields
 }
 
-// explain returns an error with the lines of the file and without its values.
+// explain rewrites an error with the file's line numbers and without its values.
 func explain(err error, lines map[int]int) error {
 	text := err.Error()
-	if wrong, ok := errors.AsType[*yaml2.TypeError](err); ok {
-		text = strings.Join(wrong.Errors, "; ")
+	if typeErr, ok := errors.AsType[*yaml2.TypeError](err); ok {
+		text = strings.Join(typeErr.Errors, "; ")
 	}
 	text = lineNumber.ReplaceAllStringFunc(strings.TrimPrefix(text, "yaml: "), func(found string) string {
 		line, _ := strconv.Atoi(lineNumber.FindStringSubmatch(found)[1])
@@ -169,16 +169,17 @@ func explain(err error, lines map[int]int) error {
 	return errors.New(target.ErrorText(quotedValue.ReplaceAllString(text, "a value")))
 }
 
-// removal is what became of a field.
+// removal is the outcome of removing a field.
 type removal int
 
 const (
 	missing removal = iota
 	removed
-	needed // without it the rest would mean something else
+	needed // removing it would change the meaning of the rest
 )
 
-// removeFrom removes the field from all mappings in n. In rules of relabeling it is needed: they would match more without it.
+// removeFrom removes the field from all mappings in n. In relabeling rules it is needed, because they would match more
+// without it.
 func (f field) removeFrom(n *node) (result removal) {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if key := n.Content[i]; key.Value == f.name && key.Line == f.line {

@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	// aheadMax is how far timestamps in an answer may be ahead of the scrape, as in Prometheus.
+	// aheadMax is how far the timestamps in a response may be ahead of the scrape, as in Prometheus.
 	aheadMax = 10 * time.Minute
-	// aboutEvery is after how many scrapes the type and help of a metric are appended again. Storage keeps them once an hour.
-	aboutEvery = 10
+	// metadataEvery is the number of scrapes after which a metric's metadata is appended again. Storage keeps it once
+	// an hour.
+	metadataEvery = 10
 )
 
 var (
@@ -35,29 +36,29 @@ var (
 	staleValue = math.Float64frombits(value.StaleNaN)
 )
 
-// counts is what a scrape reports about itself.
+// counts holds the statistics that a scrape reports about itself.
 type counts struct {
-	scraped, kept, added int // samples in the answer, after relabeling, and series that are new
+	scraped, kept, added int // samples in the response, samples after relabeling, new series
 	rejected             int // samples that can't be stored
 	rejection            error
 }
 
-// response reads the samples of one answer into an appender.
+// response appends the samples of one scrape response.
 type response struct {
-	*found
+	*activeTarget
 	cache  *cache
 	report *report
 	memory *reservation
 	to     storage.AppenderV2
-	at     int64 // milliseconds since 1970
+	at     int64 // Unix milliseconds
 
-	seen        map[sampleID]struct{} // nil if the answer is skimmed: the one that it equals had no duplicates
+	seen        map[sampleID]struct{} // nil if skimmed: the matching parsed response had no duplicates
 	sampleBytes int64                 // the memory of the appended samples
 
 	counts
-	limit error    // that was exceeded
-	used  int      // of the sample limit
-	fresh []*known // series that the last scrape did not have
+	limit error         // the limit that was exceeded
+	used  int           // samples counted toward the sample limit
+	fresh []*cacheEntry // series that the last scrape did not have
 	next  exemplar.Exemplar
 }
 
@@ -67,17 +68,17 @@ type sampleID struct {
 	at     int64
 }
 
-// read appends everything. After an error nothing may be stored.
+// read appends all samples. After an error nothing may be committed.
 func (a *response) read(body []byte, contentType string) error {
 	c := a.cache
 	values, _ := skimmed.Get().(*[]float64)
 	defer skimmed.Put(values)
-	var form uint64
-	if *values, form = skim((*values)[:0], body, contentType, c.before); form != 0 && form == c.form && c.round-c.parsed < aboutEvery {
+	var shape uint64
+	if *values, shape = skim((*values)[:0], body, contentType, c.previous); shape != 0 && shape == c.shape && c.round-c.parsed < metadataEvery {
 		c.skimmed = true
-		k := c.before
+		k := c.previous
 		for _, v := range *values {
-			a.add(k, nil, reading{number: v})
+			a.add(k, nil, sampleValue{number: v})
 			k = k.next
 		}
 		return a.limit
@@ -87,22 +88,22 @@ func (a *response) read(body []byte, contentType string) error {
 	}
 	a.seen = make(map[sampleID]struct{}, len(c.series))
 	err := a.parse(body, contentType)
-	c.reports = a.report.among(a.seen, a.at)
-	if c.form, c.parsed = 0, c.round; err == nil && a.rejected == 0 && a.scraped == len(*values) && !a.converts() {
-		c.form = form
+	c.reports = a.report.exposedIn(a.seen, a.at)
+	if c.shape, c.parsed = 0, c.round; err == nil && a.rejected == 0 && a.scraped == len(*values) && !a.convertsHistograms() {
+		c.shape = shape
 	}
 	return err
 }
 
-// skimmed has memory for the values of answers.
+// skimmed pools the value slices of skim.
 var skimmed = sync.Pool{New: func() any { return new([]float64) }}
 
-// parse is read with Prometheus' parser.
+// parse is the slow path of read, with Prometheus' parser.
 func (a *response) parse(body []byte, contentType string) error {
 	job := a.job.config
 	p, err := textparse.New(body, contentType, labels.NewSymbolTable(), textparse.ParserOptions{
 		IgnoreNativeHistograms:                  !a.flag("__scrape_native_histograms__", job.ScrapeNativeHistogramsEnabled()),
-		ConvertClassicHistogramsToNHCB:          a.converts(),
+		ConvertClassicHistogramsToNHCB:          a.convertsHistograms(),
 		KeepClassicOnClassicAndNativeHistograms: a.flag("__always_scrape_classic_histograms__", job.AlwaysScrapeClassicHistogramsEnabled()),
 		FallbackContentType:                     job.ScrapeFallbackProtocol.HeaderMediaType(),
 	})
@@ -110,8 +111,8 @@ func (a *response) parse(body []byte, contentType string) error {
 		return err
 	}
 	var (
-		about *family
-		name  []byte
+		meta *family
+		name []byte
 	)
 	for {
 		if !a.memory.grow(a.cache.bytes + a.sampleBytes) {
@@ -129,20 +130,20 @@ func (a *response) parse(body []byte, contentType string) error {
 		case textparse.EntryType:
 			var kind model.MetricType
 			name, kind = p.Type()
-			about = a.cache.about(name)
-			about.change(&about.Type, kind)
+			meta = a.cache.familyOf(name)
+			meta.change(&meta.Type, kind)
 		case textparse.EntryHelp:
 			var help []byte
 			name, help = p.Help()
-			about = a.cache.about(name)
-			a.cache.describe(about, &about.Help, help)
+			meta = a.cache.familyOf(name)
+			a.cache.describe(meta, &meta.Help, help)
 		case textparse.EntryUnit:
 			var unit []byte
 			name, unit = p.Unit()
-			about = a.cache.about(name)
-			a.cache.describe(about, &about.Unit, unit)
+			meta = a.cache.familyOf(name)
+			a.cache.describe(meta, &meta.Unit, unit)
 		case textparse.EntrySeries, textparse.EntryHistogram:
-			if err := a.sample(p, entry == textparse.EntryHistogram, name, about); err != nil {
+			if err := a.sample(p, entry == textparse.EntryHistogram, name, meta); err != nil {
 				return err
 			}
 		default:
@@ -156,20 +157,20 @@ func (f *family) change(of *model.MetricType, to model.MetricType) {
 	}
 }
 
-// reading is a number or a native histogram, with what belongs to it.
-type reading struct {
+// sampleValue is a float or a native histogram, with its exemplars and metadata.
+type sampleValue struct {
 	number  float64
 	exact   *histogram.Histogram
 	float   *histogram.FloatHistogram
 	options storage.AOptions
 }
 
-// sample appends the sample that the parser is at.
-func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, about *family) error {
+// sample appends the parser's current sample.
+func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, meta *family) error {
 	var (
 		text []byte
 		own  *int64
-		r    reading
+		r    sampleValue
 	)
 	if isHistogram {
 		text, own, r.exact, r.float = p.Histogram()
@@ -181,7 +182,7 @@ func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, a
 	if isNew {
 		var ls labels.Labels
 		p.Labels(&ls)
-		ls, err := a.label(ls)
+		ls, err := a.relabel(ls)
 		if err != nil {
 			a.scraped++
 			return err
@@ -195,15 +196,15 @@ func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, a
 		own = nil
 	}
 	r.options.Exemplars = a.exemplars(p, at, isHistogram)
-	described := about != nil && (about.stored == 0 || a.cache.round-about.stored >= aboutEvery) && isPartOf(k.labels.Get(model.MetricNameLabel), string(family))
+	described := meta != nil && (meta.stored == 0 || a.cache.round-meta.stored >= metadataEvery) && isPartOf(k.labels.Get(model.MetricNameLabel), string(family))
 	if described {
-		r.options.MetricFamilyName, r.options.Metadata = string(family), about.Metadata
+		r.options.MetricFamilyName, r.options.Metadata = string(family), meta.Metadata
 	}
 	if !a.add(k, own, r) {
 		return nil
 	}
 	if described {
-		about.stored = a.cache.round
+		meta.stored = a.cache.round
 	}
 	if isNew {
 		a.added++
@@ -211,12 +212,13 @@ func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, a
 	return nil
 }
 
-// add appends a sample of a series, at its own time if it has one. It returns false if it is left out.
-func (a *response) add(k *known, own *int64, r reading) bool {
+// add appends a sample of a series, with its explicit timestamp if it has one. It returns false if the sample is
+// dropped.
+func (a *response) add(k *cacheEntry, own *int64, r sampleValue) bool {
 	job := a.job.config
 	a.scraped++
 	again := k.round == a.cache.round
-	a.cache.pass(k)
+	a.cache.markSeen(k)
 	if k.dropped {
 		return false
 	}
@@ -238,12 +240,12 @@ func (a *response) add(k *known, own *int64, r reading) bool {
 		return false
 	}
 	if r.exact != nil || r.float != nil {
-		if err := a.coarsen(r.exact, r.float); err != nil {
+		if err := a.reduceResolution(r.exact, r.float); err != nil {
 			a.limit = errors.Join(a.limit, err)
 			return false
 		}
 	}
-	if a.repeats(sampleID{k.hash, at}) {
+	if a.isDuplicate(sampleID{k.hash, at}) {
 		a.reject(k, storage.ErrDuplicateSampleForTimestamp)
 		return true // Prometheus counts its series as added.
 	}
@@ -259,8 +261,8 @@ func (a *response) add(k *known, own *int64, r reading) bool {
 	return true
 }
 
-// repeats notes a sample, and reports whether the answer had it before. Then the first one counts, as in Prometheus.
-func (a *response) repeats(id sampleID) bool {
+// isDuplicate records a sample and reports whether the response already had it. The first one wins, as in Prometheus.
+func (a *response) isDuplicate(id sampleID) bool {
 	if a.seen == nil {
 		return false
 	}
@@ -269,21 +271,21 @@ func (a *response) repeats(id sampleID) bool {
 	return len(a.seen) == before
 }
 
-// undo forgets what was appended: it is not stored.
+// undo reverts the staleness tracking of a scrape that is rolled back.
 func (a *response) undo() {
 	for _, k := range a.fresh {
 		k.tracked = false
 	}
 }
 
-// reject counts a sample that cannot be stored; the others are.
-func (a *response) reject(k *known, why error) {
+// reject counts a sample that cannot be stored. The other samples are unaffected.
+func (a *response) reject(k *cacheEntry, reason error) {
 	if a.rejected++; a.rejection == nil {
-		a.rejection = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), why)
+		a.rejection = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), reason)
 	}
 }
 
-// exemplars returns those of the current sample. Those of native histograms need times.
+// exemplars returns the exemplars of the current sample. Those of native histograms need timestamps.
 func (a *response) exemplars(p textparse.Parser, at int64, isHistogram bool) (list []exemplar.Exemplar) {
 	for p.Exemplar(&a.next) {
 		e := a.next
@@ -299,15 +301,16 @@ func (a *response) exemplars(p textparse.Parser, at int64, isHistogram bool) (li
 	return list
 }
 
-// isPartOf reports whether a series belongs to the metric that was described last: an answer may lack descriptions.
+// isPartOf reports whether a series belongs to the metric family that was described last, since metadata may be
+// missing.
 func isPartOf(series, family string) bool {
 	rest, ok := strings.CutPrefix(series, family)
 	return ok && (rest == "" || rest == "_total" || rest == "_bucket" || rest == "_count" || rest == "_sum" || rest == "_created" ||
 		rest == "_gcount" || rest == "_gsum" || rest == "_info")
 }
 
-// label returns the labels under which a series is stored. Without any it is dropped.
-func (a *response) label(own labels.Labels) (labels.Labels, error) {
+// relabel returns the labels under which a series is stored. Empty labels mean that it is dropped.
+func (a *response) relabel(own labels.Labels) (labels.Labels, error) {
 	job := a.job.config
 	b := labels.NewBuilder(own)
 	var moved []labels.Label
@@ -320,7 +323,7 @@ func (a *response) label(own labels.Labels) (labels.Labels, error) {
 			}
 		}
 	})
-	export(b, moved)
+	addExported(b, moved)
 	if !relabel.ProcessBuilder(b, job.MetricRelabelConfigs...) {
 		return labels.EmptyLabels(), nil
 	}
@@ -336,8 +339,9 @@ func (a *response) label(own labels.Labels) (labels.Labels, error) {
 	return ls, checkLabels(job, ls)
 }
 
-// export keeps labels of the answer that the target has, too, under another name. Shorter ones go first, as in Prometheus.
-func export(b *labels.Builder, moved []labels.Label) {
+// addExported adds the exposed labels that conflict with target labels under the prefix exported_. Shorter names go
+// first, as in Prometheus.
+func addExported(b *labels.Builder, moved []labels.Label) {
 	sortByLength(moved)
 	for _, l := range moved {
 		name := model.ExportedLabelPrefix + l.Name
@@ -351,8 +355,8 @@ func export(b *labels.Builder, moved []labels.Label) {
 // checkLabels returns an error if the labels exceed a limit of the job.
 func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 	name := ls.Get(model.MetricNameLabel)
-	if most := int(job.LabelLimit); most > 0 && ls.Len() > most {
-		return fmt.Errorf("label_limit exceeded (metric: %.50s, number of labels: %d, limit: %d)", name, ls.Len(), most)
+	if limit := int(job.LabelLimit); limit > 0 && ls.Len() > limit {
+		return fmt.Errorf("label_limit exceeded (metric: %.50s, number of labels: %d, limit: %d)", name, ls.Len(), limit)
 	}
 	names, values := int(job.LabelNameLengthLimit), int(job.LabelValueLengthLimit)
 	if names == 0 && values == 0 {
@@ -369,13 +373,13 @@ func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 	})
 }
 
-// converts reports whether classic histograms become native ones.
-func (f *found) converts() bool {
+// convertsHistograms reports whether classic histograms are converted to native ones.
+func (f *activeTarget) convertsHistograms() bool {
 	return f.flag("__convert_classic_histograms_to_nhcb__", f.job.config.ConvertClassicHistogramsToNHCBEnabled())
 }
 
-// flag returns a setting of the job, which a label of the target may change.
-func (f *found) flag(label string, of bool) bool {
+// flag returns a setting of the job, which a target label may override.
+func (f *activeTarget) flag(label string, of bool) bool {
 	switch f.target.GetValue(label) {
 	case "true":
 		return true

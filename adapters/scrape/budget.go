@@ -7,53 +7,53 @@ import (
 	"sync/atomic"
 )
 
-// What the parts of a scrape take of a node's memory, from the scrape's cache to the index of the storage.
+// Estimated memory costs of a scrape on a node, from the scrape cache to the storage index.
 const (
-	seriesBytes  = 500 // a stored series, besides its text and labels
-	labelCopies  = 3   // how often the labels of a stored series are held
-	droppedBytes = 130 // a series that relabeling drops, besides its text
-	familyBytes  = 150 // a metric's metadata, besides its texts
-	valueBytes   = 100 // a float on its way to the storage; histograms and exemplars travel as several
+	seriesBytes  = 500 // a stored series, excluding its name and labels
+	labelCopies  = 3   // number of copies of a stored series' labels
+	droppedBytes = 130 // a series that relabeling drops, excluding its name
+	familyBytes  = 150 // a metric's metadata, excluding its strings
+	valueBytes   = 100 // a float in flight to storage; histograms and exemplars count as several
 )
 
 const (
-	// modestPart is the part of the budget up to which a target, or its growth in one scrape, is modest.
-	modestPart = 64
-	// overdraftPart is the part of the budget by which modest growth may exceed it.
-	overdraftPart = 8
+	// A target, or its growth in one scrape, is small if it takes at most 1/smallDivisor of the budget.
+	smallDivisor = 64
+	// Small growth may exceed the budget by 1/overdraftDivisor.
+	overdraftDivisor = 8
 )
 
 var errSeriesMemory = errors.New("the node's memory for scraped series is full; " +
 	"drop series with metric_relabel_configs, or give the node more memory")
 
-// budget is the memory that the series of all targets of a node share. A scrape that needs more than is left fails.
-// So that it is the target with too many series that fails, modest targets never do, and modest growth may overdraw
-// the budget.
+// budget is the memory that the series of all targets of a node share. A scrape that needs more than is left fails. To
+// make the high-cardinality target the one that fails, small targets always fit, and small growth may overdraw the
+// budget.
 type budget struct {
 	bytesMax int64 // 0: no limit
 	used     atomic.Int64
 }
 
-// reservation is one target's part of a budget. It is for one goroutine.
+// reservation is one target's part of a budget. It is not safe for concurrent use.
 type reservation struct {
 	of      *budget
 	bytes   int64
 	settled int64 // bytes after the last scrape
 }
 
-// fits reports whether the target may take so many bytes in total.
+// fits reports whether the target may use this many bytes in total.
 func (r *reservation) fits(bytes int64) bool {
 	limit := r.of.bytesMax
-	if limit == 0 || bytes <= max(r.bytes, limit/modestPart) {
+	if limit == 0 || bytes <= max(r.bytes, limit/smallDivisor) {
 		return true
 	}
-	if bytes-r.settled <= limit/modestPart {
-		limit += limit / overdraftPart
+	if bytes-r.settled <= limit/smallDivisor {
+		limit += limit / overdraftDivisor
 	}
 	return r.of.used.Load()-r.bytes+bytes <= limit
 }
 
-// grow reserves at least so many bytes in total during a scrape, if they fit.
+// grow raises the reservation to bytes during a scrape, if they fit.
 func (r *reservation) grow(bytes int64) bool {
 	if bytes <= r.bytes {
 		return true
@@ -72,14 +72,14 @@ func (r *reservation) resize(bytes int64) {
 	r.bytes, r.settled = bytes, bytes
 }
 
-func (k *known) bytes() int64 {
+func (k *cacheEntry) bytes() int64 {
 	if k.dropped {
 		return droppedBytes + int64(len(k.name))
 	}
 	return seriesBytes + int64(len(k.name)) + labelCopies*int64(k.labels.ByteSize())
 }
 
-func (r *reading) bytes() int64 {
+func (r *sampleValue) bytes() int64 {
 	const valuesPerExemplar = 10
 	values := 1 + valuesPerExemplar*len(r.options.Exemplars)
 	switch {
@@ -91,13 +91,13 @@ func (r *reading) bytes() int64 {
 	return valueBytes * int64(values)
 }
 
-// parserBytes estimates what Prometheus' parser takes for the largest sample of a body, before that can be counted:
-// eight bytes for each byte of a protobuf message, and four offsets for each label of a line.
+// parserBytes estimates the memory that Prometheus' parser needs for the largest sample of a body, before that can be
+// counted: eight bytes per byte of a protobuf message, and four offsets per label of a line.
 func parserBytes(body []byte, contentType string) int64 {
 	if strings.Contains(contentType, "protobuf") {
 		return 8 * int64(len(body))
 	}
-	const labelBytes, textCopies = 128, 8 // with the garbage of slices that grow, and of errors that quote the line
+	const labelBytes, textCopies = 128, 8 // includes the garbage of growing slices and of errors that quote the line
 	var longest []byte
 	for line := range bytes.Lines(body) {
 		if len(line) > len(longest) {

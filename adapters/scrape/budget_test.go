@@ -43,7 +43,7 @@ func TestBodiesOfAnyLength(t *testing.T) {
 	for _, last := range []int{0, 1000, len(text)} {
 		for _, size := range []int{0, 1, bytes.MinRead, 2000, len(chunk{}) + bytes.MinRead, len(text)} {
 			var got bytes.Buffer
-			err := (&fetcher{last: last}).read(iotest.HalfReader(bytes.NewReader(text[:size])), &got, &counted{})
+			err := (&fetcher{last: last}).read(iotest.HalfReader(bytes.NewReader(text[:size])), &got, &trackedMemory{})
 			if err != nil || !bytes.Equal(got.Bytes(), text[:size]) {
 				t.Errorf("%d bytes after %d: read %d, %v", size, last, got.Len(), err)
 			}
@@ -75,9 +75,9 @@ func TestWaitingScrapesFitIntoTheBudget(t *testing.T) {
 			l.memory.resize(sampleBytes)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			time.AfterFunc(time.Second, l.leave)
+			time.AfterFunc(time.Second, l.release)
 			entered := 0
-			for entered < 2*commitsMax && l.enter(ctx) {
+			for entered < 2*commitsMax && l.acquire(ctx) {
 				entered++
 			}
 			if entered != want+1 {

@@ -9,69 +9,71 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// spareMax is how many series and metrics a cache may have beyond twice those of the last whole answer.
+// spareMax is how many series and families a cache may hold beyond twice those of the last complete response.
 const spareMax = 1000
 
-// addedPartMax is the part of its series that a cache may get before it puts them in order again.
-const addedPartMax = 8
+// A cache is compacted once more than 1/addedDivisor of its series are new.
+const addedDivisor = 8
 
-// cache remembers what the names of series in a target's answers mean. It is for one goroutine.
+// cache maps the series strings in a target's responses to their labels and storage references. It is not safe for
+// concurrent use.
 type cache struct {
 	round    uint64 // of the current scrape
-	series   map[string]*known
+	series   map[string]*cacheEntry
 	families map[string]*family
-	first    *known // of the current round
-	before   *known // the first of the round before
-	last     *known // the series before the current one
-	added    int    // series since they were put in order
-	seen     int    // series of the current round
-	whole    int    // series and metrics of the last answer that was stored
-	// form is that of the answer which was parsed last, in the round parsed; 0 if answers like it must be parsed, too. See skim.
-	form, parsed uint64
-	skimmed      bool // the current answer was not parsed
-	// reports are those that the answer which was parsed last has among its own series.
+	first    *cacheEntry // first series of the current round
+	previous *cacheEntry // first series of the previous round
+	last     *cacheEntry // the series before the current one
+	added    int         // series added since the last compaction
+	seen     int         // series of the current round
+	lastSize int         // series and families of the last stored response
+	// shape is the hash of the last parsed response, from the round parsed, or 0 if similar responses must be parsed
+	// too. See skim.
+	shape, parsed uint64
+	skimmed       bool // the current response was not parsed
+	// reports are the report series that the last parsed response exposes itself.
 	reports reportSet
 	// bytes estimates the memory that the series and families take on this node, see budget.
 	bytes int64
-	// overflowed says that the current answer exceeded the budget, so that its series are forgotten.
+	// overflowed is set if the current response exceeded the budget, so that its series are evicted.
 	overflowed bool
-	// former are the series of an earlier configuration of the target. Those that do not come again have ended.
-	former []*known
+	// former are the series of an earlier configuration of the target. Those that do not reappear are stale.
+	former []*cacheEntry
 }
 
-// known is a series, as an answer names it.
-type known struct {
-	name    string // as in the answer
+// cacheEntry is a series of a target.
+type cacheEntry struct {
+	name    string // as in the response
 	labels  labels.Labels
 	hash    uint64 // of labels
 	ref     storage.SeriesRef
-	round   uint64 // in which it was last there
-	dropped bool   // by relabeling
-	tracked bool   // it gets a stale marker when it ends
-	next    *known // what came after it the last time
+	round   uint64      // in which it was last seen
+	dropped bool        // by relabeling
+	tracked bool        // it gets a stale marker when it disappears
+	next    *cacheEntry // its successor in the last response
 }
 
-// family is what an answer says about a metric.
+// family is the metadata of a metric family.
 type family struct {
 	metadata.Metadata
-	round  uint64 // in which it was last there
-	stored uint64 // round after which it was appended last, 0: never
+	round  uint64 // in which it was last seen
+	stored uint64 // round in which it was last appended; 0: never
 }
 
 func newCache() *cache {
-	return &cache{round: 1, series: map[string]*known{}, families: map[string]*family{}}
+	return &cache{round: 1, series: map[string]*cacheEntry{}, families: map[string]*family{}}
 }
 
-// find returns a series that was there before. Most answers have the same ones in the same order.
-func (c *cache) find(name []byte) *known {
+// find returns the entry of a series, or nil. Most responses have the same series in the same order.
+func (c *cache) find(name []byte) *cacheEntry {
 	if c.last != nil && c.last.next != nil && c.last.next.name == string(name) {
 		return c.last.next
 	}
 	return c.series[string(name)]
 }
 
-// pass notes that a series is there.
-func (c *cache) pass(k *known) {
+// markSeen records that the current response has a series.
+func (c *cache) markSeen(k *cacheEntry) {
 	if k.round != c.round {
 		k.round = c.round
 		c.seen++
@@ -84,28 +86,28 @@ func (c *cache) pass(k *known) {
 	c.last = k
 }
 
-func (c *cache) add(name []byte, ls labels.Labels) *known {
-	k := &known{name: string(name), labels: ls, hash: ls.Hash(), dropped: ls.IsEmpty()}
+func (c *cache) add(name []byte, ls labels.Labels) *cacheEntry {
+	k := &cacheEntry{name: string(name), labels: ls, hash: ls.Hash(), dropped: ls.IsEmpty()}
 	c.bytes += k.bytes()
 	c.series[k.name] = k
 	c.added++
 	return k
 }
 
-// putInOrder moves the series, and their names, next to each other in the order of the last answer. Between two scrapes they leave the
-// processor's caches, and to fetch them one by one takes longer than to parse them.
-func (c *cache) putInOrder() {
-	all, bytes := make([]known, 0, len(c.series)), 0
+// compact lays out the entries and their names contiguously, in the order of the last response. They leave the CPU
+// caches between two scrapes, and fetching them one by one takes longer than parsing them.
+func (c *cache) compact() {
+	all, bytes := make([]cacheEntry, 0, len(c.series)), 0
 	for k := c.first; k != nil && c.series[k.name] == k; k = k.next {
 		all, bytes = append(all, *k), bytes+len(k.name)
 		delete(c.series, k.name)
 	}
-	for _, k := range c.series { // after a series that was there twice
+	for _, k := range c.series { // those after a duplicate series
 		all, bytes = append(all, *k), bytes+len(k.name)
 	}
 	var names strings.Builder
 	names.Grow(bytes)
-	c.series, c.before, c.first, c.last, c.added = make(map[string]*known, len(all)), nil, &all[0], nil, 0
+	c.series, c.previous, c.first, c.last, c.added = make(map[string]*cacheEntry, len(all)), nil, &all[0], nil, 0
 	for i := range all {
 		k, from := &all[i], names.Len()
 		names.WriteString(k.name)
@@ -116,8 +118,8 @@ func (c *cache) putInOrder() {
 	}
 }
 
-// about returns what is known of a metric.
-func (c *cache) about(name []byte) *family {
+// familyOf returns the entry of a metric family, creating it if needed.
+func (c *cache) familyOf(name []byte) *family {
 	f := c.families[string(name)]
 	if f == nil {
 		f = &family{Metadata: metadata.Metadata{Type: model.MetricTypeUnknown}}
@@ -136,16 +138,17 @@ func (c *cache) describe(f *family, field *string, text []byte) {
 	}
 }
 
-// begin begins a scrape.
+// begin starts a scrape.
 func (c *cache) begin() {
 	c.round++
-	c.before, c.first, c.last, c.seen, c.skimmed = c.first, nil, nil, 0, false
+	c.previous, c.first, c.last, c.seen, c.skimmed = c.first, nil, nil, 0, false
 }
 
-// ended returns the series that the last scrape had and this one has not. complete says that this one has answered, and that the
-// others are forgotten. So they are when there are too many: answers that always exceed a limit may have new ones each time.
-func (c *cache) ended(complete bool) (gone []*known) {
-	forget := complete || c.overflowed || len(c.series)+len(c.families) > 2*c.whole+spareMax
+// finish returns the series that the last scrape had and this one lacks. complete means that this scrape succeeded, in
+// which case the missing series are evicted. They are also evicted when there are too many, because responses that
+// always exceed a limit may have new series each time.
+func (c *cache) finish(complete bool) (gone []*cacheEntry) {
+	evict := complete || c.overflowed || len(c.series)+len(c.families) > 2*c.lastSize+spareMax
 	c.overflowed = false
 	if c.seen != len(c.series) {
 		for name, k := range c.series {
@@ -156,14 +159,14 @@ func (c *cache) ended(complete bool) (gone []*known) {
 				gone = append(gone, k)
 				k.tracked = false
 			}
-			if forget {
+			if evict {
 				delete(c.series, name)
 				c.bytes -= k.bytes()
 				k.name = "" // so that next does not find it
 			}
 		}
 	}
-	if forget && !c.skimmed {
+	if evict && !c.skimmed {
 		for name, f := range c.families {
 			if f.round != c.round {
 				delete(c.families, name)
@@ -171,14 +174,14 @@ func (c *cache) ended(complete bool) (gone []*known) {
 			}
 		}
 	}
-	if forget && len(c.series)+len(c.families) == 0 { // Maps do not shrink.
-		c.series, c.families, c.before = map[string]*known{}, map[string]*family{}, nil
+	if evict && len(c.series)+len(c.families) == 0 { // Maps do not shrink.
+		c.series, c.families, c.previous = map[string]*cacheEntry{}, map[string]*family{}, nil
 	}
 	if complete {
-		c.whole = len(c.series) + len(c.families)
+		c.lastSize = len(c.series) + len(c.families)
 	}
-	if complete && len(c.series) > 0 && c.added > len(c.series)/addedPartMax {
-		c.putInOrder()
+	if complete && len(c.series) > 0 && c.added > len(c.series)/addedDivisor {
+		c.compact()
 	}
 	if complete && c.former != nil {
 		here := make(map[storage.SeriesRef]bool, len(c.series))
@@ -195,8 +198,8 @@ func (c *cache) ended(complete bool) (gone []*known) {
 	return gone
 }
 
-// follow returns a cache for another configuration of the target.
-func (c *cache) follow() *cache {
+// successor returns the cache for a new configuration of the target.
+func (c *cache) successor() *cache {
 	next := newCache()
 	next.former = append(next.former, c.former...)
 	for _, k := range c.series {

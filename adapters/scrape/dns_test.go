@@ -15,11 +15,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// ownNetwork is set in a process that has a network and an /etc/resolv.conf of its own.
+// ownNetwork is set in a process that has its own network namespace and /etc/resolv.conf.
 const ownNetwork = "TEST_OWN_NETWORK"
 
-// TestTargetsAreFoundByDNS asks a name server of the test for addresses and services. Prometheus asks the one of /etc/resolv.conf at port
-// 53, so the test runs once more in a network of its own.
+// TestTargetsAreFoundByDNS queries a test name server for addresses and services. Prometheus uses the server in
+// /etc/resolv.conf at port 53, so the test reruns itself in its own network namespace.
 func TestTargetsAreFoundByDNS(t *testing.T) {
 	if os.Getenv(ownNetwork) == "" {
 		runInOwnNetwork(t)
@@ -29,7 +29,7 @@ func TestTargetsAreFoundByDNS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(answer)}
+	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(serveDNS)}
 	ended := make(chan error, 1)
 	go func() { ended <- server.ActivateAndServe() }()
 	defer func() {
@@ -63,15 +63,15 @@ scrape_configs:
 	}
 }
 
-// answer knows the host app.test and the service _metrics._tcp.test.
-func answer(w dns.ResponseWriter, asked *dns.Msg) {
-	reply := new(dns.Msg).SetReply(asked)
+// serveDNS resolves the host app.test and the service _metrics._tcp.test.
+func serveDNS(w dns.ResponseWriter, request *dns.Msg) {
+	reply := new(dns.Msg).SetReply(request)
 	for _, text := range []string{"app.test. 1 IN A 127.0.0.1", "app.test. 1 IN AAAA ::1", "_metrics._tcp.test. 1 IN SRV 0 0 9100 app.test."} {
-		if record, err := dns.NewRR(text); err == nil && record.Header().Name == asked.Question[0].Name && record.Header().Rrtype == asked.Question[0].Qtype {
+		if record, err := dns.NewRR(text); err == nil && record.Header().Name == request.Question[0].Name && record.Header().Rrtype == request.Question[0].Qtype {
 			reply.Answer = append(reply.Answer, record)
 		}
 	}
-	_ = w.WriteMsg(reply) // who asked asks again
+	_ = w.WriteMsg(reply) // the client retries
 }
 
 func runInOwnNetwork(t *testing.T) {

@@ -23,11 +23,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// rig is a scraper that runs until its test ends.
-type rig struct {
+// fixture is a scraper that runs until its test ends.
+type fixture struct {
 	*scrape.Scraper
 	t  *testing.T
-	to *shelf
+	to *recordingStorage
 }
 
 // jobOf returns a job j with further settings, whose one instance i is served by handler.
@@ -40,18 +40,18 @@ func jobOf(t *testing.T, settings string, handler http.Handler) string {
 }
 
 // start scrapes jobs, given as the items of a YAML list.
-func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *rig {
+func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *fixture {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), logger)
 	if err := source.Use([]byte("global: {scrape_interval: 500ms}\nscrape_configs: ["+jobs+"]"), nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, to: newShelf()}
+	r := &fixture{t: t, to: newRecordingStorage()}
 	c := scrape.Config{
 		Setup: source, Storage: appenders(r.to.inSlot), History: history{}, Logger: logger,
 		Clock: states.Clock{}, Cluster: testCluster{},
-		Room: func(func()) (scrape.Share, bool) { return room{}, true },
+		Room: func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
 	}
 	for _, change := range changes {
 		change(&c)
@@ -67,7 +67,7 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *rig {
 	return r
 }
 
-func (r *rig) await(what string, holds func() bool) {
+func (r *fixture) await(what string, holds func() bool) {
 	r.t.Helper()
 	for deadline := time.After(30 * time.Second); !holds(); {
 		select {
@@ -79,7 +79,7 @@ func (r *rig) await(what string, holds func() bool) {
 }
 
 // awaitTarget waits until a target of a job has a health, and an error that contains a string.
-func (r *rig) awaitTarget(job string, health target.Health, reason string) (found target.Status) {
+func (r *fixture) awaitTarget(job string, health target.Health, reason string) (found target.Status) {
 	r.t.Helper()
 	r.await(fmt.Sprint(job, " ", health, " ", reason), func() bool {
 		return slices.ContainsFunc(r.Targets().Active, func(s target.Status) bool {
@@ -91,7 +91,7 @@ func (r *rig) awaitTarget(job string, health target.Health, reason string) (foun
 }
 
 // values returns the stored values of a metric of jobOf.
-func (r *rig) values(name string) []string {
+func (r *fixture) values(name string) []string {
 	r.to.mu.Lock()
 	defer r.to.mu.Unlock()
 	return slices.Clone(r.to.values[fmt.Sprintf(`{__name__=%q, instance="i", job="j"}`, name)])
@@ -121,7 +121,7 @@ func TestFirstOfEqualSeriesCounts(t *testing.T) {
 	const dropID = "metric_relabel_configs: [{action: labeldrop, regex: id}]"
 	for name, c := range map[string]struct{ settings, body, metric, dropped string }{
 		"relabeling":      {dropID, "a{id=\"1\"} 7\na{id=\"2\"} 8\n", "a", "dropped 1 "},
-		"other spelling":  {"", "a 7\na{} 8\na{b=\"\"} 9\n", "a", "dropped 2 "},
+		"other notation":  {"", "a 7\na{} 8\na{b=\"\"} 9\n", "a", "dropped 2 "},
 		"equal timestamp": {"", "a 7 1000\na 7 2000\na 8 1000\n", "a", "dropped 1 "},
 		"its own up":      {"", "up 7\n", "up", ""},
 	} {
@@ -164,7 +164,7 @@ func TestDroppedSamplesShow(t *testing.T) {
 			r := start(t, jobOf(t, "", exporter(t, plain, c.body)), func(config *scrape.Config) {
 				config.Cluster = testCluster{alone: true}
 				config.Storage = appenders(func(ctx context.Context, _ target.Slot) storage.AppenderV2 {
-					return failingCommit{newShelf().AppenderV2(ctx), c.commit}
+					return failingCommit{newRecordingStorage().AppenderV2(ctx), c.commit}
 				})
 			})
 			r.awaitTarget("j", target.Up, want)
@@ -175,7 +175,7 @@ func TestDroppedSamplesShow(t *testing.T) {
 	}
 }
 
-// TestTargetsCannotExhaustMemory scrapes a modest target next to one that exceeds the budget in some way.
+// TestTargetsCannotExhaustMemory scrapes a small target next to one that exceeds the budget in some way.
 func TestTargetsCannotExhaustMemory(t *testing.T) {
 	t.Parallel()
 	lines := func(format string) string {

@@ -20,11 +20,11 @@ import (
 	"github.com/prometheus/prometheus/scrape"
 )
 
-// Share is memory that one body reserves.
+// BodyReservation is the memory that one response body reserves.
 type Share interface {
 	// Reach reserves memory for size bytes in total, and returns how many it reserved, or false if there is not enough.
 	Reach(size int64) (int64, bool)
-	// End says that the body is complete. It returns false if its memory was taken away before, because it came too slowly.
+	// End marks the body as complete. It returns false if the memory was revoked because the body arrived too slowly.
 	End() bool
 	// Close releases the memory.
 	Close()
@@ -32,17 +32,17 @@ type Share interface {
 
 var (
 	errBodySize = errors.New("body size limit exceeded")
-	errMemory   = errors.New("the node's memory for bodies is full; set body_size_limit for targets that answer too much, or spread the load over more nodes")
+	errMemory   = errors.New("the node's memory for bodies is full; set body_size_limit for targets with large responses, or spread the load over more nodes")
 )
 
-// fetcher asks one target. It is for one goroutine.
+// fetcher fetches the metrics of one target. It is not safe for concurrent use.
 type fetcher struct {
 	client     *http.Client
 	request    *http.Request
-	bytesMax   int64 // 0: any number
-	room       func(cut func()) (Share, bool)
+	bytesMax   int64 // 0: no limit
+	reserve    func(abort func()) (Share, bool)
 	compressed *gzip.Reader
-	last       int // bytes of the last body
+	last       int // size of the last body
 }
 
 // newClient returns a client for the targets of a job. socket is the path of a Unix socket, or empty.
@@ -56,8 +56,9 @@ func newClient(job *config.ScrapeConfig, socket string) (*http.Client, error) {
 	return httpconfig.NewClientFromConfig(job.HTTPClientConfig, job.JobName, options...)
 }
 
-// newFetcher returns a fetcher for a target. One that is the /metrics of a node is not fetched over HTTP.
-func newFetcher(ctx context.Context, f *found, c *Config) (*fetcher, error) {
+// newFetcher returns a fetcher for a target. The /metrics of a cluster node is fetched through Config.Nodes, not over
+// HTTP.
+func newFetcher(ctx context.Context, f *activeTarget, c *Config) (*fetcher, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, f.target.URL().String(), http.NoBody)
 	if err != nil {
 		return nil, err
@@ -74,18 +75,18 @@ func newFetcher(ctx context.Context, f *found, c *Config) (*fetcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Accept", accepted(job.ScrapeProtocols, escaping))
+	request.Header.Set("Accept", acceptHeader(job.ScrapeProtocols, escaping))
 	request.Header.Set("Accept-Encoding", "identity")
 	if job.EnableCompression {
 		request.Header.Set("Accept-Encoding", "gzip")
 	}
 	request.Header.Set("User-Agent", scrape.UserAgent)
 	request.Header.Set("X-Prometheus-Scrape-Timeout-Seconds", strconv.FormatFloat(f.timeout.Seconds(), 'f', -1, 64))
-	return &fetcher{client: client, request: request, bytesMax: int64(job.BodySizeLimit), room: c.Room}, nil
+	return &fetcher{client: client, request: request, bytesMax: int64(job.BodySizeLimit), reserve: c.Room}, nil
 }
 
 // node returns the name of the node whose /metrics the target is, if it is one.
-func (f *found) node(ctx context.Context, nodes Nodes) (name string, ok bool) {
+func (f *activeTarget) node(ctx context.Context, nodes Nodes) (name string, ok bool) {
 	address := f.target.URL()
 	if f.job.ofNodes {
 		return address.Host, true
@@ -101,8 +102,8 @@ func (f *found) node(ctx context.Context, nodes Nodes) (name string, ok bool) {
 	return nodes.NodeAt(ctx, address.Hostname(), cmp.Or(address.Port(), defaultPort))
 }
 
-// accepted returns the formats that a target may answer in, the most wanted first.
-func accepted(protocols []config.ScrapeProtocol, escaping model.EscapingScheme) string {
+// acceptHeader returns the Accept header for the protocols, in order of preference.
+func acceptHeader(protocols []config.ScrapeProtocol, escaping model.EscapingScheme) string {
 	weight := len(config.ScrapeProtocolsHeaders) + 1
 	var header strings.Builder
 	for _, p := range protocols {
@@ -117,22 +118,23 @@ func accepted(protocols []config.ScrapeProtocol, escaping model.EscapingScheme) 
 	return header.String()
 }
 
-// fetch returns the target's answer in into, which is reserved in the returned share. The caller closes the share, if there is one.
-func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, share Share, err error) {
-	ctx, cut := context.WithCancel(ctx)
-	defer cut()
+// fetch reads the response body into into, and returns the reservation of its memory. The caller closes the reservation
+// unless it is nil.
+func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, reservation Share, err error) {
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
 	response, err := f.client.Do(f.request.WithContext(ctx))
 	if err != nil {
 		return "", nil, err
 	}
 	defer func() {
-		_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // so that the connection can be used again
+		_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // so that the connection can be reused
 		_ = response.Body.Close()
 	}()
 	if response.StatusCode != http.StatusOK {
 		return "", nil, fmt.Errorf("server returned HTTP status %s", response.Status)
 	}
-	share, free := f.room(cut)
+	reservation, free := f.reserve(abort)
 	if !free {
 		return "", nil, errMemory
 	}
@@ -142,27 +144,27 @@ func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType st
 			f.compressed = new(gzip.Reader)
 		}
 		if err := f.compressed.Reset(response.Body); err != nil {
-			return "", share, err
+			return "", reservation, err
 		}
 		from = f.compressed
 	}
-	if err := f.read(from, into, share); err != nil {
-		return "", share, err
+	if err := f.read(from, into, reservation); err != nil {
+		return "", reservation, err
 	}
 	f.last = into.Len()
-	return response.Header.Get("Content-Type"), share, nil
+	return response.Header.Get("Content-Type"), reservation, nil
 }
 
 // chunk is a part of a body that is longer than expected.
 type chunk [256 << 10]byte
 
-// chunks has those of earlier bodies, so that a target that answers without end uses the same memory each time.
+// chunks pools the chunks, so that a target with an endless response reuses the same memory.
 var chunks = sync.Pool{New: func() any { return new(chunk) }}
 
-// read reads everything, and reserves memory as it comes. What exceeds the expected length is collected in chunks and
-// copied once the body is complete: a buffer that grows would take several times the memory that is reserved.
-func (f *fetcher) read(from io.Reader, into *bytes.Buffer, share Share) error {
-	reserved, ok := share.Reach(int64(f.last))
+// read reads the whole body, reserving memory as it arrives. Data beyond the expected length is collected in chunks and
+// copied once the body is complete, because a growing buffer would take several times the reserved memory.
+func (f *fetcher) read(from io.Reader, into *bytes.Buffer, reservation Share) error {
+	reserved, ok := reservation.Reach(int64(f.last))
 	if !ok {
 		return errMemory
 	}
@@ -185,7 +187,7 @@ func (f *fetcher) read(from io.Reader, into *bytes.Buffer, share Share) error {
 		n, err := from.Read(free)
 		free, size, complete = free[n:], size+n, errors.Is(err, io.EOF)
 		if int64(size) > reserved {
-			if reserved, ok = share.Reach(int64(size)); !ok {
+			if reserved, ok = reservation.Reach(int64(size)); !ok {
 				return errMemory
 			}
 		}
@@ -196,7 +198,7 @@ func (f *fetcher) read(from io.Reader, into *bytes.Buffer, share Share) error {
 			return err
 		}
 	}
-	if !share.End() {
+	if !reservation.End() {
 		return errMemory
 	}
 	into.Write(expected[:min(size, len(expected))])

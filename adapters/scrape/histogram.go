@@ -6,10 +6,10 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 )
 
-// coarsen merges buckets of a native histogram until it satisfies the job's limits.
-func (a *response) coarsen(h *histogram.Histogram, fh *histogram.FloatHistogram) error {
+// reduceResolution merges buckets of a native histogram until it satisfies the job's limits.
+func (a *response) reduceResolution(h *histogram.Histogram, fh *histogram.FloatHistogram) error {
 	job := a.job.config
-	finest, most := finestSchema(job.NativeHistogramMinBucketFactor), int(job.NativeHistogramBucketLimit)
+	finest, limit := finestSchema(job.NativeHistogramMinBucketFactor), int(job.NativeHistogramBucketLimit)
 	schema, buckets, reduce := func() int32 { return fh.Schema }, func() int { return len(fh.PositiveBuckets) + len(fh.NegativeBuckets) }, fh.ReduceResolution
 	if h != nil {
 		schema, buckets, reduce = func() int32 { return h.Schema }, func() int { return len(h.PositiveBuckets) + len(h.NegativeBuckets) }, h.ReduceResolution
@@ -19,7 +19,7 @@ func (a *response) coarsen(h *histogram.Histogram, fh *histogram.FloatHistogram)
 			return err
 		}
 	}
-	for most > 0 && buckets() > most {
+	for limit > 0 && buckets() > limit {
 		if !histogram.IsExponentialSchema(schema()) || schema() <= histogram.ExponentialSchemaMin {
 			return errBuckets
 		}

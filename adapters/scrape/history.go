@@ -13,9 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Rules knows which series are not scraped although they have the labels of a target.
+// Rules identifies the series that have a target's labels but are written by rules.
 type Rules interface {
-	// OutputMetrics returns, at once, the names of the metrics that rules write.
+	// OutputMetrics returns the names of the metrics that rules write. It does not block.
 	OutputMetrics() map[string]bool
 }
 
@@ -30,7 +30,7 @@ func NewHistory(queries inbound.Queries, rules Rules) History {
 	return storedHistory{engine: promql.New(queries, promql.Options{}), rules: rules}
 }
 
-// LastScrapes waits for no leader: after a failure some shards have none yet.
+// LastScrapes does not wait for leaders, because some shards have none right after a failure.
 func (h storedHistory) LastScrapes(
 	ctx context.Context, at time.Time, lookback time.Duration,
 ) (map[string]time.Time, error) {

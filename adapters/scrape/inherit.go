@@ -19,25 +19,26 @@ import (
 const (
 	// lookbackFloor is how far back a node looks for the last scrapes of targets with short intervals.
 	lookbackFloor = 5 * time.Minute
-	// heirsMax bounds the targets whose series one query reads.
-	heirsMax = 64
+	// inheritTargetsMax bounds the targets whose series one query reads.
+	inheritTargetsMax = 64
 	// Queries for inherited series are tried inheritAttempts times, for inheritTimeout each.
 	inheritAttempts = 5
 	inheritTimeout  = 10 * time.Second
 	inheritPause    = time.Second
 )
 
-// History reads what the cluster has stored of earlier scrapes. Its methods may be called concurrently.
+// History reads the stored results of earlier scrapes. Its methods may be called concurrently.
 type History interface {
-	// LastScrapes returns the targets that any node has scraped within lookback before a time, by the labels of their
-	// health: with the time of the last scrape, or 1970 if that failed. It may lack the newest scrapes.
+	// LastScrapes returns the targets that any node has scraped within lookback before a time, keyed by the labels of
+	// their up series. The value is the time of the last scrape, or the Unix epoch if that failed. The newest scrapes
+	// may be missing.
 	LastScrapes(ctx context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error)
 	// SamplesAt returns the samples of a PromQL selector at exactly this millisecond, without the results of rules.
 	SamplesAt(ctx context.Context, selector string, at time.Time) (promql.Vector, error)
 }
 
-// lookbackOf returns how long ago the last scrape of one of the targets may be if one was missed.
-func lookbackOf(targets []*found) time.Duration {
+// lookbackOf returns how far back to look for the last scrapes of the targets, allowing for a missed one.
+func lookbackOf(targets []*activeTarget) time.Duration {
 	lookback := lookbackFloor
 	for _, f := range targets {
 		lookback = max(lookback, 3*f.interval)
@@ -45,29 +46,29 @@ func lookbackOf(targets []*found) time.Duration {
 	return lookback
 }
 
-// inherit gives loops that have taken targets over the series of the last scrapes before a time, so that they can mark
-// those stale that have ended since. No scrape waits for it, and it runs one query at a time.
-func (s *Scraper) inherit(ctx context.Context, heirs []*loop, before time.Time, lookback time.Duration) {
+// inherit passes the series of the last scrapes before a time to the loops that have taken over targets, so that they
+// can mark those stale that have disappeared since. No scrape waits for it, and it runs one query at a time.
+func (s *Scraper) inherit(ctx context.Context, successors []*loop, before time.Time, lookback time.Duration) {
 	var last map[string]time.Time
 	err := retry(ctx, func(ctx context.Context) (err error) {
 		last, err = s.c.History.LastScrapes(ctx, before, lookback)
 		return err
 	})
 	byTime := map[int64][]*loop{}
-	for _, l := range heirs {
-		if at := last[l.health].UnixMilli(); at > 0 { // A scrape that failed has marked all series.
+	for _, l := range successors {
+		if at := last[l.health].UnixMilli(); at > 0 { // A failed scrape has already marked all series stale.
 			byTime[at] = append(byTime[at], l)
 		}
 	}
 	for _, at := range slices.Sorted(maps.Keys(byTime)) {
-		for some := range slices.Chunk(byTime[at], heirsMax) {
+		for some := range slices.Chunk(byTime[at], inheritTargetsMax) {
 			if err == nil {
 				err = retry(ctx, func(ctx context.Context) error { return s.inheritAt(ctx, some, time.UnixMilli(at)) })
 			}
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		s.c.Logger.Warn("series that ended during a takeover get no stale marker", "err", err)
+		s.c.Logger.Warn("series that disappeared during a failover get no stale marker", "err", err)
 	}
 }
 
@@ -89,9 +90,9 @@ func retry(ctx context.Context, query func(context.Context) error) (err error) {
 }
 
 // inheritAt is inherit for targets whose last scrapes have the same timestamp.
-func (s *Scraper) inheritAt(ctx context.Context, heirs []*loop, at time.Time) error {
+func (s *Scraper) inheritAt(ctx context.Context, successors []*loop, at time.Time) error {
 	var jobs, instances []string
-	for _, l := range heirs {
+	for _, l := range successors {
 		jobs = append(jobs, regexp.QuoteMeta(l.target.GetValue(model.JobLabel)))
 		instances = append(instances, regexp.QuoteMeta(l.target.GetValue(model.InstanceLabel)))
 	}
@@ -105,7 +106,7 @@ func (s *Scraper) inheritAt(ctx context.Context, heirs []*loop, at time.Time) er
 		instance := sample.Metric.Get(model.InstanceLabel)
 		byInstance[instance] = append(byInstance[instance], sample)
 	}
-	for _, l := range heirs {
+	for _, l := range successors {
 		l.inherited <- l.ownSeries(byInstance[l.target.GetValue(model.InstanceLabel)])
 	}
 	return nil
@@ -114,7 +115,7 @@ func (s *Scraper) inheritAt(ctx context.Context, heirs []*loop, at time.Time) er
 // ownSeries returns the series that a scrape has stored, given the samples with its timestamp: those that have all
 // labels of the target. If they are more than the scrape has reported, another writer shares labels and timestamp.
 // Then it returns none, since a missing stale marker does less harm than a false one.
-func (f *found) ownSeries(samples promql.Vector) (own []labels.Labels) {
+func (f *activeTarget) ownSeries(samples promql.Vector) (own []labels.Labels) {
 	unreported := 0
 	self := newReport(f).series
 	for _, sample := range samples {
@@ -124,7 +125,7 @@ func (f *found) ownSeries(samples promql.Vector) (own []labels.Labels) {
 			continue
 		}
 		own = append(own, sample.Metric)
-		switch i := slices.IndexFunc(self, func(k known) bool { return labels.Equal(k.labels, sample.Metric) }); {
+		switch i := slices.IndexFunc(self, func(k cacheEntry) bool { return labels.Equal(k.labels, sample.Metric) }); {
 		case i < 0:
 			unreported++
 		case reports[i].name == reportKept:
@@ -137,7 +138,8 @@ func (f *found) ownSeries(samples promql.Vector) (own []labels.Labels) {
 	return own
 }
 
-// markInherited stores stale markers for the inherited series that this loop does not scrape, before its first scrape.
+// markInherited stores stale markers for the inherited series that this loop does not scrape, timestamped before its
+// first scrape.
 func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
 	live := make(map[uint64]bool, len(l.cache.series))
 	for _, k := range l.cache.series {
@@ -146,20 +148,20 @@ func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
 	for i := range l.report.series {
 		live[l.report.series[i].hash] = true
 	}
-	var gone []*known
+	var gone []*cacheEntry
 	for _, ls := range series {
 		if !live[ls.Hash()] {
-			gone = append(gone, &known{labels: ls})
+			gone = append(gone, &cacheEntry{labels: ls})
 		}
 	}
 	if len(gone) == 0 {
 		return
 	}
 	to := l.s.c.Storage.Appender(ctx, target.Slot{})
-	markEnded(to, gone, l.firstAt)
+	markStale(to, gone, l.firstAt)
 	l.s.running.Go(func() {
 		if err := to.Commit(); err != nil && ctx.Err() == nil {
-			l.s.c.Logger.Warn("the end of a target's series could not be stored", "target", l.url, "err", err)
+			l.s.c.Logger.Warn("the stale markers of a target could not be stored", "target", l.url, "err", err)
 		}
 	})
 }

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// lateAfter is how late a scrape may begin and still have the time at which it was due.
-	lateAfter = 250 * time.Millisecond
-	// commitsMax bounds the scrapes of a target that wait to be stored.
+	// jitterMax is how late a scrape may start and still get its scheduled timestamp.
+	jitterMax = 250 * time.Millisecond
+	// commitsMax bounds the pending commits of a target.
 	commitsMax = 8
 )
 
-// loop scrapes one target at its times.
+// loop scrapes one target on its schedule.
 type loop struct {
-	*found
+	*activeTarget
 	s       *Scraper
 	fetcher *fetcher // nil before the first scrape, and after a failed request
 	memory  reservation
@@ -34,10 +34,10 @@ type loop struct {
 	report  *report
 	body    *bytes.Buffer // during a scrape
 
-	done    time.Time     // the newest slot that needs no scrape any more
-	waiting chan struct{} // has an item for each scrape that is being stored
-	left    chan struct{} // gets an item when one of those is done
-	ended   chan struct{} // closed after the last scrape
+	done     time.Time     // the newest slot that needs no further scrape
+	pending  chan struct{} // holds an item per pending commit
+	released chan struct{} // signaled when a commit is done
+	ended    chan struct{} // closed after the last scrape
 
 	inherited chan []labels.Labels // gets the series of the previous owner's last scrape, at most once
 	firstAt   int64                // the timestamp of this loop's first scrape, in milliseconds
@@ -49,10 +49,10 @@ type loop struct {
 	}
 }
 
-func newLoop(s *Scraper, f *found) *loop {
+func newLoop(s *Scraper, f *activeTarget) *loop {
 	l := &loop{
-		found: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
-		waiting: make(chan struct{}, commitsMax), left: make(chan struct{}, 1), ended: make(chan struct{}),
+		activeTarget: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
+		pending: make(chan struct{}, commitsMax), released: make(chan struct{}, 1), ended: make(chan struct{}),
 		inherited: make(chan []labels.Labels, 1),
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
@@ -65,7 +65,7 @@ func newLoop(s *Scraper, f *found) *loop {
 	return l
 }
 
-// run scrapes until ctx ends. What it has scraped is stored until store ends, also if another node owns the target by then.
+// run scrapes until ctx ends. Its commits continue until store ends, even if another node owns the target by then.
 func (l *loop) run(ctx, store context.Context) {
 	defer close(l.ended)
 	defer l.memory.resize(0)
@@ -80,7 +80,7 @@ func (l *loop) run(ctx, store context.Context) {
 		timer.Reset(max(l.done.Add(l.interval).Sub(now), time.Millisecond))
 		inherited := l.inherited
 		if l.firstAt == 0 {
-			inherited = nil // Only a scrape shows which of them have ended.
+			inherited = nil // Only a scrape shows which of them are stale.
 		}
 		select {
 		case <-ctx.Done():
@@ -91,26 +91,26 @@ func (l *loop) run(ctx, store context.Context) {
 	}
 }
 
-// scrape scrapes the target once and has the result stored.
+// scrape scrapes the target once and queues the commit.
 func (l *loop) scrape(ctx, store context.Context) {
-	if !l.enter(ctx) {
+	if !l.acquire(ctx) {
 		return
 	}
 	began, now := time.Now(), l.s.now()
 	due := slotAt(l.hash, l.interval, now)
-	together := l.s.rounds.join(due)
-	defer together.leave()
+	batch := l.s.rounds.join(due)
+	defer batch.leave()
 	l.body = l.s.takeBody()
-	contentType, share, err := l.ask(ctx)
+	contentType, bodyMemory, err := l.fetch(ctx)
 	defer func() { // a target keeps no memory between its scrapes
 		l.s.returnBody(l.body)
 		l.body = nil
-		if share != nil {
-			share.Close()
+		if bodyMemory != nil {
+			bodyMemory.Close()
 		}
 	}()
 	if ctx.Err() != nil { // another loop scrapes it now
-		l.leave()
+		l.release()
 		return
 	}
 	l.done = due
@@ -118,7 +118,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 	l.firstAt = cmp.Or(l.firstAt, at)
 	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
-	all, health := scraped{by: l, samples: to}, to
+	all, health := pendingScrape{loop: l, samples: to}, to
 	if err == nil {
 		all.count = c.kept - c.rejected
 	}
@@ -134,19 +134,19 @@ func (l *loop) scrape(ctx, store context.Context) {
 		c.rejection = cmp.Or(c.rejection, rejected)
 		c.rejected++
 	}
-	l.note(now, took, c, err)
-	if together.add(all) {
-		l.s.running.Go(func() { l.s.store(store, together.gather(store, l.interval/2)) })
+	l.recordScrape(now, took, c, err)
+	if batch.add(all) {
+		l.s.running.Go(func() { l.s.store(store, batch.gather(store, l.interval/2)) })
 	}
 }
 
-// stamp returns the time of a scrape that began now, in milliseconds, and what returns appenders for it. While the cluster cannot
-// store slots, a scrape always has the time at which it was due, so that another one replaces it.
+// stamp returns the timestamp in milliseconds of a scrape that began at now, and a constructor for its appenders. While
+// the format level has no slots, a scrape always gets its scheduled timestamp, so that a duplicate scrape replaces it.
 func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appender func(succeeded bool) storage.AppenderV2) {
 	if !l.s.c.Cluster.Enabled(cluster.Slots) {
 		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Storage.Appender(store, target.Slot{}) }
 	}
-	if now.Sub(due) < lateAfter {
+	if now.Sub(due) < jitterMax {
 		now = due
 	}
 	exact := func(t time.Time) metric.Timestamp { return metric.Timestamp(t.Truncate(time.Millisecond).UnixMicro()) }
@@ -155,54 +155,55 @@ func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appen
 	}
 }
 
-// ask returns what the target answers, in l.body.
-func (l *loop) ask(ctx context.Context) (contentType string, share Share, err error) {
+// fetch reads the target's response into l.body.
+func (l *loop) fetch(ctx context.Context) (contentType string, bodyMemory Share, err error) {
 	if l.failure != nil {
 		return "", nil, l.failure
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	if l.fetcher == nil {
-		if l.fetcher, err = newFetcher(ctx, l.found, &l.s.c); err != nil {
+		if l.fetcher, err = newFetcher(ctx, l.activeTarget, &l.s.c); err != nil {
 			return "", nil, err
 		}
 	}
-	contentType, share, err = l.fetcher.fetch(ctx, l.body)
+	contentType, bodyMemory, err = l.fetcher.fetch(ctx, l.body)
 	if err != nil { // Its address may be that of a node by now.
 		l.fetcher = nil
 	}
-	return contentType, share, err
+	return contentType, bodyMemory, err
 }
 
-// enter waits until few enough scrapes of the target are being stored, and until the samples of these fit into the
-// budget together with those of another scrape.
-func (l *loop) enter(ctx context.Context) bool {
+// acquire waits until the target has few enough pending commits, and until their samples fit into the budget together
+// with those of another scrape.
+func (l *loop) acquire(ctx context.Context) bool {
 	sampleBytes := max(l.memory.bytes-l.cache.bytes, 0) // of the last scrape
-	for len(l.waiting) == cap(l.waiting) || !l.memory.fits(l.memory.bytes+int64(len(l.waiting))*sampleBytes) {
+	for len(l.pending) == cap(l.pending) || !l.memory.fits(l.memory.bytes+int64(len(l.pending))*sampleBytes) {
 		select {
-		case <-l.left:
+		case <-l.released:
 		case <-ctx.Done():
 			return false
 		}
 	}
-	l.waiting <- struct{}{}
+	l.pending <- struct{}{}
 	return true
 }
 
-// leave ends what enter has begun. Any goroutine may call it.
-func (l *loop) leave() {
-	<-l.waiting
+// release undoes acquire. Any goroutine may call it.
+func (l *loop) release() {
+	<-l.pending
 	select {
-	case l.left <- struct{}{}:
-	default: // The loop has not taken the last one yet.
+	case l.released <- struct{}{}:
+	default: // A signal is already pending.
 	}
 }
 
-// read appends the answer. If it failed, all series of the last one have ended instead.
+// read appends the samples of the response. If the scrape failed, it appends stale markers for the previous scrape's
+// series instead.
 func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
 	size = l.body.Len()
 	to = appender(true)
-	a := &response{found: l.found, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
+	a := &response{activeTarget: l.activeTarget, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
 	l.cache.begin()
 	if err = failed; err == nil && size > 0 {
 		err = a.read(l.body.Bytes(), contentType)
@@ -219,7 +220,7 @@ func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, 
 			size = -1
 		}
 	}
-	markEnded(to, l.cache.ended(err == nil && size > 0), at)
+	markStale(to, l.cache.finish(err == nil && size > 0), at)
 	if err != nil {
 		a.sampleBytes = 0
 	}
@@ -227,16 +228,18 @@ func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, 
 	return to, a.counts, size, err
 }
 
-// markEnded appends stale markers for series that a scrape at a time lacks. Another target may have them now, even with the same
-// time: so they stand a millisecond earlier, where they replace and hide none of its samples.
-func markEnded(to storage.AppenderV2, gone []*known, at int64) {
+// markStale appends stale markers for series that the scrape at a time lacks. Another target may write them now, even
+// with the same timestamp, so the markers are placed a millisecond earlier, where they neither replace nor hide its
+// samples.
+func markStale(to storage.AppenderV2, gone []*cacheEntry, at int64) {
 	for _, k := range gone {
 		_, _ = to.Append(k.ref, k.labels, 0, at-1, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true})
 	}
 }
 
-// end marks the series of a target that is not there any more as ended, unless another target has them since. It waits for that.
-func (l *loop) end(ctx context.Context) {
+// endOfRunStaleness marks the series of a removed target stale. It first waits for two intervals, in case another
+// target takes them over.
+func (l *loop) endOfRunStaleness(ctx context.Context) {
 	at := l.done.Add(l.interval)
 	select {
 	case <-ctx.Done():
@@ -245,7 +248,7 @@ func (l *loop) end(ctx context.Context) {
 	}
 	to := l.s.c.Storage.Appender(ctx, target.Slot{})
 	l.cache.begin()
-	gone := l.cache.ended(false)
+	gone := l.cache.finish(false)
 	for i := range l.report.series {
 		if l.report.series[i].ref != 0 {
 			gone = append(gone, &l.report.series[i])
@@ -254,24 +257,24 @@ func (l *loop) end(ctx context.Context) {
 	select {
 	case series := <-l.inherited: // The target vanished before this node had scraped it.
 		for _, ls := range series {
-			gone = append(gone, &known{labels: ls})
+			gone = append(gone, &cacheEntry{labels: ls})
 		}
 	default:
 	}
-	markEnded(to, gone, at.UnixMilli())
+	markStale(to, gone, at.UnixMilli())
 	if err := to.Commit(); err != nil && ctx.Err() == nil {
-		l.s.c.Logger.Warn("the end of a target's series could not be stored", "target", l.url, "err", err)
+		l.s.c.Logger.Warn("the stale markers of a target could not be stored", "target", l.url, "err", err)
 	}
 }
 
-// note keeps what people see of the last scrape.
-func (l *loop) note(began time.Time, took time.Duration, c counts, err error) {
-	health, why := target.Up, ""
+// recordScrape updates the target's status with the last scrape.
+func (l *loop) recordScrape(began time.Time, took time.Duration, c counts, err error) {
+	health, reason := target.Up, ""
 	switch {
 	case err != nil:
-		health, why = target.Down, target.ErrorText(err.Error())
+		health, reason = target.Down, target.ErrorText(err.Error())
 	case c.rejected > 0:
-		why = l.drop(c.rejected, c.rejection)
+		reason = l.drop(c.rejected, c.rejection)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -279,12 +282,12 @@ func (l *loop) note(began time.Time, took time.Duration, c counts, err error) {
 	if s.Health != health {
 		s.Since = began
 	}
-	s.Health, s.Error, s.LastScrape, s.Took, s.Samples = health, why, began, took, c.kept
+	s.Health, s.Error, s.LastScrape, s.Took, s.Samples = health, reason, began, took, c.kept
 }
 
-// noteStored keeps the result of writing a scrape with so many samples. It reports whether the scrape is stored, if
-// perhaps without some samples. Any goroutine may call it.
-func (l *loop) noteStored(samples int, err error) bool {
+// recordCommit records the result of committing a scrape with this many samples. It reports whether the scrape is
+// stored, possibly without some samples. Any goroutine may call it.
+func (l *loop) recordCommit(samples int, err error) bool {
 	lost := ""
 	rejected, partly := errors.AsType[*target.RejectedError](err)
 	switch {
@@ -299,15 +302,15 @@ func (l *loop) noteStored(samples int, err error) bool {
 	return err == nil || partly
 }
 
-// drop counts and logs samples that are not stored, and returns what the target shows of them.
-func (l *loop) drop(samples int, why error) string {
-	reason := target.ErrorText(why.Error())
+// drop counts and logs samples that are not stored, and returns the message for the target's status.
+func (l *loop) drop(samples int, cause error) string {
+	reason := target.ErrorText(cause.Error())
 	l.s.dropped.Add(int64(samples))
 	l.s.c.Logger.Warn("samples of a target cannot be stored", "target", l.url, "samples", samples, "err", reason)
 	return fmt.Sprintf("dropped %d of the samples: %s", samples, reason)
 }
 
-// status returns what people see of the target.
+// status returns the target's status.
 func (l *loop) status() target.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,33 +20,33 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// nowhere is a storage that keeps nothing.
-type nowhere struct{}
+// nopStorage discards everything.
+type nopStorage struct{}
 
-func (nowhere) Appender(context.Context, target.Slot) storage.AppenderV2 { return nowhere{} }
-func (nowhere) CommitAll(all []storage.AppenderV2) []error               { return make([]error, len(all)) }
+func (nopStorage) Appender(context.Context, target.Slot) storage.AppenderV2 { return nopStorage{} }
+func (nopStorage) CommitAll(all []storage.AppenderV2) []error               { return make([]error, len(all)) }
 
-func (nowhere) Commit() error   { return nil }
-func (nowhere) Rollback() error { return nil }
-func (nowhere) Append(storage.SeriesRef, labels.Labels, int64, int64, float64, *histogram.Histogram, *histogram.FloatHistogram, storage.AOptions) (storage.SeriesRef, error) {
+func (nopStorage) Commit() error   { return nil }
+func (nopStorage) Rollback() error { return nil }
+func (nopStorage) Append(storage.SeriesRef, labels.Labels, int64, int64, float64, *histogram.Histogram, *histogram.FloatHistogram, storage.AOptions) (storage.SeriesRef, error) {
 	return 1, nil
 }
 
-// counted is memory for any body.
-type counted struct{ closed bool }
+// trackedMemory is a reservation of any size that records whether it was closed.
+type trackedMemory struct{ closed bool }
 
-func (*counted) Reach(size int64) (int64, bool) { return size, true }
-func (*counted) End() bool                      { return true }
-func (c *counted) Close()                       { c.closed = true }
+func (*trackedMemory) Reach(size int64) (int64, bool) { return size, true }
+func (*trackedMemory) End() bool                      { return true }
+func (c *trackedMemory) Close()                       { c.closed = true }
 
-// TestNoMemoryBetweenScrapes scrapes a target once and looks at what its loop keeps.
+// TestNoMemoryBetweenScrapes scrapes a target once and checks what its loop retains.
 func TestNoMemoryBetweenScrapes(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a 1\n") }))
 	defer server.Close()
-	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &counted{}
+	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &trackedMemory{}
 	s := New(Config{
-		Storage: nowhere{}, Logger: slog.New(slog.DiscardHandler),
+		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: meta.NewView(states.New(t, "a", "b")),
 		Room: func(func()) (Share, bool) { return share, true },
 	})
@@ -58,27 +58,27 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	}
 }
 
-// TestCacheIsBounded has answers with other series each time.
+// TestCacheIsBounded uses responses with different series each time.
 func TestCacheIsBounded(t *testing.T) {
 	t.Parallel()
 	const each = 100
 	c, names := newCache(), 0
-	answer := func(complete bool) {
+	serveDNS := func(complete bool) {
 		c.begin()
 		for range each {
 			names++
 			name := fmt.Appendf(nil, "a%d", names)
-			c.about(name)
-			c.pass(c.add(name, labels.FromStrings("a", "b")))
+			c.familyOf(name)
+			c.markSeen(c.add(name, labels.FromStrings("a", "b")))
 		}
 		if !complete {
 			c.begin()
 		}
-		c.ended(complete)
+		c.finish(complete)
 	}
 	for _, complete := range []bool{false, true, false} {
 		for range 100 {
-			answer(complete)
+			serveDNS(complete)
 			var bytes int64
 			for _, k := range c.series {
 				bytes += k.bytes()
@@ -96,12 +96,12 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-// TestCacheKnowsWhatEnded has answers with any series in any order, some of them twice.
-func TestCacheKnowsWhatEnded(t *testing.T) {
+// TestCacheReportsStaleSeries uses responses with random series in random order, some of them duplicated.
+func TestCacheReportsStaleSeries(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		c, before := newCache(), []string{}
-		for _, names := range rapid.SliceOf(rapid.SliceOf(rapid.StringMatching("[a-k]x?"))).Draw(t, "answers") {
+		for _, names := range rapid.SliceOf(rapid.SliceOf(rapid.StringMatching("[a-k]x?"))).Draw(t, "responses") {
 			c.begin()
 			for i, name := range names {
 				k := c.find([]byte(name))
@@ -111,11 +111,11 @@ func TestCacheKnowsWhatEnded(t *testing.T) {
 				if k == nil {
 					k = c.add([]byte(name), labels.FromStrings("is", name))
 				}
-				c.pass(k)
+				c.markSeen(k)
 				k.tracked = true
 			}
 			var gone []string
-			for _, k := range c.ended(true) {
+			for _, k := range c.finish(true) {
 				gone = append(gone, k.labels.Get("is"))
 			}
 			want := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(names, name) })

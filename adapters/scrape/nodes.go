@@ -19,7 +19,7 @@ type ClusterNodes struct {
 	Listener string // the address on which this node listens
 	Peers    outbound.Peers
 	View     outbound.ClusterView
-	// Embedded says that this is a single node, whose address in the cluster state is not in use.
+	// Embedded is set on a single node, whose address in the cluster state is not in use.
 	Embedded bool
 }
 

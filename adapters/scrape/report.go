@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// reports are the metrics that each scrape has about itself, with those that Prometheus calls extra at the end.
+// reports are the metrics that each scrape reports about itself. Prometheus' extra scrape metrics come last.
 var reports = []struct{ name, help, unit string }{
 	{target.HealthMetric, "Health of the scrape target. 1 means the target is healthy, 0 if the scrape failed.", "targets"},
 	{"scrape_duration_seconds", "Duration of the last scrape in seconds.", "seconds"},
@@ -30,17 +30,17 @@ const (
 	reportKept   = "scrape_samples_post_metric_relabeling"
 )
 
-// report has the series of reports for one target.
+// report holds the report series of one target.
 type report struct {
-	series []known
+	series []cacheEntry
 }
 
-func newReport(f *found) *report {
+func newReport(f *activeTarget) *report {
 	count := len(reports)
 	if !f.job.config.ExtraScrapeMetricsEnabled() {
 		count -= extraReports
 	}
-	r := &report{series: make([]known, count)}
+	r := &report{series: make([]cacheEntry, count)}
 	for i := range r.series {
 		b := labels.NewBuilder(labels.FromStrings(model.MetricNameLabel, reports[i].name))
 		f.target.LabelsRange(func(l labels.Label) { b.Set(l.Name, l.Value) })
@@ -53,8 +53,8 @@ func newReport(f *found) *report {
 // reportSet has a bit for each of reports.
 type reportSet uint16
 
-// among returns the reports that the target exposes itself, given the samples of its scrape at a time.
-func (r *report) among(seen map[sampleID]struct{}, at int64) (exposed reportSet) {
+// exposedIn returns the reports that the target exposes itself, given the samples of its scrape at a time.
+func (r *report) exposedIn(seen map[sampleID]struct{}, at int64) (exposed reportSet) {
 	for i := range r.series {
 		if _, ok := seen[sampleID{r.series[i].hash, at}]; ok {
 			exposed |= 1 << i
@@ -74,8 +74,8 @@ func (l *loop) values(took time.Duration, c counts, bytes int, healthy bool) []f
 	}[:len(l.report.series)]
 }
 
-// append appends the health of the target to last, and the other reports to first. Of those that the target exposes
-// itself, its own sample counts, as in Prometheus.
+// append appends up to last, and the other reports to first. If the target exposes one of them itself, its own sample
+// wins, as in Prometheus.
 func (r *report) append(first, last storage.AppenderV2, values []float64, at int64, exposed reportSet) (err error) {
 	for i, value := range values {
 		if exposed&(1<<i) != 0 {
@@ -87,8 +87,8 @@ func (r *report) append(first, last storage.AppenderV2, values []float64, at int
 		}
 		k, options := &r.series[i], storage.AOptions{}
 		if k.ref == 0 {
-			about := reports[i]
-			options.MetricFamilyName, options.Metadata = about.name, metadata.Metadata{Type: model.MetricTypeGauge, Help: about.help, Unit: about.unit}
+			meta := reports[i]
+			options.MetricFamilyName, options.Metadata = meta.name, metadata.Metadata{Type: model.MetricTypeGauge, Help: meta.help, Unit: meta.unit}
 		}
 		ref, failed := to.Append(k.ref, k.labels, 0, at, value, nil, nil, options)
 		if failed == nil {

@@ -8,28 +8,28 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// gatherMax is how long scrapes wait for others of their round.
+// gatherMax bounds how long scrapes wait for the others of their round.
 const gatherMax = 250 * time.Millisecond
 
-// round is the scrapes that were due at one time. They are stored together, with one write to each shard.
+// round groups the scrapes that were due at the same time. They are committed together, with one write per shard.
 type round struct {
 	of      *rounds
 	slot    time.Time
 	began   time.Time
-	running int           // guarded by of
-	scraped []scraped     // that wait to be stored; guarded by of
-	read    chan struct{} // closed when none is running any more
+	running int             // guarded by of
+	pending []pendingScrape // waiting to be committed; guarded by of
+	read    chan struct{}   // closed when no scrape is running any more
 }
 
-// scraped is a scrape that waits to be stored.
-type scraped struct {
-	by      *loop
+// pendingScrape is a scrape that waits to be committed.
+type pendingScrape struct {
+	loop    *loop
 	count   int // of the target's samples
 	samples storage.AppenderV2
-	health  storage.AppenderV2 // nil: it is among the samples
+	health  storage.AppenderV2 // for up; nil if that is among the samples
 }
 
-// rounds knows the newest round.
+// rounds tracks the newest round.
 type rounds struct {
 	sync.Mutex
 	newest *round
@@ -46,12 +46,12 @@ func (all *rounds) join(slot time.Time) *round {
 	return all.newest
 }
 
-// add adds a scrape before it leaves. If it is the first one that waits, its caller must gather.
-func (r *round) add(s scraped) (first bool) {
+// add adds a scrape; call it before leave. If it is the first pending one, the caller must call gather.
+func (r *round) add(s pendingScrape) (first bool) {
 	r.of.Lock()
 	defer r.of.Unlock()
-	r.scraped = append(r.scraped, s)
-	return len(r.scraped) == 1
+	r.pending = append(r.pending, s)
+	return len(r.pending) == 1
 }
 
 func (r *round) leave() {
@@ -62,9 +62,10 @@ func (r *round) leave() {
 	}
 }
 
-// gather returns the scrapes of the round once all are read. Where some are slow, the others go on together, within most and gatherMax.
-func (r *round) gather(ctx context.Context, most time.Duration) (all []scraped) {
-	step := max(min(most, gatherMax), 1)
+// gather returns the pending scrapes once all scrapes of the round are read. If some are slow, it returns the others
+// within timeout and gatherMax.
+func (r *round) gather(ctx context.Context, timeout time.Duration) (all []pendingScrape) {
+	step := max(min(timeout, gatherMax), 1)
 	timer := time.NewTimer(step - time.Since(r.began)%step)
 	defer timer.Stop()
 	select {
@@ -74,21 +75,21 @@ func (r *round) gather(ctx context.Context, most time.Duration) (all []scraped) 
 	}
 	r.of.Lock()
 	defer r.of.Unlock()
-	all, r.scraped = r.scraped, nil
+	all, r.pending = r.pending, nil
 	return all
 }
 
-// store stores scrapes, and then the health of their targets unless that is part of them. So the health shows a node that takes over
-// that all is there.
-func (s *Scraper) store(ctx context.Context, all []scraped) {
+// store commits scrapes, and then their up samples unless those are included. So up tells a node that takes over that
+// the whole scrape is stored.
+func (s *Scraper) store(ctx context.Context, all []pendingScrape) {
 	appenders := make([]storage.AppenderV2, len(all))
 	for i := range all {
 		appenders[i] = all[i].samples
-		defer all[i].by.leave()
+		defer all[i].loop.release()
 	}
-	var whole []scraped
+	var whole []pendingScrape
 	for i, err := range s.c.Storage.CommitAll(appenders) {
-		stored := (err == nil || ctx.Err() == nil) && all[i].by.noteStored(all[i].count, err)
+		stored := (err == nil || ctx.Err() == nil) && all[i].loop.recordCommit(all[i].count, err)
 		switch {
 		case all[i].health == nil:
 		case !stored:
@@ -99,7 +100,7 @@ func (s *Scraper) store(ctx context.Context, all []scraped) {
 	}
 	for i, err := range s.c.Storage.CommitAll(appenders[:len(whole)]) {
 		if err != nil && ctx.Err() == nil {
-			whole[i].by.noteStored(1, err)
+			whole[i].loop.recordCommit(1, err)
 		}
 	}
 }

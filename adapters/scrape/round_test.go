@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// TestScrapesAreStoredTogether has scrapes of one slot take so many milliseconds, and says when each is stored.
+// TestScrapesAreStoredTogether gives the scrapes of one slot different durations, and checks when each is stored.
 func TestScrapesAreStoredTogether(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -28,12 +28,12 @@ func TestScrapesAreStoredTogether(t *testing.T) {
 				r := all.join(slot)
 				scrapes.Go(func() {
 					time.Sleep(time.Duration(ms) * time.Millisecond)
-					first := r.add(scraped{by: &loop{found: &found{hash: uint64(i)}}})
+					first := r.add(pendingScrape{loop: &loop{activeTarget: &activeTarget{hash: uint64(i)}}})
 					if r.leave(); !first {
 						return
 					}
 					for _, s := range r.gather(ctx, time.Minute) {
-						stored[s.by.hash] = time.Since(slot).Milliseconds()
+						stored[s.loop.hash] = time.Since(slot).Milliseconds()
 					}
 				})
 			}
@@ -74,11 +74,11 @@ func (b byTime) Append(_ storage.SeriesRef, _ labels.Labels, _, at int64, v floa
 	return 1, nil
 }
 
-// TestMarkersSpareSamplesOfTheSameRound ends a series that another target of the round has taken over.
+// TestMarkersSpareSamplesOfTheSameRound marks a series stale that another target of the round has taken over.
 func TestMarkersSpareSamplesOfTheSameRound(t *testing.T) {
 	t.Parallel()
 	stored := byTime{values: map[int64]float64{15_000: 7}}
-	markEnded(stored, []*known{{}}, 15_000)
+	markStale(stored, []*cacheEntry{{}}, 15_000)
 	if len(stored.values) != 2 || stored.values[slices.Max(slices.Collect(maps.Keys(stored.values)))] != 7 {
 		t.Errorf("stored %v, want a marker, and the sample after it", stored.values)
 	}

@@ -18,10 +18,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// small is memory for a body of a few bytes.
-type small struct{ room }
+// limitedMemory is a reservation for a small body.
+type limitedMemory struct{ unlimitedMemory }
 
-func (small) Reach(size int64) (int64, bool) { return size, size < 1000 }
+func (limitedMemory) Reach(size int64) (int64, bool) { return size, size < 1000 }
 
 // await scrapes the jobs of a configuration until the last scrape of each target has a result that differs from Unknown.
 func await(t *testing.T, text string, targets int) map[string]target.Status {
@@ -31,15 +31,15 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 		t.Fatal(err)
 	}
 	s := scrape.New(scrape.Config{
-		Node: "one", Setup: source, Storage: appenders(newShelf().inSlot), Logger: slog.New(slog.DiscardHandler),
+		Node: "one", Setup: source, Storage: appenders(newRecordingStorage().inSlot), Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: testCluster{},
 		History: history{},
-		Room:    func(func()) (scrape.Share, bool) { return small{}, true },
+		Room:    func(func()) (scrape.Share, bool) { return limitedMemory{}, true },
 	})
 	return scrapeUntil(t, s, targets)
 }
 
-// scrapeUntil runs a scraper until so many targets have a result, and returns them by job.
+// scrapeUntil runs a scraper until the given number of targets have a result, and returns them by job.
 func scrapeUntil(t *testing.T, s *scrape.Scraper, targets int) map[string]target.Status {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
@@ -70,9 +70,9 @@ func scrapeUntil(t *testing.T, s *scrape.Scraper, targets int) map[string]target
 	}
 }
 
-// TestBadTargetsCostOthersNothing has one target that never answers, one that answers without end, and a good one, which wants a password
-// over TLS.
-func TestBadTargetsCostOthersNothing(t *testing.T) {
+// TestBadTargetsDoNotAffectOthers has a target that never responds, one with an endless response, and a healthy one
+// that requires a password over TLS.
+func TestBadTargetsDoNotAffectOthers(t *testing.T) {
 	t.Parallel()
 	hangs := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer hangs.Close()
@@ -108,7 +108,7 @@ scrape_configs:
 	}
 }
 
-// TestTargetsAreDiscovered names targets in a file and by HTTP.
+// TestTargetsAreDiscovered uses file and HTTP service discovery.
 func TestTargetsAreDiscovered(t *testing.T) {
 	t.Parallel()
 	exporter := httptest.NewServer(exporter(t, plain, "a 1\n"))

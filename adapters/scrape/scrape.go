@@ -1,7 +1,7 @@
-// Package scrape fetches samples from the targets that a configuration file of Prometheus names.
+// Package scrape scrapes the targets of a Prometheus configuration file.
 //
-// Every node finds all targets, and scrapes those that it owns, at times that depend on the target only. So another node can go on where
-// one has stopped. What an answer means, its labels and its limits are Prometheus'.
+// Every node discovers all targets and scrapes those that it owns, on a schedule that depends only on the target, so
+// that another node can continue it after a failover. Parsing, relabeling and limits follow Prometheus.
 package scrape
 
 import (
@@ -28,49 +28,50 @@ import (
 )
 
 const (
-	// lookInterval is how often a node looks which targets it owns.
-	lookInterval = 250 * time.Millisecond
-	// recentMax bounds how long the start of scrapes waits for what other nodes have scraped.
-	recentMax = 500 * time.Millisecond
-	// partingMax is how long scrapes may still be stored when the scraper stops.
-	partingMax = time.Second
+	// syncInterval is how often a node checks which targets it owns.
+	syncInterval = 250 * time.Millisecond
+	// lastScrapesTimeout bounds how long new loops wait for the times of other nodes' last scrapes.
+	lastScrapesTimeout = 500 * time.Millisecond
+	// shutdownGrace is how long pending commits may continue after the scraper stops.
+	shutdownGrace = time.Second
 	// clientRetry is the time between two attempts to build the client of a job, as when its ca_file is missing.
 	clientRetry = 5 * time.Second
-	// bodyKeptMax bounds the memory that is used for the next answer, perhaps of another target.
+	// bodyKeptMax bounds the size of a buffer that is pooled for the next response.
 	bodyKeptMax = 1 << 20
 )
 
-// Config is what a Scraper needs.
+// Config configures a Scraper.
 type Config struct {
 	Node  string
 	Setup *promconfig.Source
-	// Ownership says which targets this node scrapes. nil: all.
+	// Ownership decides which targets this node scrapes. nil: all.
 	Ownership outbound.Ownership
 	Cluster   Cluster
-	// Clock stamps the samples. Nothing is scraped until it is synchronized.
+	// Clock timestamps the samples. Nothing is scraped until it is synchronized.
 	Clock outbound.ClusterClock
-	// History has what was stored of the targets that this node takes over.
+	// History reads the earlier scrapes of the targets that this node takes over.
 	History History
 	Storage Storage
-	// Nodes answers for the targets that are nodes of the cluster. nil: no target is.
+	// Nodes serves the targets that are nodes of the cluster. nil: there are none.
 	Nodes Nodes
 	// SeriesBytesMax is the memory for the series of all targets, see budget. 0: no limit.
 	SeriesBytesMax int64
-	// Room returns the memory for one body, or false if there is none. cut ends the reading of that body.
-	Room   func(cut func()) (Share, bool)
+	// ReserveBody reserves memory for one body, or returns false if there is none. abort cancels the reading of that
+	// body.
+	Room   func(abort func()) (Share, bool)
 	Logger *slog.Logger
 }
 
 // Cluster is what the scraper needs to know of the cluster state.
 type Cluster interface {
 	outbound.Features
-	// IsAlone reports, at once, whether there is no other node that could take a target over.
+	// IsAlone reports whether there is no other node that could take over a target. It does not block.
 	IsAlone() bool
 }
 
 // Storage stores the samples of scrapes.
 type Storage interface {
-	// Appender returns an appender for one scrape in a slot, which may be none. Its Commit returns a
+	// Appender returns an appender for one scrape in a slot, which may be zero. Its Commit returns a
 	// *target.RejectedError if it has stored all samples except some that can never be stored.
 	Appender(ctx context.Context, slot target.Slot) storage.AppenderV2
 	// CommitAll commits appenders that were made for one context, and returns the error of each.
@@ -81,20 +82,20 @@ var _ outbound.Scraper = (*Scraper)(nil)
 
 // Nodes are the nodes of the cluster, whose metrics need neither a token nor a certificate.
 type Nodes interface {
-	// RoundTripper answers a request whose host is the name of a node with that node's metrics.
+	// RoundTripper responds to a request whose host is the name of a node with that node's metrics.
 	http.RoundTripper
 	// NodeAt returns the name of the node that listens at a host and port, if there is one. It may resolve names.
 	NodeAt(ctx context.Context, host, port string) (name string, found bool)
 }
 
-// Scraper scrapes the targets that this node owns. Run must run.
+// Scraper scrapes the targets that this node owns, while Run runs.
 type Scraper struct {
-	c     Config
-	jobs  map[string]*job
-	found map[string]*found // by key
-	loops map[string]*owned // likewise
+	c       Config
+	jobs    map[string]*job
+	targets map[string]*activeTarget // by key
+	loops   map[string]*runningLoop  // likewise
 
-	running sync.WaitGroup // loops, and scrapes that are being stored
+	running sync.WaitGroup // loops and pending commits
 	rounds  rounds
 	bodies  sync.Pool // of *bytes.Buffer
 	budget  budget
@@ -103,15 +104,15 @@ type Scraper struct {
 	mu struct {
 		sync.Mutex
 		loops  []*loop
-		report target.Report // without those that are scraped
+		report target.Report // without the active targets
 
 		failures []target.Failure
-		empty    []string // jobs
+		empty    []string // jobs without targets
 	}
 }
 
-// owned is a loop that runs.
-type owned struct {
+// runningLoop is a loop that has been started.
+type runningLoop struct {
 	*loop
 	stop context.CancelFunc
 }
@@ -119,7 +120,7 @@ type owned struct {
 // New returns a scraper.
 func New(c Config) *Scraper {
 	return &Scraper{
-		c: c, jobs: map[string]*job{}, found: map[string]*found{}, loops: map[string]*owned{},
+		c: c, jobs: map[string]*job{}, targets: map[string]*activeTarget{}, loops: map[string]*runningLoop{},
 		budget: budget{bytesMax: c.SeriesBytesMax},
 	}
 }
@@ -141,9 +142,9 @@ func (s *Scraper) returnBody(body *bytes.Buffer) {
 // now returns the cluster's time. It is known while a loop runs.
 func (s *Scraper) now() time.Time { return s.c.Clock.Now() }
 
-// untilLook returns the time until the next look, which is when the process wakes up for scrapes, too.
-func (s *Scraper) untilLook() time.Duration {
-	every := lookInterval
+// untilSync returns the time until the next sync, aligned with the scrapes so that the process wakes up once for both.
+func (s *Scraper) untilSync() time.Duration {
+	every := syncInterval
 	if s.c.Cluster.IsAlone() {
 		every = time.Second
 	}
@@ -161,16 +162,16 @@ func (s *Scraper) Run(ctx context.Context) error {
 	store, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer func() {
-		defer time.AfterFunc(partingMax, cancel).Stop()
+		defer time.AfterFunc(shutdownGrace, cancel).Stop()
 		s.running.Wait()
 	}()
 	var groups map[string][]*targetgroup.Group
 	for {
 		changed := s.c.Setup.Changed()
 		s.configure(ctx, targets)
-		retry := s.find(groups, targets.Failures())
+		retry := s.updateTargets(groups, targets.Failures())
 		for again := true; again; {
-			s.share(ctx, store)
+			s.sync(ctx, store)
 			select {
 			case <-ctx.Done():
 				return nil
@@ -178,16 +179,16 @@ func (s *Scraper) Run(ctx context.Context) error {
 				again = false
 			case <-targets.News():
 				groups = targets.Groups()
-				retry = s.find(groups, targets.Failures())
+				retry = s.updateTargets(groups, targets.Failures())
 			case <-retry:
-				retry = s.noteFailures(targets.Failures())
-			case <-time.After(s.untilLook()):
+				retry = s.updateFailures(targets.Failures())
+			case <-time.After(s.untilSync()):
 			}
 		}
 	}
 }
 
-// configure uses the jobs of the current setup.
+// configure applies the jobs of the current setup.
 func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 	before := s.jobs
 	s.jobs = map[string]*job{}
@@ -195,7 +196,7 @@ func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 	current := s.c.Setup.Current()
 	for _, c := range current.Config.ScrapeConfigs {
 		j := before[c.JobName]
-		if j == nil || !reflect.DeepEqual(c, j.config) { // The scrapes of an unchanged job go on.
+		if j == nil || !reflect.DeepEqual(c, j.config) { // An unchanged job keeps its loops.
 			j = &job{config: c, ofNodes: c == current.Own}
 		}
 		s.jobs[c.JobName], where[c.JobName] = j, c.ServiceDiscoveryConfigs
@@ -208,17 +209,17 @@ func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 	targets.Use(ctx, where)
 }
 
-// find notes the targets that there are now, and returns what noteFailures does.
-func (s *Scraper) find(groups map[string][]*targetgroup.Group, discoveries map[string]error) <-chan time.Time {
+// updateTargets rebuilds the targets from the discovered groups, and returns the result of updateFailures.
+func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discoveries map[string]error) <-chan time.Time {
 	report := target.Report{DroppedCount: map[string]int{}}
-	s.found = map[string]*found{}
+	s.targets = map[string]*activeTarget{}
 	var empty []string
 	for name, j := range s.jobs {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
-		before := len(s.found)
-		j.invalid = findTargets(j, groups[name], s.found, &report)
+		before := len(s.targets)
+		j.invalid = findTargets(j, groups[name], s.targets, &report)
 		explained := j.invalid != nil || discoveries[name] != nil
-		if len(s.found) == before && !explained && promconfig.WantsTargets(j.config.ServiceDiscoveryConfigs) {
+		if len(s.targets) == before && !explained && promconfig.WantsTargets(j.config.ServiceDiscoveryConfigs) {
 			empty = append(empty, name)
 		}
 	}
@@ -226,12 +227,12 @@ func (s *Scraper) find(groups map[string][]*targetgroup.Group, discoveries map[s
 	s.mu.Lock()
 	s.mu.report, s.mu.empty = report, empty
 	s.mu.Unlock()
-	return s.noteFailures(discoveries)
+	return s.updateFailures(discoveries)
 }
 
-// noteFailures notes which jobs fail, given the errors of their discoveries, and offers the targets of those that have
-// a client. If a job has none, it returns a channel that says when to call it again.
-func (s *Scraper) noteFailures(discoveries map[string]error) (retry <-chan time.Time) {
+// updateFailures records which jobs fail, given the errors of their discoveries, and offers the targets of the jobs
+// that have a client. If a job has none, it returns a channel that fires when it should be called again.
+func (s *Scraper) updateFailures(discoveries map[string]error) (retry <-chan time.Time) {
 	var failures []target.Failure
 	before := s.Failures()
 	for _, name := range slices.Sorted(maps.Keys(s.jobs)) {
@@ -277,7 +278,7 @@ func (s *Scraper) EmptyJobs() []string {
 // DroppedSamples returns how many samples of successful scrapes this node has not stored since its start.
 func (s *Scraper) DroppedSamples() int64 { return s.dropped.Load() }
 
-// Targets returns what this node knows of targets.
+// Targets returns this node's view of the targets.
 func (s *Scraper) Targets() target.Report {
 	s.mu.Lock()
 	report, loops := s.mu.report, s.mu.loops

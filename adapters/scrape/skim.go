@@ -10,16 +10,17 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 )
 
-// Most answers are the last one with other values. To see that is quicker than Prometheus' parser, which reads all others,
-// and every aboutEvery-th one.
+// Most responses differ from the previous one only in their values. Detecting that is faster than Prometheus' parser,
+// which handles all other responses and every metadataEvery-th one.
 
-var formSeed = maphash.MakeSeed()
+var shapeSeed = maphash.MakeSeed()
 
-// skim appends the values of an answer that has a line for each series from first on, with nothing but a value behind it, and any comments.
-// form is a hash of all that is neither a series nor a value, or 0 if the answer is not like that.
-func skim(values []float64, body []byte, contentType string, first *known) (_ []float64, form uint64) {
+// skim appends the values of a response that has one line for each series from first on, each followed only by a value,
+// and any comments. shape is a hash of everything that is neither a series nor a value, or 0 if the response does not
+// match.
+func skim(values []float64, body []byte, contentType string, first *cacheEntry) (_ []float64, shape uint64) {
 	var h maphash.Hash
-	h.SetSeed(formSeed)
+	h.SetSeed(shapeSeed)
 	note := func(text []byte) {
 		var place [8]byte
 		binary.LittleEndian.PutUint64(place[:], uint64(len(values)))
@@ -40,7 +41,7 @@ func skim(values []float64, body []byte, contentType string, first *known) (_ []
 			return values, 0
 		}
 		text, rest, ended := bytes.Cut(body[len(k.name)+1:], []byte{'\n'})
-		v, ok := valueOf(text)
+		v, ok := parseValue(text)
 		if !ok || !ended {
 			return values, 0
 		}
@@ -50,16 +51,16 @@ func skim(values []float64, body []byte, contentType string, first *known) (_ []
 	return values, h.Sum64()
 }
 
-// wholeDigitsMax is the most digits with which each whole number is a float64.
-const wholeDigitsMax = 15
+// intDigitsMax is the number of digits up to which every integer is exact as a float64.
+const intDigitsMax = 15
 
-// valueOf reads a value as Prometheus does, which takes no digits with separators and no binary exponents.
-func valueOf(text []byte) (v float64, ok bool) {
+// parseValue parses a value as Prometheus does, which accepts neither digit separators nor binary exponents.
+func parseValue(text []byte) (v float64, ok bool) {
 	whole, digits := uint64(0), 0
 	for ; digits < len(text) && text[digits]-'0' <= 9; digits++ {
 		whole = 10*whole + uint64(text[digits]-'0')
 	}
-	if digits == len(text) && digits <= wholeDigitsMax {
+	if digits == len(text) && digits <= intDigitsMax {
 		return float64(whole), digits > 0
 	}
 	v, err := strconv.ParseFloat(string(text), 64)

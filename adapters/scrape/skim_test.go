@@ -21,26 +21,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// listed notes what is appended, without descriptions.
-type listed struct {
-	nowhere
+// listAppender records what is appended, without metadata.
+type listAppender struct {
+	nopStorage
 	lines []string
 }
 
-func (l *listed) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, _ *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AOptions) (storage.SeriesRef, error) {
+func (l *listAppender) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, _ *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AOptions) (storage.SeriesRef, error) {
 	l.lines = append(l.lines, fmt.Sprint(ls, at, math.Float64bits(v), fh, o.Exemplars))
 	return 1, nil
 }
 
 // someTarget returns a target of a job with a setting.
-func someTarget(t *testing.T, setting, address string) *found {
+func someTarget(t *testing.T, setting, address string) *activeTarget {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	c, err := config.Load("scrape_configs: [{job_name: a, "+setting+"}]", logger)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]*found{}
+	all := map[string]*activeTarget{}
 	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(address)}}}
 	j := &job{config: c.ScrapeConfigs[0]}
 	if err := findTargets(j, []*targetgroup.Group{group}, all, &target.Report{}); err != nil {
@@ -53,10 +53,11 @@ func someTarget(t *testing.T, setting, address string) *found {
 	return nil
 }
 
-// TestSkimmedAnswersAreAsParsed reads answers that differ a little from the one before, or only in their values, in both ways.
-func TestSkimmedAnswersAreAsParsed(t *testing.T) {
+// TestSkimMatchesParser reads responses that differ slightly from the previous one, or only in their values, in both
+// ways.
+func TestSkimMatchesParser(t *testing.T) {
 	t.Parallel()
-	var targets []*found
+	var targets []*activeTarget
 	for _, setting := range []string{
 		"", "sample_limit: 3", "convert_classic_histograms_to_nhcb: true", "metric_relabel_configs: [{source_labels: [__name__], regex: a, action: drop}]",
 	} {
@@ -75,13 +76,13 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 		one := func(of []string) string { return rapid.SampledFrom(of).Draw(t, "one") }
 		seldom := func() bool { return rapid.IntRange(0, 15).Draw(t, "seldom") == 7 }
 		f, caches := rapid.SampledFrom(targets).Draw(t, "target"), [2]*cache{newCache(), newCache()}
-		form, open := rapid.SliceOfNDistinct(rapid.SampledFrom(lines), 1, 5, rapid.ID).Draw(t, "lines"), rapid.Bool().Draw(t, "OpenMetrics")
+		shape, open := rapid.SliceOfNDistinct(rapid.SampledFrom(lines), 1, 5, rapid.ID).Draw(t, "lines"), rapid.Bool().Draw(t, "OpenMetrics")
 		for range 14 {
 			if seldom() {
-				at := rapid.IntRange(0, len(form)-1).Draw(t, "at")
-				form = slices.Insert(slices.Delete(form, at, at+rapid.IntRange(0, 1).Draw(t, "less")), rapid.IntRange(0, at).Draw(t, "to"), one(lines))
+				at := rapid.IntRange(0, len(shape)-1).Draw(t, "at")
+				shape = slices.Insert(slices.Delete(shape, at, at+rapid.IntRange(0, 1).Draw(t, "less")), rapid.IntRange(0, at).Draw(t, "to"), one(lines))
 			}
-			body, contentType := strings.Join(form, "\n")+"\n", "text/plain"
+			body, contentType := strings.Join(shape, "\n")+"\n", "text/plain"
 			if open != seldom() {
 				body, contentType = body+"# EOF\n", "application/openmetrics-text"
 			}
@@ -95,7 +96,7 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 				}
 				body = strings.Replace(body, "V", v, 1)
 			}
-			caches[1].form = 0
+			caches[1].shape = 0
 			if got, want := readWith(f, caches[0], body, contentType), readWith(f, caches[1], body, contentType); got != want {
 				t.Fatalf("%q as %s gives\n%s\nwant\n%s", body, contentType, got, want)
 			}
@@ -105,15 +106,15 @@ func TestSkimmedAnswersAreAsParsed(t *testing.T) {
 		}
 	})
 	if skims == 0 {
-		t.Error("no answer was skimmed")
+		t.Error("no response was skimmed")
 	}
 }
 
-// readWith returns all that comes of an answer.
-func readWith(f *found, c *cache, body, contentType string) string {
-	l, to := newLoop(New(Config{Logger: slog.New(slog.DiscardHandler)}), f), &listed{}
+// readWith returns all effects of reading a response.
+func readWith(f *activeTarget, c *cache, body, contentType string) string {
+	l, to := newLoop(New(Config{Logger: slog.New(slog.DiscardHandler)}), f), &listAppender{}
 	l.cache, l.body = c, bytes.NewBufferString(body)
-	_, counts, _, err := l.read(func(bool) storage.AppenderV2 { to = &listed{}; return to }, 5000, contentType, nil)
+	_, counts, _, err := l.read(func(bool) storage.AppenderV2 { to = &listAppender{}; return to }, 5000, contentType, nil)
 	slices.Sort(to.lines)
 	return fmt.Sprint(to.lines, counts.scraped, counts.kept, counts.added, counts.rejected, counts.rejection, err,
 		err == nil && c.reports != 0)

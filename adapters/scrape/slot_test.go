@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestSlotsDependOnTheTargetOnly looks at the times of many targets as nodes see them whose clocks differ, and at how even they are.
+// TestSlotsDependOnTheTargetOnly checks that nodes with different clocks compute the same slots for many targets, and
+// that the slots are evenly spread.
 func TestSlotsDependOnTheTargetOnly(t *testing.T) {
 	t.Parallel()
 	const targets, interval = 1000, 5 * time.Second

@@ -38,7 +38,7 @@ func (h history) SamplesAt(context.Context, string, time.Time) (promql.Vector, e
 	return h.samples, h.err
 }
 
-// TestTakeover begins to scrape a target in the middle of a slot, with what is known of its last scrape.
+// TestTakeover starts scraping a target in the middle of a slot, given the time of its last scrape.
 func TestTakeover(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 24, 12, 0, 0, 500e6, time.UTC) // no target is due then
@@ -72,11 +72,11 @@ func TestTakeover(t *testing.T) {
 				past.last[`{instance="b", job="a"}`] = c.last
 			}
 			if c.unknown {
-				past.err = errors.New("no answer")
+				past.err = errors.New("no response")
 			}
-			to, slots := newShelf(), make(chan target.Slot, 10)
+			to, slots := newRecordingStorage(), make(chan target.Slot, 10)
 			s := scrape.New(scrape.Config{
-				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return room{}, true },
+				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
 				Clock: fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
 				Storage: appenders(func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot

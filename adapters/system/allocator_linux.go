@@ -18,5 +18,5 @@ static void release(void) {
 */
 import "C"
 
-// ReleaseForeignBytes gives the system the memory that is free in the allocators of DuckDB and C.
+// ReleaseForeignBytes returns the free memory of DuckDB's and C's allocators to the operating system.
 func ReleaseForeignBytes() { C.release() }

@@ -11,25 +11,26 @@ import (
 )
 
 const (
-	// idleInterval is how long the process must be idle before its free memory goes back to the system.
+	// idleInterval is how long the process must be idle before its free memory is returned to the operating system.
 	idleInterval = 5 * time.Second
-	// idleShare is the share of a processor below which it is idle.
-	idleShare = 0.05
-	// releasePause is the least time between two returns of memory, and releaseBytesMin the least that one is worth: it collects
-	// all garbage first.
+	// idleCPU is the fraction of one CPU below which the process is idle.
+	idleCPU = 0.05
+	// releasePause is the minimum time between two releases, and releaseBytesMin the minimum amount worth releasing,
+	// since a release forces a garbage collection.
 	releasePause    = 5 * time.Minute
 	releaseBytesMin = 16 << 20
 )
 
-// Releaser gives memory that is free back to the system when the process has become idle. Go itself keeps about as much as the
-// last load needed, and looks for garbage only when there is more to do. DuckDB's allocator keeps what the last flush or merge
-// needed; its own background threads would return it before the next one, which cost a tenth more processor time under load.
+// Releaser returns free memory to the operating system when the process has become idle. Go keeps about as much as the
+// last load needed, and collects garbage only when it allocates again. DuckDB's allocator keeps what the last flush or
+// compaction needed; its own background threads would release that before the next one, which cost a tenth more CPU
+// time under load.
 type Releaser struct {
 	timer    outbound.Timer
 	clock    outbound.Clock
-	busy     time.Duration // processor time that was used until the last round
-	seen     time.Duration // when that was
-	released time.Duration // when memory was given back last
+	busy     time.Duration // CPU time used up to the last check
+	seen     time.Duration // time of the last check
+	released time.Duration // time of the last release
 }
 
 // NewReleaser returns a Releaser that works while Run runs.
@@ -45,16 +46,16 @@ func (r *Releaser) Run(ctx context.Context) error {
 			return nil
 		case <-r.timer.After(idleInterval):
 		}
-		if r.isDue(r.clock.Monotonic(), processorTime(), unusedBytes()) {
+		if r.isDue(r.clock.Monotonic(), cpuTime(), unusedBytes()) {
 			debug.FreeOSMemory()
 			ReleaseForeignBytes()
 		}
 	}
 }
 
-// isDue reports whether to give memory back now, after busy of processor time, when unused bytes could go.
+// isDue reports whether to release memory now, given the CPU time used so far and the unused bytes.
 func (r *Releaser) isDue(now, busy time.Duration, unused uint64) bool {
-	idle := float64(busy-r.busy) < idleShare*float64(now-r.seen)
+	idle := float64(busy-r.busy) < idleCPU*float64(now-r.seen)
 	r.busy, r.seen = busy, now
 	if !idle || unused < releaseBytesMin || now-r.released < releasePause {
 		return false
@@ -63,8 +64,8 @@ func (r *Releaser) isDue(now, busy time.Duration, unused uint64) bool {
 	return true
 }
 
-// processorTime returns what the process has used.
-func processorTime() time.Duration {
+// cpuTime returns the CPU time that the process has used.
+func cpuTime() time.Duration {
 	var use syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &use) != nil {
 		return 0

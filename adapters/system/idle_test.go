@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestMemoryGoesBackWhenIdle(t *testing.T) {
+func TestMemoryIsReleasedWhenIdle(t *testing.T) {
 	r, now, busy := NewReleaser(nil, nil), time.Duration(0), time.Duration(0)
 	round := func(share float64, unused uint64, want bool) {
 		t.Helper()
@@ -16,7 +16,7 @@ func TestMemoryGoesBackWhenIdle(t *testing.T) {
 	}
 	round(1, 100<<20, false)
 	round(0.1, 100<<20, false)
-	round(0.01, 1<<20, false) // too little to collect garbage for
+	round(0.01, 1<<20, false) // too little to justify a collection
 	round(0.01, 100<<20, true)
 	round(0.01, 100<<20, false) // a light load must not make it collect all the time
 	now += releasePause
@@ -24,8 +24,8 @@ func TestMemoryGoesBackWhenIdle(t *testing.T) {
 }
 
 func TestUnusedBytes(t *testing.T) {
-	if processorTime() <= 0 {
-		t.Error("the process has used no processor time")
+	if cpuTime() <= 0 {
+		t.Error("the process has used no CPU time")
 	}
 	before, garbage := unusedBytes(), make([]byte, 64<<20)
 	garbage[0]++

@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// Files that say how much memory there is, relative to the root of the file system.
+// Files with memory limits, relative to the root of the file system.
 const (
 	memInfoFile    = "proc/meminfo"
 	selfCgroupFile = "proc/self/cgroup"
-	cgroupFolder   = "sys/fs/cgroup"
+	cgroupDir      = "sys/fs/cgroup"
 )
 
 // MemoryBytes returns how much memory this process may use: the machine's, or the limit of its control group if that
@@ -31,7 +31,7 @@ func MemoryBytes(root fs.FS) (bytes int64, ok bool) {
 	return bytes, bytes < math.MaxInt64
 }
 
-// memTotal reads the machine's memory, which the kernel gives in KiB.
+// memTotal reads the machine's memory, which the kernel reports in KiB.
 func memTotal(root fs.FS) (int64, bool) {
 	content, err := fs.ReadFile(root, memInfoFile)
 	if err != nil {
@@ -48,21 +48,21 @@ func memTotal(root fs.FS) (int64, bool) {
 	return 0, false
 }
 
-// limitFiles names the files that may hold a limit: those of the control group and of all groups that contain it. In a
-// container the group's own folder may be out of sight; the topmost one then has the limit of the container.
+// limitFiles returns the files that may hold a limit: those of the cgroup and of all its ancestors. In a container the
+// cgroup's own directory may not be visible; the root then has the container's limit.
 func limitFiles(root fs.FS) (files []string) {
-	content, _ := fs.ReadFile(root, selfCgroupFile) // without it the topmost groups are left
+	content, _ := fs.ReadFile(root, selfCgroupFile) // without it only the root cgroups are checked
 	for line := range strings.Lines("0::/\n0:memory:/\n" + string(content)) {
-		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // a number, controllers, and the group
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // hierarchy ID, controllers, path
 		if len(fields) < 3 {
 			continue
 		}
-		hierarchy, names := cgroupFolder, []string{"memory.max", "memory.high"} // version 2
+		hierarchy, names := cgroupDir, []string{"memory.max", "memory.high"} // version 2
 		if fields[1] != "" {
 			if !slices.Contains(strings.Split(fields[1], ","), "memory") {
 				continue
 			}
-			hierarchy, names = cgroupFolder+"/memory", []string{"memory.limit_in_bytes"} // version 1
+			hierarchy, names = cgroupDir+"/memory", []string{"memory.limit_in_bytes"} // version 1
 		}
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
 			for _, name := range names {

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// heapGrowth is by how many percent the heap grows before garbage is collected. With Go's default of 100 the heap doubles,
-	// which is too much for a node with a million series. 30 took no more processor time than 50, for memory that is new to the
-	// process has its price, too.
+	// heapGrowth is the percentage by which the heap grows between garbage collections. With Go's default of 100 the
+	// heap doubles, which is too much for a node with a million series. 30 took no more CPU time than 50, because
+	// faulting in new memory has a cost too.
 	heapGrowth = 30
-	// A small heap that is busy would be collected after every second large answer. So it may grow by the garbage of collectEvery,
-	// up to roomBytesMax more.
-	collectEvery = 2 * time.Second
-	roomBytesMax = 16 << 20
+	// A small, busy heap would be collected after every second large response. So it may grow by the garbage of
+	// collectEvery, up to an additional headroomBytesMax.
+	collectEvery     = 2 * time.Second
+	headroomBytesMax = 16 << 20
 )
 
-// PaceCollector sets the room for garbage after each collection, until ctx ends. It is for a process that has set no GOGC.
+// PaceCollector adjusts the GC percentage after each collection, until ctx ends. It is for a process without GOGC.
 func PaceCollector(ctx context.Context, clock outbound.Clock) {
 	collected := make(chan struct{}, 1)
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
@@ -40,9 +40,9 @@ func PaceCollector(ctx context.Context, clock outbound.Clock) {
 	}
 }
 
-// growthOf returns the percentage by which a heap of live bytes may grow, of which so many were allocated in a span.
+// growthOf returns the percentage by which a heap of live bytes may grow, given the bytes allocated in a duration.
 func growthOf(live, allocated uint64, in time.Duration) int {
 	percent := 100 / float64(max(live, 1<<20))
 	garbage := float64(allocated) * float64(collectEvery) / float64(max(in, time.Microsecond))
-	return int(max(heapGrowth, min(garbage*percent, heapGrowth+roomBytesMax*percent)))
+	return int(max(heapGrowth, min(garbage*percent, heapGrowth+headroomBytesMax*percent)))
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestRoomForGarbageFollowsTheLoad(t *testing.T) {
+func TestHeadroomFollowsTheLoad(t *testing.T) {
 	f := func(liveMiB, allocatedMiB uint64, in time.Duration, want int) {
 		t.Helper()
 		if got := growthOf(liveMiB<<20, allocatedMiB<<20, in); got != want {
@@ -38,7 +38,7 @@ func TestEachCollectionIsPaced(t *testing.T) {
 		debug.SetGCPercent(unpaced)
 		for metrics.Read(percent); percent[0].Value.Uint64() == unpaced; metrics.Read(percent) {
 			if runtime.GC(); ctx.Err() != nil {
-				t.Fatalf("round %d: no collection has set the room", round)
+				t.Fatalf("round %d: no collection has set the headroom", round)
 			}
 		}
 	}

@@ -1,5 +1,5 @@
-// Package system implements the outbound ports for the machine's clock, timers and random numbers. It reads how much
-// memory there is, and gives back what an idle process does not need.
+// Package system implements the outbound ports for the machine's clock, timers and random numbers. It also reads the
+// memory limit, paces the garbage collector, and releases the memory that an idle process does not need.
 package system
 
 import (
@@ -33,12 +33,12 @@ func (c *Clock) Monotonic() time.Duration { return time.Since(c.start) }
 // After implements outbound.Timer.
 func (c *Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
-// beat is the time between two moments at which the loops of a node wake up.
+// beat is the interval to which the wake-ups of a node's periodic loops are aligned.
 const beat = 500 * time.Millisecond
 
-// Beat returns a timer for loops that look after something now and then. Waits of whole beats end at the nearest beat, and those of
-// whole seconds at the nearest second, so up to half of that early or late, and together: waking the process costs more than such a
-// loop does.
+// Beat returns a timer for periodic loops that coalesces their wake-ups, because waking the process costs more than
+// such a loop does. Waits of whole beats end at the nearest beat, and waits of whole seconds at the nearest second, so
+// up to half of that early or late.
 func (*Clock) Beat() outbound.Timer { return beatTimer{} }
 
 type beatTimer struct{}
@@ -59,6 +59,6 @@ type Entropy struct{}
 // Uint64 implements outbound.Entropy.
 func (Entropy) Uint64() uint64 {
 	var b [8]byte
-	_, _ = rand.Read(b[:]) // never fails; without random numbers it ends the process
+	_, _ = rand.Read(b[:]) // never fails; it ends the process instead
 	return binary.LittleEndian.Uint64(b[:])
 }

@@ -4,5 +4,5 @@ package system
 
 import "time"
 
-// wall returns what the machine's clock shows.
+// wall returns the wall-clock time.
 func wall() time.Time { return time.Now() }

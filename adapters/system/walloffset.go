@@ -9,8 +9,8 @@ import (
 	"unsafe"
 )
 
-// wall returns what the machine's clock shows and, if CLOCK_OFFSET_FILE names a file, the duration in that more, in whole seconds.
-// Only tests build this, to have wrong clocks.
+// wall returns the wall-clock time, plus the duration in the file that CLOCK_OFFSET_FILE names, in whole seconds. Only
+// tests build this, to simulate clock skew.
 func wall() time.Time {
 	now := time.Now()
 	path := os.Getenv("CLOCK_OFFSET_FILE")
@@ -25,8 +25,8 @@ func wall() time.Time {
 	if err != nil {
 		panic(err)
 	}
-	// As when a real clock is set, the monotonic reading in now stays as it is. A time.Time begins with one bit that says that
-	// there is one, 33 bits with the seconds, and 30 with the nanoseconds.
+	// As when a real clock is set, the monotonic reading in now is unchanged. A time.Time begins with one bit that
+	// marks that reading, 33 bits of seconds, and 30 bits of nanoseconds.
 	*(*uint64)(unsafe.Pointer(&now)) += uint64(offset/time.Second) << 30
 	return now
 }

@@ -126,7 +126,7 @@ func TestSession(t *testing.T) {
 			t.Errorf("%s: exit code %d, want 0 and %q in\n%s", line, code, want, text)
 		}
 	}
-	f("status", `HEALTHY +1 node, 8 shards in 1 copy, everything is kept\n\nNODE`)
+	f("status", `HEALTHY +1 node, 8 shards with 1 replica, everything is kept\n\nNODE`)
 	f("write cpu_usage=75.5 host=web-1", `stored cpu_usage=75.5 host=web-1`)
 	f("query cpu_usage", `AVG +MIN +MAX +COUNT\n75\.5 +75\.5 +75\.5 +1\n`)
 	f("demo", `Stored 28922 samples`)
@@ -172,11 +172,11 @@ func TestSession(t *testing.T) {
 	if code, text := query.end(); code != 1 || !strings.Contains(text, "nothing was deleted") {
 		t.Errorf("rm with Ctrl-C: exit code %d\n%s", code, text)
 	}
-	f("demo --remove", `The data of the demo is deleted`)
+	f("demo --remove", `The demo data is deleted`)
 	f("ls", `^METRIC\ncpu_usage\n$`)
 
 	live := open(t, environment, "demo", "--live")
-	live.await("comes every second now")
+	live.await("for each server every second")
 	if err := live.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

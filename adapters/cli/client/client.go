@@ -1,4 +1,4 @@
-// Package client asks a running server over HTTP for the commands.
+// Package client is the HTTP client that the commands use.
 package client
 
 import (
@@ -19,67 +19,68 @@ import (
 )
 
 const (
-	// responseMax bounds the wait for the begin of an answer. The first shard of a backup may take so long.
-	responseMax = 10 * time.Minute
-	// errorBytesMax is how much is read of an answer that reports an error.
+	// responseHeaderTimeout bounds the wait for the start of a response. The first shard of a backup may take this
+	// long.
+	responseHeaderTimeout = 10 * time.Minute
+	// errorBytesMax bounds how much of an error response is read.
 	errorBytesMax = 64 << 10
 )
 
-// Server is a running server, as commands reach it.
+// Server describes how to connect to a server.
 type Server struct {
 	URL   string
 	Token string
-	// TokenFor returns a token for requests that need a scope which Token does not have, or "". It may be nil.
+	// TokenFor returns a token with a scope that Token lacks, or "". It may be nil.
 	TokenFor func(scope string) string
-	TLS      *tls.Config // for URLs that begin with https; nil is Go's default
+	TLS      *tls.Config // for https URLs; nil uses Go's defaults
 }
 
-// Request is what to ask a server.
+// Request describes an HTTP request.
 type Request struct {
 	Method      string // GET if empty
-	Path        string // with escapes
+	Path        string // escaped
 	Query       url.Values
 	Body        []byte
 	ContentType string // of Body; JSON if empty
 	Encoding    string // of Body, such as snappy; none if empty
 	Key         string // Idempotency-Key, if not empty
-	Accept      int    // a status from 300 on whose answer is no error; 0: none, AnyStatus: any
-	// Header gets the header of an answer that is no error. It may be nil.
+	Accept      int    // a status of 300 or more that is not an error; 0: none, AnyStatus: all
+	// Header is called with the header of a successful response. It may be nil.
 	Header func(http.Header)
 }
 
-// AnyStatus is the Accept of requests whose caller shows the answer, whatever it is.
+// AnyStatus, as Request.Accept, passes every response to the caller.
 const AnyStatus = -1
 
-// Client sends requests to one server and keeps its connections. It is safe for concurrent use.
+// Client sends requests to one server and reuses its connections. It is safe for concurrent use.
 type Client struct {
 	server Server
-	token  atomic.Pointer[string] // that was enough for the latest request
+	token  atomic.Pointer[string] // the token that was selected last
 	http   *http.Client
 }
 
-// New returns a client of server. Call Close when it is not needed any more.
+// New returns a client for server. The caller must call Close.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseMax},
+		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseHeaderTimeout},
 	}}
 	c.token.Store(&server.Token)
 	return c
 }
 
-// URL returns where the server is, without a slash at the end.
+// URL returns the server's base URL, without a trailing slash.
 func (c *Client) URL() string { return strings.TrimSuffix(c.server.URL, "/") }
 
 // Close closes the connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Get sends GET path and passes the answer's body to use.
+// Get sends GET path and passes the response body to use.
 func (c *Client) Get(ctx context.Context, path string, use func(io.Reader) error) error {
 	_, err := c.Do(ctx, Request{Path: path}, use)
 	return err
 }
 
-// Ask returns the whole answer to a request, see Do.
+// Fetch is like Do, but returns the whole response body.
 func (c *Client) Ask(ctx context.Context, r Request) (response []byte, err error) {
 	_, err = c.Do(ctx, r, func(body io.Reader) (err error) {
 		response, err = io.ReadAll(body)
@@ -88,8 +89,8 @@ func (c *Client) Ask(ctx context.Context, r Request) (response []byte, err error
 	return response, err
 }
 
-// Do sends a request, passes the answer's body to use, and returns the answer's status. For a status that reports an
-// error it returns a fault with the server's message instead. The fault is of kind Invalid when the request was wrong.
+// Do sends a request, passes the response body to use, and returns the status. For an error status it returns a fault
+// with the server's message instead. The fault is of kind Invalid if the request was invalid.
 func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
 	status, err = c.try(ctx, r, use)
 	if scope := missingScope(err); scope != "" && c.server.TokenFor != nil {
@@ -101,7 +102,7 @@ func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (
 	return status, err
 }
 
-// detailScope is the detail of an error that has the scope which the token lacks.
+// detailScope is the error detail with the scope that the token lacks.
 const detailScope = "scope"
 
 func missingScope(err error) string {
@@ -116,7 +117,7 @@ func missingScope(err error) string {
 	return ""
 }
 
-// try is Do with the token that is known to be enough.
+// try sends the request once, with the current token.
 func (c *Client) try(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
 	req, err := c.request(ctx, r)
 	if err != nil {
@@ -128,9 +129,9 @@ func (c *Client) try(ctx context.Context, r Request, use func(io.Reader) error) 
 			return 0, ctx.Err()
 		}
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-			return 0, fault.Newf(fault.Unavailable, "untrusted_server", "the certificate of %s is not trusted: %v; --ca names a file with the authority that signed it", c.URL(), cause(err))
+			return 0, fault.Newf(fault.Unavailable, "untrusted_server", "the certificate of %s is not trusted: %v; pass the certificate of its CA with --ca", c.URL(), cause(err))
 		}
-		return 0, fault.Newf(fault.Unavailable, "no_server", "no server answers at %s: %v; start one with `raftmetrics`, or name another one with --server", c.URL(), cause(err))
+		return 0, fault.Newf(fault.Unavailable, "no_server", "no server responds at %s: %v; start one with `raftmetrics`, or select another one with --server", c.URL(), cause(err))
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
 	if resp.StatusCode >= http.StatusMultipleChoices && resp.StatusCode != r.Accept && r.Accept != AnyStatus {
@@ -172,7 +173,7 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 	return req, nil
 }
 
-// cause returns an error of http.Client without the request, which the user did not write.
+// cause strips the method and URL from an error of http.Client, since the user did not write them.
 func cause(err error) error {
 	if of, ok := errors.AsType[*url.Error](err); ok {
 		return of.Err
@@ -180,7 +181,7 @@ func cause(err error) error {
 	return err
 }
 
-// kinds are the kinds of error that commands treat differently. The others are Internal.
+// kinds maps the statuses that commands distinguish to error kinds. All others are Internal.
 var kinds = map[int]fault.Kind{
 	http.StatusBadRequest:         fault.Invalid,
 	http.StatusUnauthorized:       fault.Unauthenticated,
@@ -192,13 +193,13 @@ var kinds = map[int]fault.Kind{
 	http.StatusGatewayTimeout:     fault.Timeout,
 }
 
-// DetailSamples is the detail of an error with the number of samples that it is about.
+// DetailSamples is the error detail with the number of affected samples.
 const DetailSamples = "samples"
 
-// detailRejected is the detail of an error with the number of samples that can't be stored, while the others of the request are.
+// detailRejected is the error detail with the number of rejected samples in a partly stored request.
 const detailRejected = "refused"
 
-// RejectedIn returns how many samples of a request can't be stored. If it is not 0, the others are.
+// RejectedIn returns how many samples of a request were rejected. If that is not 0, the others were stored.
 func RejectedIn(err error) int {
 	if err == nil {
 		return 0
@@ -211,10 +212,10 @@ func RejectedIn(err error) int {
 	return 0
 }
 
-// faultOf returns what an answer reports: {"error":{"code","message"}}, {"code","message"} for line protocol, or
+// faultOf parses an error response: {"error":{"code","message"}}, {"code","message"} for line protocol, or
 // {"errorType","error":"message"} for Prometheus.
 func faultOf(resp *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBytesMax)) // a part is better than nothing
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBytesMax)) // a partial body is still useful
 	type report struct {
 		Code, Message, Scope string
 		Samples              int64

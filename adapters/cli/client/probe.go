@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	probeDurationMax = 3 * time.Second
-	probeBytesMax    = 64 << 10
+	probeTimeout  = 3 * time.Second
+	probeBytesMax = 64 << 10
 )
 
-// Probe sends GET /health to the server, copies the answer to out, and returns an error unless its status is 200. Without
-// a token it sends GET /readyz.
+// Probe sends GET /health to the server, copies the response to out, and returns an error unless the status is 200.
+// Without a token it sends GET /readyz.
 func Probe(ctx context.Context, server Server, out io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, probeDurationMax)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	c := New(server)
 	defer c.Close()

@@ -12,7 +12,7 @@ func TestProbe(t *testing.T) {
 	status := http.StatusOK
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/health" || r.Header.Get("Authorization") != "Bearer token-of-mine" {
-			t.Errorf("asked %s with %q", r.URL, r.Header.Get("Authorization"))
+			t.Errorf("requested %s with %q", r.URL, r.Header.Get("Authorization"))
 		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, "body")
@@ -27,7 +27,7 @@ func TestProbe(t *testing.T) {
 	server.Close()
 	server = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/readyz" || r.Header.Get("Authorization") != "" {
-			t.Errorf("without a token: asked %s with %q", r.URL, r.Header.Get("Authorization"))
+			t.Errorf("without a token: requested %s with %q", r.URL, r.Header.Get("Authorization"))
 		}
 	}))
 	if err := Probe(t.Context(), Server{URL: server.URL, Token: ""}, io.Discard); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// removalPoll is the time between two questions whether a node has been removed.
+// removalPoll is the interval at which node rm --wait polls the removal.
 const removalPoll = time.Second
 
 func (c *factory) node() *cobra.Command {
@@ -31,7 +31,7 @@ func (c *factory) node() *cobra.Command {
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NODE", Short: "drain a node and remove it from the cluster",
 		Long:              "The node's replicas move to other nodes first, then its process exits. In a terminal it prompts for confirmation.",
-		ValidArgsFunction: c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) { return s.nodeIDs(ctx) }),
+		ValidArgsFunction: c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) { return s.nodeIDs(ctx) }),
 	}, func(ctx context.Context, s *session) error { return runNodeRemove(ctx, s, wait) })
 	rm.Flags().BoolVar(&wait, "wait", false, "wait until the node is removed")
 	c.addYesFlag(rm)
@@ -42,7 +42,7 @@ func (c *factory) node() *cobra.Command {
 }
 
 func runNodeList(ctx context.Context, s *session) error {
-	_, err := printed(ctx, s, client.Request{Path: "/cluster"}, nodeTable)
+	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster"}, nodeTable)
 	return err
 }
 
@@ -52,15 +52,15 @@ func runNodeAdd(ctx context.Context, s *session) error {
 		return err
 	}
 	type added struct{ ID, Role, Address string }
-	n, err := ask[added](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/nodes", Body: body})
+	n, err := fetchJSON[added](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/nodes", Body: body})
 	if err != nil {
 		return err
 	}
-	return s.say("%s (%s) is a member of the cluster, at %s", n.ID, n.Role, n.Address)
+	return s.outf("%s (%s) is a member of the cluster, at %s", n.ID, n.Role, n.Address)
 }
 
 func (s *session) nodeIDs(ctx context.Context) (ids []string, err error) {
-	cluster, err := ask[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
+	cluster, err := fetchJSON[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
 	return cluster.nodeIDs(), err
 }
 
@@ -71,11 +71,12 @@ func (c clusterResponse) nodeIDs() (ids []string) {
 	return ids
 }
 
-// without says how many copies of each sample will be left once a node is removed, and how many nodes may fail then.
-func (c clusterResponse) without(node string) string {
-	copies, own, others := 0, 0, 0
+// describeRemoval describes how many replicas each sample will have once a node is removed, and how many nodes may fail
+// then.
+func (c clusterResponse) describeRemoval(node string) string {
+	replicas, own, others := 0, 0, 0
 	for _, shard := range c.Shards {
-		copies = max(copies, len(shard.Replicas))
+		replicas = max(replicas, len(shard.Replicas))
 		for _, r := range shard.Replicas {
 			if r.Node == node {
 				own++
@@ -88,30 +89,30 @@ func (c clusterResponse) without(node string) string {
 		}
 	}
 	if others == 0 {
-		return "No other node answers than " + node + "."
+		return "No node other than " + node + " is reachable."
 	}
-	left := min(copies, others)
-	text := fmt.Sprintf("%s has %s. Without it there will be %s of each sample", node, pluralOf(own, "copy", "copies"), pluralOf(left, "copy", "copies"))
-	if left < copies {
-		text += fmt.Sprintf(", not %d, because only %s can have any", copies, pluralOf(others, "other node", "other nodes"))
+	left := min(replicas, others)
+	text := fmt.Sprintf("%s has %s. Without it there will be %s of each sample", node, pluralOf(own, "replica", "replicas"), pluralOf(left, "replica", "replicas"))
+	if left < replicas {
+		text += fmt.Sprintf(", not %d, because only %s can have any", replicas, pluralOf(others, "other node", "other nodes"))
 	}
 	if spare := (left - 1) / 2; spare > 0 {
-		return text + fmt.Sprintf("; writes go on while at most %s.", pluralOf(spare, "of their nodes fails", "of their nodes fail"))
+		return text + fmt.Sprintf("; writes continue while at most %s.", pluralOf(spare, "of their nodes fails", "of their nodes fail"))
 	}
 	return text + "; writes stop when one of their nodes fails."
 }
 
 func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 	node := s.args[0]
-	cluster, err := ask[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
+	cluster, err := fetchJSON[clusterResponse](ctx, s, client.Request{Path: "/cluster"})
 	if err != nil {
 		return err
 	}
-	if members := cluster.nodeIDs(); !slices.Contains(members, node) { // the server answers as for one that it has removed
+	if members := cluster.nodeIDs(); !slices.Contains(members, node) { // the server would report it as already removed
 		return fault.Newf(fault.NotFound, "no_node", "there is no node %s in the cluster; it has %s", node, strings.Join(members, ", "))
 	}
-	s.note("%s", cluster.without(node))
-	if err := s.confirmHere(ctx, "Remove "+node+"?"); err != nil {
+	s.notef("%s", cluster.describeRemoval(node))
+	if err := s.confirmIfTerminal(ctx, "Remove "+node+"?"); err != nil {
 		return err
 	}
 	p := cli.NewProgress(s.stderr, -1)
@@ -123,12 +124,12 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 			return err
 		case gone:
 			p.End()
-			return s.say("%s is removed; its process ends by itself, and its data directory may be deleted", node)
+			return s.outf("%s is removed; its process exits on its own, and its data directory can be deleted", node)
 		case !wait:
-			return s.say("%s is being removed: it still has %s to give to others; --wait waits for that", node, pluralOf(left, "copy", "copies"))
+			return s.outf("%s is being removed: it still has %s to move to other nodes; --wait waits for that", node, pluralOf(left, "replica", "replicas"))
 		}
 		if left != last {
-			p.Step("%s has %s left", node, pluralOf(left, "copy", "copies"))
+			p.Step("%s has %s left", node, pluralOf(left, "replica", "replicas"))
 			last = left
 		}
 		if err := pause(ctx, removalPoll); err != nil {
@@ -137,14 +138,14 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 	}
 }
 
-// removeNode asks to remove a node, and returns how many copies it still has.
+// removeNode requests the removal of a node, and returns how many replicas it still has.
 func (s *session) removeNode(ctx context.Context, node string) (left int, gone bool, err error) {
 	var removal struct{ Replicas int }
 	status, err := s.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/cluster/nodes/" + url.PathEscape(node)}, decodeInto(&removal))
 	return removal.Replicas, status == http.StatusNoContent, err
 }
 
-// pause waits, or returns an error if ctx ends before.
+// pause waits for d, or returns an error if ctx ends first.
 func pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -156,7 +157,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// The retention policy, as the server sends and reads it.
+// The retention policy in the server's JSON format.
 type (
 	retentionResponse struct {
 		Default string          `json:"default"`
@@ -190,7 +191,7 @@ func (c *factory) retention() *cobra.Command {
 }
 
 func runShowRetention(ctx context.Context, s *session) error {
-	_, err := printed(ctx, s, client.Request{Path: "/cluster/retention"}, retentionTable)
+	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster/retention"}, retentionTable)
 	return err
 }
 
@@ -221,36 +222,37 @@ func runSetRetention(ctx context.Context, s *session) error {
 	if err := s.previewRetention(ctx, body); err != nil {
 		return err
 	}
-	_, err = printed(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body}, retentionTable)
+	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body}, retentionTable)
 	return err
 }
 
-// previewRetention says what a new policy deletes at once, and asks in a terminal, if that is anything or unknown.
+// previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it prompts for
+// confirmation in a terminal.
 func (s *session) previewRetention(ctx context.Context, policy []byte) error {
-	b, err := ask[backlogResponse](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
+	b, err := fetchJSON[backlogResponse](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
 	for _, pattern := range b.Unmatched {
-		s.note("The rule %s applies to no metric.", show.Plain(pattern))
+		s.notef("The rule %s applies to no metric.", show.Plain(pattern))
 	}
 	switch {
 	case fault.KindOf(err) == fault.Invalid && err != nil:
 		return err
-	case err != nil: // also servers of earlier versions
-		s.note("How many samples are too old by then is unknown: %v", err)
+	case err != nil: // including servers of earlier versions
+		s.notef("The number of samples that would expire is unknown: %v", err)
 	case b.Samples == 0 && b.Exact:
-		s.note("No sample is too old by then.")
+		s.notef("No sample would expire.")
 		return nil
 	}
 	for _, span := range b.Spans {
-		s.note("%s: %s from before %s will be deleted.", span.Metric, countOf(span.Samples, b.Exact), span.To)
+		s.notef("%s: %s from before %s will be deleted.", span.Metric, countOf(span.Samples, b.Exact), span.To)
 		const shownMax = 20
 		for _, m := range span.Metrics[:min(len(span.Metrics), shownMax)] {
-			s.note("  %s: %s", show.Plain(m.Name), plural(m.Samples, "sample"))
+			s.notef("  %s: %s", show.Plain(m.Name), plural(m.Samples, "sample"))
 		}
 		if len(span.Metrics) > shownMax {
-			s.note("  and %s", plural(len(span.Metrics)-shownMax, "other metric"))
+			s.notef("  and %s", plural(len(span.Metrics)-shownMax, "other metric"))
 		}
 	}
-	return s.confirmHere(ctx, "Delete what is too old? There is no way back.")
+	return s.confirmIfTerminal(ctx, "Delete the expired samples? This cannot be undone.")
 }
 
 func countOf(samples int, exact bool) string {
@@ -260,7 +262,7 @@ func countOf(samples int, exact bool) string {
 	return "at least " + plural(samples, "sample")
 }
 
-// backlogResponse is what is kept only because nobody has confirmed the clocks.
+// backlogResponse describes expired samples that have not been deleted yet.
 type backlogResponse struct {
 	ClusterTime   string `json:"cluster_time"`
 	RetentionTime string `json:"retention_time"`
@@ -279,7 +281,7 @@ type backlogResponse struct {
 
 func runConfirmRetention(ctx context.Context, s *session) error {
 	const path = "/cluster/retention/confirm"
-	b, err := ask[backlogResponse](ctx, s, client.Request{Path: path})
+	b, err := fetchJSON[backlogResponse](ctx, s, client.Request{Path: path})
 	if err != nil {
 		return err
 	}
@@ -287,7 +289,7 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if !b.Exact {
 		count = "are at least"
 	}
-	if err := s.say("The cluster's clocks show %s. Samples are deleted as if it were %s.\nIf the clocks are right, these go for good; they %s %s:",
+	if err := s.outf("The cluster's clocks show %s. Samples are deleted as if it were %s.\nIf the clocks are right, these are deleted permanently; they %s %s:",
 		b.ClusterTime, b.RetentionTime, count, plural(b.Samples, "sample")); err != nil {
 		return err
 	}
@@ -298,7 +300,7 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	if err := s.confirm(ctx, "Are the clocks right? There is no way back."); err != nil {
+	if err := s.confirm(ctx, "Are the clocks right? This cannot be undone."); err != nil {
 		return err
 	}
 	body, err := json.Marshal(map[string]string{"cluster_time": b.ClusterTime})
@@ -308,7 +310,7 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body}); err != nil {
 		return err
 	}
-	return s.say("Samples are deleted by the clocks again.")
+	return s.outf("Retention follows the clocks again.")
 }
 
 func (c *factory) flush() *cobra.Command {
@@ -321,7 +323,7 @@ func runFlush(ctx context.Context, s *session) error {
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
 		return err
 	}
-	return s.say("all samples are in the files of every node")
+	return s.outf("all samples are in the files of every node")
 }
 
 func (c *factory) rebalance() *cobra.Command {
@@ -334,17 +336,17 @@ func runRebalance(ctx context.Context, s *session) error {
 	type moves struct {
 		Moves []struct{ Group, From, To string }
 	}
-	m, err := ask[moves](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/rebalance"})
+	m, err := fetchJSON[moves](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/rebalance"})
 	if err != nil {
 		return err
 	}
 	for _, move := range m.Moves {
-		s.note("%s moves from %s to %s", move.Group, orNobody(move.From), orNobody(move.To))
+		s.notef("%s moves from %s to %s", move.Group, orNoNode(move.From), orNoNode(move.To))
 	}
-	return s.say("%s began", plural(len(m.Moves), "move"))
+	return s.outf("%s began", plural(len(m.Moves), "move"))
 }
 
-func orNobody(node string) string {
+func orNoNode(node string) string {
 	if node == "" {
 		return "no node"
 	}
@@ -367,7 +369,7 @@ func runVerify(ctx context.Context, s *session) error {
 			Missing      map[string]string
 		}
 	}
-	v, err := printed(ctx, s, client.Request{Path: "/cluster/verify"}, func(v verification) *show.Table {
+	v, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster/verify"}, func(v verification) *show.Table {
 		t := &show.Table{Columns: []string{"shard", "result", "copies", "no_answer_from"}}
 		for _, shard := range v.Shards {
 			t.Add(shard.Shard, shard.Result, len(shard.Digests), strings.Join(sortedKeys(shard.Missing), ", "))
@@ -375,7 +377,7 @@ func runVerify(ctx context.Context, s *session) error {
 		return t
 	})
 	if err == nil && v.Result != "equal" {
-		err = fault.New(fault.Corrupt, "not_equal", "the copies are "+v.Result)
+		err = fault.New(fault.Corrupt, "not_equal", "the replicas are "+v.Result)
 	}
 	return err
 }

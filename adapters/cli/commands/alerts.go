@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// alertsResponse is the part that is shown of the answer of GET /api/v1/alerts.
+// alertsResponse is the displayed part of the response to GET /api/v1/alerts.
 type alertsResponse struct {
 	Data struct {
 		Alerts []alertResponse
@@ -39,7 +39,7 @@ func (c *factory) showAlerts() *cobra.Command {
 }
 
 func runAlerts(ctx context.Context, s *session) error {
-	response, err := printed(ctx, s, client.Request{Path: "/api/v1/alerts"}, alertTable)
+	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/api/v1/alerts"}, alertTable)
 	if err != nil {
 		return err
 	}
@@ -54,12 +54,12 @@ func runAlerts(ctx context.Context, s *session) error {
 	case firing > 0:
 		return cli.FoundError(pluralOf(firing, "alert fires", "alerts fire"))
 	case len(response.Warnings) > 0:
-		return fault.New(fault.Unavailable, "alerts_unseen", "no alert is known to fire, but some nodes did not answer")
+		return fault.New(fault.Unavailable, "alerts_unseen", "no alert is known to fire, but some nodes did not respond")
 	}
 	return nil
 }
 
-// alertTable has the firing alerts first, of each state the oldest ones.
+// alertTable lists firing alerts first, and the oldest first within each state.
 func alertTable(response alertsResponse) *show.Table {
 	alerts := response.Data.Alerts
 	slices.SortStableFunc(alerts, func(a, b alertResponse) int {

@@ -1,8 +1,8 @@
 // Package commands implements the client commands, such as query, import and status, which call a server's HTTP API.
 //
-// All returns them as cobra commands; bootstrap adds those that need no server. A command runs with a session, which holds
-// its arguments, its streams and a client for the selected server. Most commands pass a client.Request to printed, which
-// sends it and prints the response as a table, JSON or CSV.
+// All returns them as cobra commands; bootstrap adds those that need no server. A command runs with a session, which
+// holds its arguments, its streams and a client for the selected server. Most commands pass a client.Request to
+// fetchAndPrint, which prints the response as a table, JSON or CSV.
 //
 // To add a command, write a method of factory next to a similar one, such as flush in admin.go, list it in All, and
 // describe it in docs/commands.md. Tests run it against a fake server; see commands_test.go.
@@ -41,7 +41,7 @@ type Connector func(cli.ConnectionFlags) (client.Server, error)
 func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
 	c := &factory{connect: connect, decoders: decoders, alerts: alerts}
 	data := []*cobra.Command{
-		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importing(), c.export(), c.remove(), c.demo(), c.prove(),
+		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(), c.demo(), c.prove(),
 	}
 	cluster := []*cobra.Command{
 		c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(),
@@ -114,7 +114,7 @@ func (c *factory) clientCommand(cmd *cobra.Command, run runFunc) *cobra.Command 
 // tableCommand is clientCommand for commands that print a table, JSON or CSV.
 func (c *factory) tableCommand(cmd *cobra.Command, run runFunc) *cobra.Command {
 	c.addOutputFlag(cmd, "output `format`: table, json or csv; default: table in a terminal, json elsewhere",
-		formTable, formJSON, formCSV)
+		formatTable, formatJSON, formatCSV)
 	return c.clientCommand(cmd, run)
 }
 
@@ -123,36 +123,36 @@ func (c *factory) addOutputFlag(cmd *cobra.Command, help string, formats ...stri
 	cli.CompleteFlag(cmd, "output", cli.CompleteValues(formats...))
 }
 
-// Forms of output.
+// Output formats.
 const (
-	formTable = "table"
-	formJSON  = "json"
-	formCSV   = "csv"
+	formatTable = "table"
+	formatJSON  = "json"
+	formatCSV   = "csv"
 )
 
-// form returns the form of the output.
-func (s *session) form() (string, error) {
+// outputFormat returns the selected output format.
+func (s *session) outputFormat() (string, error) {
 	form := s.flags.output
 	switch {
 	case form == "" && cli.IsTerminal(s.stdout):
-		return formTable, nil
+		return formatTable, nil
 	case form == "":
-		return formJSON, nil
-	case !slices.Contains([]string{formTable, formJSON, formCSV}, form):
+		return formatJSON, nil
+	case !slices.Contains([]string{formatTable, formatJSON, formatCSV}, form):
 		return "", fault.Field("--output", "is "+form, "table, json or csv")
 	}
 	return form, nil
 }
 
-// say prints a line for the user.
-func (s *session) say(format string, args ...any) error {
+// outf prints a line to standard output.
+func (s *session) outf(format string, args ...any) error {
 	_, err := fmt.Fprintf(s.stdout, format+"\n", args...)
 	return err
 }
 
-// printed sends a request, and prints the answer: as the server sent it, or as the table that rows makes of it.
-func printed[T any](ctx context.Context, s *session, r client.Request, rows func(T) *show.Table) (response T, err error) {
-	if _, err := s.form(); err != nil {
+// fetchAndPrint sends a request and prints the response, either verbatim or as the table that rows builds from it.
+func fetchAndPrint[T any](ctx context.Context, s *session, r client.Request, rows func(T) *show.Table) (response T, err error) {
+	if _, err := s.outputFormat(); err != nil {
 		return response, err
 	}
 	text, err := s.Ask(ctx, r)
@@ -160,50 +160,50 @@ func printed[T any](ctx context.Context, s *session, r client.Request, rows func
 		return response, err
 	}
 	if err := json.Unmarshal(text, &response); err != nil {
-		return response, fmt.Errorf("read the server's answer: %w", err)
+		return response, fmt.Errorf("read the server's response: %w", err)
 	}
 	return response, s.print(text, func() *show.Table { return rows(response) })
 }
 
-// print prints an answer in JSON, or as the table that shows it.
+// print prints a JSON response, or its table, in the selected output format.
 func (s *session) print(text []byte, table func() *show.Table) error {
-	form, err := s.form()
+	form, err := s.outputFormat()
 	switch {
 	case err != nil:
 		return err
-	case form == formJSON:
+	case form == formatJSON:
 		return s.printRaw(bytes.NewReader(text))
-	case form == formCSV:
+	case form == formatCSV:
 		return table().CSV(s.stdout)
 	}
 	return table().Text(s.stdout)
 }
 
-// ask sends a request and decodes the answer.
-func ask[T any](ctx context.Context, s *session, r client.Request) (response T, err error) {
+// fetchJSON sends a request and decodes the response.
+func fetchJSON[T any](ctx context.Context, s *session, r client.Request) (response T, err error) {
 	_, err = s.Do(ctx, r, decodeInto(&response))
 	return response, err
 }
 
-// decodeInto reads an answer into value, unless it is empty.
+// decodeInto decodes a response into value, unless it is empty.
 func decodeInto(value any) func(io.Reader) error {
 	return func(body io.Reader) error {
 		if err := json.NewDecoder(body).Decode(value); err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("read the server's answer: %w", err)
+			return fmt.Errorf("read the server's response: %w", err)
 		}
 		return nil
 	}
 }
 
-// completionMax bounds the wait for the server when a shell completes a word.
-const completionMax = 2 * time.Second
+// completionTimeout bounds the wait for the server during shell completion.
+const completionTimeout = 2 * time.Second
 
-// completes returns a completion function that gets its words from the server. It offers none if that fails.
-func (c *factory) completes(list func(context.Context, *session, string) ([]string, error)) cobra.CompletionFunc {
+// completeFromServer returns a completion function that gets its words from the server. It offers none if that fails.
+func (c *factory) completeFromServer(list func(context.Context, *session, string) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		var words []string
 		_ = c.withSession(cmd, args, func(ctx context.Context, s *session) (err error) {
-			ctx, cancel := context.WithTimeout(ctx, completionMax)
+			ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 			defer cancel()
 			words, err = list(ctx, s, prefix)
 			return err
@@ -212,9 +212,9 @@ func (c *factory) completes(list func(context.Context, *session, string) ([]stri
 	}
 }
 
-// metrics completes the name of a metric as the only argument.
-func (c *factory) metrics() cobra.CompletionFunc {
-	return c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) {
+// completeMetrics completes a metric name as the only argument.
+func (c *factory) completeMetrics() cobra.CompletionFunc {
+	return c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
 		if len(s.args) > 0 {
 			return nil, nil
 		}

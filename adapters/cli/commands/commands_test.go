@@ -22,13 +22,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fake is a server that answers requests, given as "METHOD /path", with texts: first the status if it is not 200.
+// fake is a server with canned responses by "METHOD /path". A response begins with its status unless that is 200.
 type fake struct {
 	t        *testing.T
 	results  map[string]string
 	requests []string // with query and body
 	keys     []string
-	header   http.Header // of each answer
+	header   http.Header // of each response
 }
 
 // ServeHTTP implements http.Handler.
@@ -78,7 +78,7 @@ func (f *fake) expect(line string, code int, out string, requests ...string) {
 		f.t.Errorf("%s: exit code %d, want %d\n%s%s\nwant\n%s", line, got, code, stdout, stderr, out)
 	}
 	if strings.Join(f.requests, "\n") != strings.Join(requests, "\n") {
-		f.t.Errorf("%s: asked\n%s\nwant\n%s", line, strings.Join(f.requests, "\n"), strings.Join(requests, "\n"))
+		f.t.Errorf("%s: requested\n%s\nwant\n%s", line, strings.Join(f.requests, "\n"), strings.Join(requests, "\n"))
 	}
 }
 
@@ -89,7 +89,7 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 
 func TestStatus(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
-	f.expect("status -o table", 0, `HEALTHY   2 nodes (1 silent), 2 shards in 2 copies, samples are kept for 30d
+	f.expect("status -o table", 0, `HEALTHY   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE   VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
 a     control  alive   v1       a:1           2      1    0    1.5 GiB  -3ms
@@ -108,11 +108,11 @@ func TestQuery(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate": `{"metric":"cpu","groups":[{"tags":{"host":"a"},"aggregations":{"avg":1.23456,"p99":null}},{"tags":{"host":"b"},"aggregations":{"avg":123456.7,"p99":2}}]}`,
 	}}
-	const asked = "GET /aggregate?agg=avg%2Cp99&from=-1h&group_by=host&metric=cpu&tag.az=x&tag.az=y&where=value%3E90"
+	const request = "GET /aggregate?agg=avg%2Cp99&from=-1h&group_by=host&metric=cpu&tag.az=x&tag.az=y&where=value%3E90"
 	const line = "query cpu --agg avg,p99 --by host --since 1h --where >90 --tag az=x --tag az=y"
-	f.expect(line, 0, f.results["GET /aggregate"], asked)
-	f.expect(line+" -o table", 0, "HOST     AVG  P99\na      1.235    -\nb     123457    2", asked)
-	f.expect(line+" -o csv", 0, "host,avg,p99\na,1.23456,\nb,123456.7,2", asked)
+	f.expect(line, 0, f.results["GET /aggregate"], request)
+	f.expect(line+" -o table", 0, "HOST     AVG  P99\na      1.235    -\nb     123457    2", request)
+	f.expect(line+" -o csv", 0, "host,avg,p99\na,1.23456,\nb,123456.7,2", request)
 	f.results["GET /aggregate"] = `{"windows":[{"start":"2026-01-02T03:00:00Z","aggregations":{"avg":1,"min":1,"max":1,"count":1}}]}`
 	f.expect("query cpu --window 1h --from 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu&window=1h")
 	f.expect("query cpu --since 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu")
@@ -152,9 +152,9 @@ func TestWriteAndRemove(t *testing.T) {
 	f.expect("write a=1", 1, "the token may only read", `POST /metrics {"metric_name":"a","value":1}`)
 }
 
-// TestRemoveSaysWhatItUnderstood expects the whole span and the number of samples before anything is deleted, by the clock of
-// the cluster, and that exactly this span is deleted.
-func TestRemoveSaysWhatItUnderstood(t *testing.T) {
+// TestRemovePrintsRangeAndCount expects the resolved time range, by the cluster's clock, and the number of samples
+// before anything is deleted, and that exactly this range is deleted.
+func TestRemovePrintsRangeAndCount(t *testing.T) {
 	f := &fake{t: t, header: http.Header{"X-Raftmetrics-Deleted": {"7"}}, results: map[string]string{
 		"GET /health":           `{"time":"2026-01-02T03:04:05Z"}`,
 		"GET /aggregate":        `{"aggregations":{"count":6}}`,
@@ -185,6 +185,15 @@ func TestRemoveSaysWhatItUnderstood(t *testing.T) {
 	f.expect("rm a/b --yes", 1, "no such metric", "GET /aggregate?agg=count&metric=a%2Fb")
 }
 
+func TestYesFalseDoesNotConfirm(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{ // a DELETE would be unexpected
+		"GET /aggregate": `{"aggregations":{"count":3}}`, "GET /samples": "", "GET /metrics/cpu": "",
+	}}
+	if code, _, errs := f.run("rm", "cpu", "--yes=false"); code != cli.ExitUsage || !strings.Contains(errs, "--yes") {
+		t.Errorf("exit code %d, want %d: %s", code, cli.ExitUsage, errs)
+	}
+}
+
 func TestLists(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /series": `{"metrics":["cpu","a\u001bb"],"truncated":true}`}}
 	f.expect("ls -o table", 0, "METRIC\ncpu\na\ufffdb", "GET /series?list=metrics")
@@ -201,18 +210,18 @@ func TestLists(t *testing.T) {
 	f.expect("ls nodes", 2, "metrics, tags or series")
 	f.expect("ls series --top", 2, "metrics or tags")
 	f.expect("ls --top --metric cpu", 2, "ls tags --top --metric NAME")
-	f.results["GET /series"] = `{"tag_keys":["az","host"],"tag_values":["a","b"]}` // for both questions
-	asked := []string{
+	f.results["GET /series"] = `{"tag_keys":["az","host"],"tag_values":["a","b"]}` // for both requests
+	request := []string{
 		"GET /series?list=tag_keys&metric=cpu",
 		"GET /series?key=az&limit=100000&list=tag_values&metric=cpu", "GET /series?key=host&limit=100000&list=tag_values&metric=cpu",
 	}
-	f.expect("ls tags --top --metric cpu -o csv", 0, "tag,values\naz,2\nhost,2", asked...)
-	f.expect("ls tags --top --metric cpu --limit 1", 0, `{"tags":[{"tag":"az","values":2}]}`, asked...)
+	f.expect("ls tags --top --metric cpu -o csv", 0, "tag,values\naz,2\nhost,2", request...)
+	f.expect("ls tags --top --metric cpu --limit 1", 0, `{"tags":[{"tag":"az","values":2}]}`, request...)
 	f.expect("ls tags --top --metric cpu --limit 0", 2, "a number from 1 on")
 }
 
-// TestNodeRemovalSaysWhatIsLeft counts the copies that the other nodes can have.
-func TestNodeRemovalSaysWhatIsLeft(t *testing.T) {
+// TestNodeRemovalPrintsRemainingReplicas checks the number of replicas that the other nodes can hold.
+func TestNodeRemovalPrintsRemainingReplicas(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"DELETE /cluster/nodes/c": "204 "}}
 	says := func(nodes, want string) {
 		t.Helper()
@@ -221,11 +230,11 @@ func TestNodeRemovalSaysWhatIsLeft(t *testing.T) {
 			t.Errorf("exit code %d and %q, want %q", code, errs, want)
 		}
 	}
-	const a, b, d, silent = `,{"id":"a","state":"alive"}`, `,{"id":"b","state":"alive"}`, `,{"id":"d","state":"alive"}`, `,{"id":"d","state":"silent"}`
-	says(a+b+d, "c has 2 copies. Without it there will be 3 copies of each sample; writes go on while at most 1 of their nodes fails.")
-	says(a+b+silent, "c has 2 copies. Without it there will be 2 copies of each sample, not 3, because only 2 other nodes can have any; writes stop when one of their nodes fails.")
-	says(a, "c has 2 copies. Without it there will be 1 copy of each sample, not 3, because only 1 other node can have any; writes stop when one of their nodes fails.")
-	says(silent, "No other node answers than c.")
+	const a, b, d, unreachable = `,{"id":"a","state":"alive"}`, `,{"id":"b","state":"alive"}`, `,{"id":"d","state":"alive"}`, `,{"id":"d","state":"silent"}`
+	says(a+b+d, "c has 2 replicas. Without it there will be 3 replicas of each sample; writes continue while at most 1 of their nodes fails.")
+	says(a+b+unreachable, "c has 2 replicas. Without it there will be 2 replicas of each sample, not 3, because only 2 other nodes can have any; writes stop when one of their nodes fails.")
+	says(a, "c has 2 replicas. Without it there will be 1 replica of each sample, not 3, because only 1 other node can have any; writes stop when one of their nodes fails.")
+	says(unreachable, "No node other than c is reachable.")
 }
 
 func TestAdministration(t *testing.T) {
@@ -245,10 +254,10 @@ func TestAdministration(t *testing.T) {
 	f.expect("retention show -o table", 0, "METRICS     KEPT FOR\ndebug_*     7d\nall others  ever", "GET /cluster/retention")
 	const preview, policy = "POST /cluster/retention/preview", ` {"default":"30d","rules":[{"metric":"debug_*","keep":"7d"}]}`
 	for response, want := range map[string]string{
-		`{"samples":0,"exact":true,"spans":[]}`: "No sample is too old by then.",
+		`{"samples":0,"exact":true,"spans":[]}`: "No sample would expire.",
 		`{"samples":7,"exact":true,"spans":[{"metric":"debug_*","keep":"7d","to":"2026-01-02T03:00:00Z","samples":7}]}`: "debug_*: 7 samples from before 2026-01-02T03:00:00Z will be deleted.",
 		`{"samples":7,"exact":false,"spans":[{"metric":"*","keep":"30d","to":"2026-01-02T03:00:00Z","samples":7}]}`:     "*: at least 7 samples from before",
-		`404 {"error":{"code":"route_not_found","message":"no such path"}}`:                                             "How many samples are too old by then is unknown",
+		`404 {"error":{"code":"route_not_found","message":"no such path"}}`:                                             "The number of samples that would expire is unknown",
 	} {
 		f.results[preview] = response
 		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d", preview+policy, "PUT /cluster/retention"+policy)
@@ -265,18 +274,18 @@ func TestAdministration(t *testing.T) {
 	f.results["POST "+backlog] = "204 "
 	f.expect("retention confirm", 2, "--yes", "GET "+backlog)
 	f.expect("retention confirm --yes", 0, `The cluster's clocks show 2026-03-04T05:06:07Z. Samples are deleted as if it were 2026-01-02T03:04:05Z.
-If the clocks are right, these go for good; they are at least 7 samples:
+If the clocks are right, these are deleted permanently; they are at least 7 samples:
 METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 *        1h        2026-01-02T02:00:00Z  2026-03-04T04:00:00Z        7
-Samples are deleted by the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
-	f.expect("verify", 1, "the copies are incomplete", "GET /cluster/verify")
+Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
+	f.expect("verify", 1, "the replicas are incomplete", "GET /cluster/verify")
 	f.expect("flush", 0, "all samples are in the files of every node", "POST /cluster/flush")
 	f.expect("rebalance", 0, "1 move began", "POST /cluster/rebalance")
 	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1", `POST /cluster/nodes {"address":"c:1"}`)
 	f.expect("node rm d", 1, "no node d in the cluster; it has a, b, c", "GET /cluster")
-	f.expect("node rm c", 0, "c is being removed: it still has 3 copies to give to others; --wait waits for that", "GET /cluster", "DELETE /cluster/nodes/c")
+	f.expect("node rm c", 0, "c is being removed: it still has 3 replicas to move to other nodes; --wait waits for that", "GET /cluster", "DELETE /cluster/nodes/c")
 	f.results["DELETE /cluster/nodes/c"] = "204 "
-	f.expect("node rm c --wait", 0, "c is removed; its process ends by itself, and its data directory may be deleted", "GET /cluster", "DELETE /cluster/nodes/c")
+	f.expect("node rm c --wait", 0, "c is removed; its process exits on its own, and its data directory can be deleted", "GET /cluster", "DELETE /cluster/nodes/c")
 	f.expect("queries -o table", 0, "ID   NODE  STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     2026-01-02 03:04:05  1.5s  -             /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
 	f.expect("queries --slow -o csv", 0, "id,node,started,took,samples_read,query\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: load + 1 > 5", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
@@ -301,11 +310,11 @@ func TestExport(t *testing.T) {
 	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?limit=1&metric=nosuch")
 }
 
-// TestExportIsWhole exports more samples and metrics than a server has in one answer.
-func TestExportIsWhole(t *testing.T) {
-	was, wasListed := parts, listedMax
-	defer func() { parts, listedMax = was, wasListed }()
-	parts.page, listedMax = 2, 3
+// TestExportPaginates exports more samples and metrics than fit into one response.
+func TestExportPaginates(t *testing.T) {
+	was, wasListed := importLimits, listedMax
+	defer func() { importLimits, listedMax = was, wasListed }()
+	importLimits.page, listedMax = 2, 3
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		names := []string{"a", "a b", "a.b", "ab", "b", "b1", "ü", "üb"}
@@ -369,7 +378,7 @@ func TestNoServer(t *testing.T) {
 	server.Close()
 	var out, errs bytes.Buffer
 	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
-	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 || !strings.Contains(errs.String(), "no server answers at "+server.URL) {
+	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 || !strings.Contains(errs.String(), "no server responds at "+server.URL) {
 		t.Errorf("%d %s", code, errs.String())
 	}
 }
@@ -384,7 +393,7 @@ func TestHelpHasOnlyOwnOptions(t *testing.T) {
 	}
 }
 
-// TestMissingNames: what does not exist is named, with what may be meant, and the output stays as it is.
+// TestMissingNames checks that unknown names are reported with a suggestion, and that the output is unchanged.
 func TestMissingNames(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate":         `{"aggregations":{"avg":null,"count":0}}`,
@@ -406,7 +415,7 @@ func TestMissingNames(t *testing.T) {
 	if code, _, errs := f.run("query", "cpu_usege"); code != 1 || !strings.Contains(errs, `there is no metric "cpu_usege"; the nearest is cpu_usage`) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, _, errs := f.run("query", "rate(mem[5m])"); code != 1 || !strings.Contains(errs, "`raftmetrics promql` answers expressions") {
+	if code, _, errs := f.run("query", "rate(mem[5m])"); code != 1 || !strings.Contains(errs, "`raftmetrics promql` evaluates expressions") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 	if code, _, errs := f.run("query", "temperature"); code != 1 || !strings.Contains(errs, "no such metric") {

@@ -18,7 +18,7 @@ import (
 
 const (
 	demoBatch = 2000 // samples
-	// livePeriod is the time between two samples of a series that come live.
+	// livePeriod is the interval between samples with --live.
 	livePeriod = time.Second
 )
 
@@ -45,7 +45,7 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 		return err
 	}
 	if o.remove {
-		return s.say("The data of the demo is deleted.")
+		return s.outf("The demo data is deleted.")
 	}
 	now, err := s.now(ctx)
 	if err != nil {
@@ -59,7 +59,7 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if named := s.flags.Server; named != "" {
 		server = " --server " + named
 	}
-	if err := s.say(`Stored %d samples: two weeks of %d real servers, which end now. Three questions to begin with:
+	if err := s.outf(`Stored %d samples: two weeks of %d real servers, which end now. Three queries to start with:
 
   When do people come?            %[3]s query demo_request_count --agg sum --window 1h --since 3d%[5]s
   Which server works hardest?     %[3]s query demo_cpu_utilization --by instance --since 7d%[5]s
@@ -74,13 +74,13 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if !o.live {
 		return nil
 	}
-	if err := s.say("A sample of each server comes every second now; Ctrl-C ends that."); err != nil {
+	if err := s.outf("Writing a sample for each server every second; Ctrl-C stops."); err != nil {
 		return err
 	}
 	return s.liveDemo(ctx, series)
 }
 
-// removeDemo deletes the metrics of the demo that exist.
+// removeDemo deletes the demo metrics that exist.
 func (s *session) removeDemo(ctx context.Context, series []demodata.Series) error {
 	names, err := s.metricNames(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *session) removeDemo(ctx context.Context, series []demodata.Series) erro
 	return nil
 }
 
-// loadDemo stores all series, moved so that each ends at the same time. It leaves out what the cluster keeps no longer.
+// loadDemo stores all series, shifted to end at the same time. It skips batches that are outside the retention.
 func (s *session) loadDemo(ctx context.Context, series []demodata.Series, end time.Time) (stored int, err error) {
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
@@ -124,7 +124,7 @@ func (s *session) loadDemo(ctx context.Context, series []demodata.Series, end ti
 	return stored, nil
 }
 
-// demoSample returns a sample; with the zero time it is one of now.
+// demoSample returns a sample. With the zero time, the server assigns the timestamp.
 func demoSample(of demodata.Series, value float64, at time.Time) sample {
 	one := sample{
 		Metric: of.Metric, Value: json.Number(strconv.FormatFloat(value, 'g', -1, 64)),
@@ -145,7 +145,7 @@ func (s *session) store(ctx context.Context, samples []sample) error {
 	return err
 }
 
-// liveDemo plays the series again, one sample each livePeriod, until ctx ends.
+// liveDemo replays the series, one sample per livePeriod, until ctx ends.
 func (s *session) liveDemo(ctx context.Context, series []demodata.Series) error {
 	for i := 0; pause(ctx, livePeriod) == nil; i++ {
 		batch := make([]sample, len(series))

@@ -15,9 +15,9 @@ func TestDemo(t *testing.T) {
 	}
 	if len(f.requests) < 5 || !strings.HasPrefix(f.requests[1], "DELETE /metrics/demo_network_in") ||
 		!strings.HasPrefix(f.requests[3], `POST /metrics [{"metric_name":"demo_cpu_utilization","value":0.132,"timestamp":"2025-12-19T`) {
-		t.Errorf("asked %.300q", f.requests)
+		t.Errorf("requested %.300q", f.requests)
 	}
-	f.expect("demo --remove", 0, "The data of the demo is deleted.", "GET /series?limit=100000&list=metrics", "DELETE /metrics/demo_network_in")
+	f.expect("demo --remove", 0, "The demo data is deleted.", "GET /series?limit=100000&list=metrics", "DELETE /metrics/demo_network_in")
 	f.results["POST /metrics"] = `422 {"error":{"code":"timestamp_expired","message":"too old"}}`
 	if code, out, _ := f.run("demo"); code != 0 || !strings.Contains(out, "Stored 0 samples") {
 		t.Errorf("with a short retention: %d %s", code, out)

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// pointsMin is how many windows a chart has at least, where its span allows that.
+	// pointsMin is the minimum number of windows in a chart, if its range allows that.
 	pointsMin = 40
-	// sparkColumns is the width of the small charts in a table.
+	// sparkColumns is the width of the sparklines in a table.
 	sparkColumns = 30
 )
 
@@ -40,7 +40,7 @@ var widths = []struct {
 	{"1s", time.Second},
 }
 
-// windowFor returns the widest window that cuts a span into at least pointsMin parts.
+// windowFor returns the widest window that divides a span into at least pointsMin parts.
 func windowFor(span time.Duration) string {
 	for _, w := range widths {
 		if span/w.width >= pointsMin {
@@ -50,11 +50,11 @@ func windowFor(span time.Duration) string {
 	return widths[len(widths)-1].text
 }
 
-// drawQuery prints the values of the whole range for each group, and a chart of the first one over time.
+// drawQuery prints each group's aggregations over the whole range, and a chart of the first aggregation over time.
 func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	whole := maps.Clone(query)
 	whole.Del("window")
-	total, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: whole})
+	total, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: whole})
 	if err != nil {
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
@@ -71,8 +71,8 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 			t.Rows[i] = append(t.Rows[i], show.Spark(lines[i].Values, sparkColumns))
 		}
 	} else if len(lines) > 0 {
-		if chart := show.Chart(lines, from, to, zoneOfTimes(query), cli.Columns(s.stdout)); chart != "" {
-			if err := s.say("%s\n", chart); err != nil {
+		if chart := show.Chart(lines, from, to, queryZone(query), cli.Columns(s.stdout)); chart != "" {
+			if err := s.outf("%s\n", chart); err != nil {
 				return err
 			}
 		}
@@ -80,7 +80,7 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	return t.Text(s.stdout)
 }
 
-// lines returns a line for each group of total, in its order; none if the query has no range of time to draw.
+// lines returns a line for each group of total, in order, or none if the query has no time range.
 func (s *session) lines(ctx context.Context, query url.Values, total aggregateResponse, name string) (lines []show.Line, from, to time.Time, err error) {
 	query = maps.Clone(query)
 	if !query.Has("window") {
@@ -93,11 +93,11 @@ func (s *session) lines(ctx context.Context, query url.Values, total aggregateRe
 	query.Set("fill", "null")
 	query.Set("agg", name)
 	query.Del("top") // the groups may have changed
-	trend, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	trend, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
 	if err != nil {
 		return nil, from, to, err
 	}
-	starts := map[int64]int{} // the place of each window in the lines
+	starts := map[int64]int{} // the index of each window in the lines
 	for _, g := range trend.all() {
 		for _, w := range g.Windows {
 			starts[w.Start.Unix()] = 0
@@ -141,7 +141,7 @@ func (g groupResponse) name() string {
 	return strings.Join(values, ", ")
 }
 
-// span returns the length of the range that the user asks for, if it is known.
+// span returns the length of the requested time range, if it is known.
 func (s *session) span(ctx context.Context) (span time.Duration, known bool, err error) {
 	if since, err := aggregate.ParseWindow(strings.TrimPrefix(s.flags.since, "-")); err == nil {
 		return time.Duration(since.Width()) * time.Microsecond, true, nil
@@ -149,12 +149,12 @@ func (s *session) span(ctx context.Context) (span time.Duration, known bool, err
 	if !s.isSet("from") {
 		return 0, false, nil
 	}
-	from, err := s.moment(ctx, "from", s.flags.from)
+	from, err := s.parseTime(ctx, "from", s.flags.from)
 	if err != nil {
 		return 0, true, err
 	}
 	if s.isSet("to") {
-		to, err := s.moment(ctx, "to", s.flags.to)
+		to, err := s.parseTime(ctx, "to", s.flags.to)
 		return to.Time().Sub(from.Time()), true, err
 	}
 	now, err := s.now(ctx)

@@ -24,13 +24,13 @@ type exportOptions struct{ all, spreadsheet bool }
 func (c *factory) export() *cobra.Command {
 	var o exportOptions
 	cmd := &cobra.Command{
-		Use: "export [METRIC]", Short: "print raw samples", ValidArgsFunction: c.metrics(),
+		Use: "export [METRIC]", Short: "print raw samples", ValidArgsFunction: c.completeMetrics(),
 		Long: "`raftmetrics import` reads the output. --from and --to select a time range.",
 	}
 	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson")
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
-	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson", formNDJSON, formCSV, formParquet)
+	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson", formatNDJSON, formatCSV, formatParquet)
 	c.addFilterFlags(cmd)
 	return c.clientCommand(cmd, o.run)
 }
@@ -47,16 +47,16 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	switch {
 	case o.all == (len(s.args) > 0):
 		return fault.Field("the argument", "is missing, or given with --all", "the name of a metric, or --all")
-	case o.all && given && format != formNDJSON:
-		return fault.Field("--output", "is "+format+" with --all", "ndjson, because the other forms have no names of metrics")
-	case format == formParquet && cli.IsTerminal(s.stdout):
+	case o.all && given && format != formatNDJSON:
+		return fault.Field("--output", "is "+format+" with --all", "ndjson, because the other formats lack metric names")
+	case format == formatParquet && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}
 	out := s.rawOutput()
 	defer func() { err = errors.Join(err, out.Close()) }()
 	var samples io.Writer = out
 	if o.spreadsheet {
-		if format != formCSV {
+		if format != formatCSV {
 			return fault.Field("--spreadsheet", "is given without -o csv", "both")
 		}
 		sheet := newSheet(out)
@@ -88,17 +88,17 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	return nil
 }
 
-// checkMetric fails if there is no metric of this name.
+// checkMetric returns an error if the metric does not exist.
 func (s *session) checkMetric(ctx context.Context, name string) error {
-	found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
+	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
 	if err == nil && len(found.Series) == 0 {
 		err = fault.Newf(fault.NotFound, "metric_not_found", "no metric is called %q; `%s ls` lists them", name, cli.Name())
 	}
 	return err
 }
 
-// copySamples writes all samples that a query selects. Where these are more than the server has in one answer, it asks for
-// pages.
+// copySamples writes all samples that a query selects. If they exceed the server's limit for one response, it
+// paginates.
 func (s *session) copySamples(ctx context.Context, query url.Values, p *cli.Progress, out io.Writer) error {
 	next := ""
 	r := client.Request{Path: "/samples", Query: maps.Clone(query), Header: func(h http.Header) { next = h.Get("X-RaftMetrics-Next") }}
@@ -106,16 +106,16 @@ func (s *session) copySamples(ctx context.Context, query url.Values, p *cli.Prog
 		_, err := io.Copy(out, p.Reader(from))
 		return err
 	})
-	if err == nil || fault.From(err).Code() != "too_many_samples" || query.Get("format") == formParquet {
+	if err == nil || fault.From(err).Code() != "too_many_samples" || query.Get("format") == formatParquet {
 		return err
 	}
-	r.Query.Set("limit", strconv.Itoa(parts.page))
+	r.Query.Set("limit", strconv.Itoa(importLimits.page))
 	for first := true; first || next != ""; first = false {
 		r.Query.Set("cursor", next)
 		next = ""
 		if _, err := s.Do(ctx, r, func(from io.Reader) error {
 			lines := bufio.NewReader(p.Reader(from))
-			if query.Get("format") == formCSV && !first { // the names of the columns are there already
+			if query.Get("format") == formatCSV && !first { // the header was already written
 				if _, err := lines.ReadString('\n'); err != nil {
 					return err
 				}
@@ -129,7 +129,7 @@ func (s *session) copySamples(ctx context.Context, query url.Values, p *cli.Prog
 	return nil
 }
 
-// sheet writes CSV so that a spreadsheet takes no tag for a formula.
+// sheet rewrites CSV so that a spreadsheet does not interpret tags as formulas.
 type sheet struct {
 	*io.PipeWriter
 	done chan error
@@ -146,7 +146,7 @@ func newSheet(out io.Writer) *sheet {
 }
 
 func copySheet(from *csv.Reader, to *csv.Writer) error {
-	const tags = 2 // they stand behind the time and the value
+	const tags = 2 // index of the first tag, after time and value
 	for {
 		row, err := from.Read()
 		if errors.Is(err, io.EOF) {
@@ -165,5 +165,5 @@ func copySheet(from *csv.Reader, to *csv.Writer) error {
 	}
 }
 
-// close writes what is left.
+// close flushes the remaining rows.
 func (s *sheet) close() error { return errors.Join(s.PipeWriter.Close(), <-s.done) }

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	formNDJSON  = samplefile.FormatJSON
-	formParquet = "parquet"
-	formArrow   = "arrow"
+	formatNDJSON  = samplefile.FormatJSON
+	formatParquet = "parquet"
+	formatArrow   = "arrow"
 )
 
-// Decoders read samples and rules as the server does. They are not safe for concurrent use.
+// Decoders parse samples and rules as the server does. They are not safe for concurrent use.
 type Decoders struct {
-	// Rules counts what is in a rule file. Its errors have the name of the file and the line.
+	// Rules validates a rule file and counts its groups and rules. Its errors include the file name and line.
 	Rules  func(file string, text []byte) (groups, rules int, err error)
 	JSON   func() (samplefile.Decoder, error)
 	Influx func(precision string) (samplefile.Decoder, error)
@@ -37,7 +37,7 @@ type importOptions struct {
 	dryRun, replace, again     bool
 }
 
-func (c *factory) importing() *cobra.Command {
+func (c *factory) importCommand() *cobra.Command {
 	o := importOptions{decoders: c.decoders}
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "import samples from a file, a Prometheus data directory, or standard input (-)",
@@ -116,10 +116,10 @@ func (o *importOptions) fileOptions(ctx context.Context, s *session) (file sampl
 	return file, err
 }
 
-// zoneOf returns the time zone of an option: its name, or an offset. It is nil without one.
+// zoneOf parses a time zone name or offset. It returns nil for the empty string.
 func zoneOf(text string) (*time.Location, error) {
 	if text == "" {
-		return nil, nil // the file may say it
+		return nil, nil // the file may specify it
 	}
 	for _, layout := range []string{"-07:00", "-0700", "-07"} {
 		if at, err := time.Parse(layout, text); err == nil {
@@ -134,16 +134,16 @@ func zoneOf(text string) (*time.Location, error) {
 	return zone, nil
 }
 
-// input is a file, or standard input, which can be read once.
+// input is a file, or a stream such as standard input, which can be read only once.
 type input struct {
 	*samplefile.File
 	path     string
 	stream   bool
 	influx   samplefile.Decoder
 	json     samplefile.Decoder
-	modified metric.Timestamp // the time of samples without one, unless it is a stream
+	modified metric.Timestamp // default timestamp, unless it is a stream
 	progress *cli.Progress
-	counted  bool // whether progress shows the pass through the file
+	counted  bool // whether the current pass counts toward progress
 }
 
 func openInput(s *session, o samplefile.Options) (in *input, err error) {
@@ -163,7 +163,7 @@ func openInput(s *session, o samplefile.Options) (in *input, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if from = file; info.Mode().IsRegular() { // or it is a pipe, which ends with the command
+		if from = file; info.Mode().IsRegular() { // otherwise a pipe, which stays open until the process exits
 			in.stream, size = false, info.Size()
 			if in.modified, err = metric.TimestampOf(info.ModTime()); err != nil {
 				return nil, err
@@ -190,7 +190,7 @@ func (in *input) open() (io.ReadCloser, error) {
 	}{in.progress.Reader(file), file}, nil
 }
 
-// next returns the next sample. One without a time takes that of the file.
+// next returns the next sample. A sample without a timestamp gets the file's modification time.
 func (in *input) next() (samplefile.Sample, error) {
 	one, err := in.Next()
 	if err == nil && !one.Timed() && !in.stream {
@@ -200,7 +200,7 @@ func (in *input) next() (samplefile.Sample, error) {
 	return one, err
 }
 
-// each goes through all samples from the beginning.
+// each iterates over all samples from the start.
 func (in *input) each(use func(index int, one samplefile.Sample) error) error {
 	if err := in.Restart(); err != nil {
 		return err

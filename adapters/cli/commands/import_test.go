@@ -28,7 +28,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// decoders are those that the program has.
+// decoders are the same as the program's.
 var decoders = Decoders{
 	Rules: func(file string, text []byte) (groups, rules int, err error) {
 		if bytes.HasPrefix(text, []byte("wrong")) {
@@ -67,7 +67,7 @@ func write(t *testing.T, name, content string) string {
 	return path
 }
 
-// store is a server that keeps samples in memory. It answers what import asks.
+// store is an in-memory server for the requests of an import.
 type store struct {
 	mu struct {
 		sync.Mutex
@@ -115,7 +115,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header()["X-RaftMetrics-Next"] = []string{fmt.Sprintf("%d_%d", selected[end].Timestamp(), end)}
 			selected = selected[:end]
 		}
-		text, form := []byte(nil), jsonForm()
+		text, form := []byte(nil), jsonEncoding()
 		for _, one := range selected[done:] {
 			o, _ := metric.NewObservationAt(one.Series(), one.Timestamp(), one.Value())
 			text, _ = form.add(text, o)
@@ -133,7 +133,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		if known && s.mu.removed && len(s.mu.samples) == 0 {
 			w.WriteHeader(http.StatusUnprocessableEntity)
-			_, _ = io.WriteString(w, `{"error":{"code":"series_limit","message":"there is no room"}}`)
+			_, _ = io.WriteString(w, `{"error":{"code":"series_limit","message":"too many series"}}`)
 			return
 		}
 		if !before && !known {
@@ -163,7 +163,7 @@ func (s *store) record(body []byte, replace bool) {
 	}
 }
 
-// text returns what is stored: sorted, a sample a word.
+// text returns the stored samples, sorted, one word each.
 func (s *store) text() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,8 +202,8 @@ func TestImport(t *testing.T) {
 		}
 	}
 	const two = "timestamp,value,host\n1767323045,1.5,a\n1767323046,2,\n1767323047,,a\n"
-	f(two, "--metric m --dry-run", "would store 2 samples of m in 2 series; tags: host; left out: 1 row without a value\n", "")
-	f(two, "--metric m", "stored 2 samples of m in 2 series; tags: host; left out: 1 row without a value\n", `m@1767323046=2 m{host="a"}@1767323045=1.5`)
+	f(two, "--metric m --dry-run", "would store 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", "")
+	f(two, "--metric m", "stored 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", `m@1767323046=2 m{host="a"}@1767323045=1.5`)
 	f(two+"1767323048,3,\n", "--metric m", "stored 1 of 3 samples of m in 2 series; 2 were stored already;", `m@1767323046=2 m@1767323048=3 m{host="a"}@1767323045=1.5`)
 	f("timestamp,value\n1767323046,4\n", "--metric m --replace", "other values than those that were stored at their times: 1",
 		`m@1767323046=4 m@1767323048=3 m{host="a"}@1767323045=1.5`)
@@ -216,13 +216,13 @@ func TestImport(t *testing.T) {
 		f("timestamp,value\n1767323045,1\n1767323045,1\n", "--metric m "+again, "stored", stored)
 	}
 	for i := range 2 * roundsMax {
-		s.mu.samples, s.mu.removed = nil, i%2 == 1 // deleted, but the server knows the keys
+		s.mu.samples, s.mu.removed = nil, i%2 == 1 // deleted, but the server remembers the keys
 		f("timestamp,value\n1767323045,1\n1767323045,1\n", "--metric m", "stored 2 samples", "m@1767323045=1 m@1767323045=1")
 	}
 	s = newStore()
-	f("m value=1 1767323045\nm value=2 1767323045\n", "", "stored 2 samples", "m@1767323045=2") // as line protocol has it
+	f("m value=1 1767323045\nm value=2 1767323045\n", "", "stored 2 samples", "m@1767323045=2") // line protocol replaces
 	s = newStore()
-	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", "--metric shorter", "stored 2 of 3 samples of shorter in 1 series; left out: 1 sample older than they are kept;", "shorter@1767312000=2 shorter@1767398400=3")
+	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", "--metric shorter", "stored 2 of 3 samples of shorter in 1 series; skipped: 1 sample outside the retention;", "shorter@1767312000=2 shorter@1767398400=3")
 	s = newStore()
 	f("m value=2 1767323045\n", "", "stored", "m@1767323045=2")
 	s.mu.fail = func(int) (bool, bool) { return true, false }
@@ -235,13 +235,13 @@ func TestImport(t *testing.T) {
 	f(two, "--decimal-comma --decimal-point", "one of them", "m@1767323045=2")
 }
 
-// TestImportsAddUp imports growing parts of a file, several at once, while requests fail and samples are deleted. In the end the
-// server has each sample of the file as often as the file has it.
+// TestImportsAddUp imports growing parts of a file, several at once, while requests fail and samples are deleted. In
+// the end the server has each sample as often as the file has it.
 func TestImportsAddUp(t *testing.T) {
-	was := parts
-	defer func() { parts = was }()
+	was := importLimits
+	defer func() { importLimits = was }()
 	rapid.Check(t, func(r *rapid.T) {
-		parts.batch, parts.page, parts.held = rapid.IntRange(1, 9).Draw(r, "batch"), rapid.IntRange(1, 9).Draw(r, "page"), rapid.IntRange(1, 20).Draw(r, "held")
+		importLimits.batch, importLimits.page, importLimits.segment = rapid.IntRange(1, 9).Draw(r, "batch"), rapid.IntRange(1, 9).Draw(r, "page"), rapid.IntRange(1, 20).Draw(r, "held")
 		rows := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) string {
 			return fmt.Sprintf("%d,%d,%s\n", 1767323045+rapid.IntRange(0, 9).Draw(r, "at"), rapid.IntRange(0, 2).Draw(r, "value"), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "host"))
 		}), 1, 40).Draw(r, "rows")
@@ -253,7 +253,7 @@ func TestImportsAddUp(t *testing.T) {
 		s := newStore()
 		deleting, atOnce := false, rapid.IntRange(1, 2).Draw(r, "at once")
 		if atOnce > 1 {
-			parts.page = 1000 // what is stored between two pages would shift the second one here
+			importLimits.page = 1000 // what is stored between two pages would shift the second one here
 		} else {
 			deleting = rapid.Bool().Draw(r, "deleting")
 		}

@@ -22,27 +22,27 @@ import (
 )
 
 const (
-	// historyBatch is how many samples a request with the history of a Prometheus server has.
+	// historyBatch is the number of samples per request when importing a Prometheus data directory.
 	historyBatch = 100_000
-	// histogramWeight is for how many samples a histogram counts.
+	// histogramWeight is the number of samples that a histogram counts as.
 	histogramWeight = 20
-	// labelBytesPerSample is for how many bytes of labels a sample counts. So a request has 8 MB of them at most: the server refuses
-	// more than 16 MiB of series that it does not know.
+	// labelBytesPerSample is the number of label bytes that count as one sample. It limits a request to 8 MB of labels,
+	// because the server rejects more than 16 MiB of new series.
 	labelBytesPerSample = 80
-	// historySenders is how many requests are under way at once.
+	// historySenders is the number of concurrent requests.
 	historySenders = 4
 )
 
-// importHistory stores what a Prometheus server has in its data directory, the oldest part first: the server need not look
-// for what newer samples replace. They replace those of the same series and times, so the same import can be started again.
+// importHistory imports a Prometheus data directory, oldest part first, so that the server need not search for samples
+// to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
 func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (err error) {
-	h := &historian{session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64, series: map[uint64]bool{}, metrics: map[string]bool{}}
+	h := &historyImporter{session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64, series: map[uint64]bool{}, metrics: map[string]bool{}}
 	for _, bound := range []struct {
 		flag, value string
 		at          *int64
 	}{{"from", s.flags.from, &h.from}, {"to", s.flags.to, &h.to}} {
 		if bound.value != "" {
-			at, err := s.moment(ctx, bound.flag, bound.value)
+			at, err := s.parseTime(ctx, bound.flag, bound.value)
 			if err != nil {
 				return err
 			}
@@ -72,7 +72,7 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 		if err != nil {
 			progress.End()
 			if at := p.Begin(); i > 0 && at != math.MinInt64 && !dryRun {
-				s.note("what is older had been stored; the same import with --from %s goes on", time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
+				s.notef("older samples are stored; resume the import with --from %s", time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
 			}
 			return err
 		}
@@ -84,34 +84,34 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 	return errors.Join(damaged...)
 }
 
-// report says what was stored.
-func (h *historian) report() error {
+// report prints a summary of the import.
+func (h *historyImporter) report() error {
 	verb, left := "stored", ""
 	if h.dryRun {
 		verb = "would store"
 	}
 	if h.expired > 0 {
-		left = "; left out: " + plural(h.expired, "sample") + " older than they are kept"
+		left = "; skipped: " + plural(h.expired, "sample") + " outside the retention"
 	}
 	series := pluralOf(len(h.series), "series", "series")
 	if len(h.series) >= seriesCountedMax {
 		series = "over " + series
 	}
-	if err := h.say("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"), plural(len(h.metrics), "metric"), series, left); err != nil {
+	if err := h.outf("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"), plural(len(h.metrics), "metric"), series, left); err != nil {
 		return err
 	}
 	if h.mu.rejected > 0 {
-		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; the first request with such: %v", plural(h.mu.rejected, "sample"), h.mu.why)
+		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %v", plural(h.mu.rejected, "sample"), h.mu.reason)
 	}
 	return nil
 }
 
-// historian stores the history of a Prometheus server.
-type historian struct {
+// historyImporter imports a Prometheus data directory.
+type historyImporter struct {
 	*session
 	dryRun   bool
 	cutoffs  metric.Cutoffs
-	from, to int64 // milliseconds since 1970
+	from, to int64 // Unix milliseconds
 
 	batch   []prompb.TimeSeries
 	weight  int             // of the batch
@@ -123,12 +123,12 @@ type historian struct {
 	mu struct {
 		sync.Mutex
 		rejected int
-		why      error
+		reason   error
 	}
 }
 
 // store stores a part, and returns once the server has all of it.
-func (h *historian) store(ctx context.Context, p promtsdb.Part, progress *cli.Progress) error {
+func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *cli.Progress) error {
 	group, sending := errgroup.WithContext(ctx)
 	group.SetLimit(historySenders)
 	flush := func() {
@@ -150,8 +150,8 @@ func (h *historian) store(ctx context.Context, p promtsdb.Part, progress *cli.Pr
 	return err
 }
 
-// add adds what is to be stored of a series to the batch.
-func (h *historian) add(one promtsdb.Series) {
+// add adds a series' samples to the batch, if they are in range and not expired.
+func (h *historyImporter) add(one promtsdb.Series) {
 	name := one.Labels.Get(model.MetricNameLabel)
 	count := one.Cut(h.from, h.to)
 	if of, err := metric.New(name); err == nil {
@@ -171,8 +171,8 @@ func (h *historian) add(one promtsdb.Series) {
 	h.batch = append(h.batch, prompb.TimeSeries{Labels: prompb.FromLabels(one.Labels, nil), Samples: one.Samples, Histograms: one.Histograms})
 }
 
-// send sends a request. Samples that the server can never store are counted.
-func (h *historian) send(ctx context.Context, batch []prompb.TimeSeries) error {
+// send sends a batch, and counts the samples that the server rejects permanently.
+func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
 	body, err := (&prompb.WriteRequest{Timeseries: batch}).Marshal()
 	if err != nil {
 		return err
@@ -186,8 +186,8 @@ func (h *historian) send(ctx context.Context, batch []prompb.TimeSeries) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.mu.rejected += rejected; h.mu.why == nil {
-		h.mu.why = err
+	if h.mu.rejected += rejected; h.mu.reason == nil {
+		h.mu.reason = err
 	}
 	return nil
 }

@@ -26,14 +26,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 )
 
-// receiver takes what Prometheus writes, and keeps the value of each series and time.
+// receiver accepts remote write requests and records the value of each series and timestamp.
 type receiver struct {
 	mu struct {
 		sync.Mutex
-		stored map[string]uint64
-		answer func(request int) string // with an error, if it is not empty
-		count  int
-		labels int // the most bytes of them in a request
+		stored  map[string]uint64
+		respond func(request int) string // the error to respond with, if not empty
+		count   int
+		labels  int // the most label bytes in a request
 	}
 }
 
@@ -55,7 +55,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
-		if text := r.mu.answer(r.mu.count); text != "" {
+		if text := r.mu.respond(r.mu.count); text != "" {
 			w.WriteHeader(http.StatusBadRequest)
 			_, _ = io.WriteString(w, text)
 			return
@@ -86,7 +86,7 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 	return code, stdout.String() + stderr.String(), maps.Clone(r.mu.stored)
 }
 
-// dataDirectory has 8 hours of two series, a sample a minute, in blocks and the log.
+// dataDirectory creates 8 hours of two series, one sample a minute, in blocks and the WAL.
 func dataDirectory(t *testing.T) string {
 	t.Helper()
 	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)
@@ -120,7 +120,7 @@ func dataDirectory(t *testing.T) string {
 
 func TestImportOfPrometheusData(t *testing.T) {
 	r := &receiver{}
-	r.mu.stored, r.mu.answer = map[string]uint64{}, func(int) string { return "" }
+	r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
 	path := dataDirectory(t)
 	f := func(args, want string, samples int) {
 		t.Helper()
@@ -130,25 +130,25 @@ func TestImportOfPrometheusData(t *testing.T) {
 			t.Errorf("%s: exit code %d, %d samples, want %d\n%swant\n%s", args, code, len(stored), samples, out, want)
 		}
 	}
-	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; left out: 420 samples older than they are kept\n", 0)
-	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59", "stored 60 samples of 1 metric in 1 series; left out: 60 samples", 60)
+	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; skipped: 420 samples outside the retention\n", 0)
+	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59", "stored 60 samples of 1 metric in 1 series; skipped: 60 samples", 60)
 	f("", "stored 540 samples", 540)
 	f("", "stored 540 samples", 540)
 	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}}, 0)]; got != value.StaleNaN {
 		t.Errorf("the stale marker is %x", got)
 	}
-	r.mu.answer = func(int) string {
+	r.mu.respond = func(int) string {
 		return `{"status":"error","errorType":"bad_data","error":"too many series","refused":7}`
 	}
-	f("", "can't be stored; the first request with such: too many series", 540)
+	f("", "can't be stored; first error: too many series", 540)
 	// The second part fails.
-	r.mu.count, r.mu.answer = 0, func(request int) string {
+	r.mu.count, r.mu.respond = 0, func(request int) string {
 		if request < 2 {
 			return ""
 		}
 		return `{"error":"no"}`
 	}
-	f("", "what is older had been stored; the same import with --from 1970-01-01T0", 540)
+	f("", "older samples are stored; resume the import with --from 1970-01-01T0", 540)
 
 	found, err := filepath.Glob(filepath.Join(path, "*", "index"))
 	if err != nil || len(found) == 0 {
@@ -157,14 +157,14 @@ func TestImportOfPrometheusData(t *testing.T) {
 	if err := os.WriteFile(slices.Min(found), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.mu.answer = func(int) string { return "" }
+	r.mu.respond = func(int) string { return "" }
 	code, out, _ := r.run(t, path)
 	if code != 1 || !strings.Contains(out, "is damaged") || !strings.Contains(out, "stored ") {
 		t.Errorf("with a damaged block: exit code %d\n%s", code, out)
 	}
 }
 
-// TestImportOfManySeries has few samples and long labels: the server takes 16 MiB of new series in a request.
+// TestImportOfManySeries uses few samples and long labels, since the server accepts 16 MiB of new series per request.
 func TestImportOfManySeries(t *testing.T) {
 	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)
 	if err != nil {
@@ -180,7 +180,7 @@ func TestImportOfManySeries(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &receiver{}
-	r.mu.stored, r.mu.answer = map[string]uint64{}, func(int) string { return "" }
+	r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
 	if code, out, stored := r.run(t, db.Dir()); code != 0 || len(stored) != 25_000 {
 		t.Errorf("exit code %d, %d samples\n%s", code, len(stored), out)
 	}

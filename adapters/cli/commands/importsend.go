@@ -22,20 +22,20 @@ import (
 const (
 	// batchBytesMax bounds one request of an import.
 	batchBytesMax = 4 << 20
-	// attemptsMax is how often a batch is sent when the server is busy or has no leader.
+	// attemptsMax bounds the attempts to send a batch while the server is busy or has no leader.
 	attemptsMax = 20
-	// retryDefault is the wait before the next attempt when the server names none.
+	// retryDefault is the delay before a retry if the server sends no Retry-After.
 	retryDefault = time.Second
 )
 
-// roundsMax is how often an import looks for what is still missing.
+// roundsMax bounds how often an import checks for missing samples.
 const roundsMax = 4
 
-// storeFile stores the samples of a file that the server does not have yet. Before that it reads all of it, so that a mistake on
-// the last line leaves nothing half done.
+// storeFile stores the samples of a file that the server does not have yet. It parses the whole file first, so that an
+// error on the last line does not leave a partial import.
 //
-// It works in rounds: compare, send what is missing, and count. A second round is needed only if the server took a request for
-// one that it had, although some of its samples have been deleted since.
+// It works in rounds: compare, send what is missing, and count. A second round is needed only if the server
+// deduplicated a request although some of its samples have been deleted since.
 func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (err error) {
 	defer in.progress.End()
 	in.progress.Step("import %s", in.path)
@@ -48,10 +48,10 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 			return err
 		}
 	}
-	out, first := &sender{session: s, form: jsonForm()}, &comparison{}
+	out, first := &sender{session: s, encoding: jsonEncoding()}, &comparison{}
 	replacing := in.Format == samplefile.FormatInflux || o.replace
 	if replacing {
-		out.form = replacingForm(in.influx)
+		out.encoding = replacingEncoding(in.influx)
 	}
 	switch {
 	case in.stream || o.again || replacing:
@@ -70,14 +70,14 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 	in.progress.End()
 	if err != nil {
 		if out.stored > 0 {
-			s.note("%s had been stored; start the same import again to go on", plural(out.stored, "sample"))
+			s.notef("%s had been stored; run the same import again to resume", plural(out.stored, "sample"))
 		}
 		return err
 	}
-	return s.say("stored %s", found.text(in.Notes(), first))
+	return s.outf("stored %s", found.summary(in.Notes(), first))
 }
 
-// storeMissing stores what is missing, and returns what was there before.
+// storeMissing stores the missing samples, and returns the comparison from before the import.
 func (s *session) storeMissing(ctx context.Context, in *input, out *sender, found *survey) (first *comparison, err error) {
 	for round := range roundsMax {
 		known, err := s.compare(ctx, in, found)
@@ -111,22 +111,23 @@ func (s *session) storeMissing(ctx context.Context, in *input, out *sender, foun
 
 var errDeleted = fault.New(fault.Conflict, "import_deleted", "the samples are deleted while they are imported")
 
-// probe finds out whether the server stores the first request of a round. It does not if it had that request before, also if
-// the samples have been deleted since. Then each request of the round is looked after, and sent with other keys until one is new.
-// All imports of a file try the same keys in the same order, so that several at once store it once.
+// probe checks whether the server stores the first request of a round. The server skips a request that it has seen
+// before, even if the samples have been deleted since. In that case every request of the round is verified, and resent
+// with other idempotency keys until one is new. All imports of a file try the same keys in the same order, so
+// concurrent imports store it once.
 type probe struct {
 	before map[string]int
 	spans  map[string]*span
-	sent   map[string]int // samples of each metric
-	metric string         // one that the request has
-	always bool           // also behind the first request
+	sent   map[string]int // samples per metric
+	metric string         // a metric in the request
+	always bool           // also verify the requests after the first
 }
 
-// keysMax is how often the same file can be imported and deleted within an hour.
+// keysMax bounds how often the same file can be imported and deleted within an hour.
 const keysMax = 1000
 
-// fullMax is how many keys are tried where the server says that it has no room.
-const fullMax = 50
+// seriesLimitKeysMax bounds the keys that are tried while the server reports its series limit.
+const seriesLimitKeysMax = 50
 
 // isStored reports whether the samples of the probe are stored.
 func (s *sender) isStored(ctx context.Context) (bool, error) {
@@ -138,23 +139,23 @@ func (s *sender) isStored(ctx context.Context) (bool, error) {
 	return count >= s.probe.before[s.probe.metric]+s.probe.sent[s.probe.metric], err
 }
 
-// sender puts samples into requests. The same file makes the same requests each time.
+// sender batches samples into requests. The same file always produces the same requests.
 type sender struct {
 	*session
-	form    form
-	run     string // makes the keys differ from those of other runs
-	probe   *probe // nil where it is known that the server stores what it gets
-	stored  int
-	place   int    // of the first sample of the request in the file
-	body    []byte // all samples of the request
-	missing []byte // those that are not stored, if others are
-	absent  int    // how many are not stored
-	lines   []int  // where the samples of the request stand in the file
+	encoding encoding
+	run      string // makes the keys differ from those of other runs
+	probe    *probe // nil once the server is known to store the requests
+	stored   int
+	position int    // index in the file of the request's first sample
+	body     []byte // all samples of the request
+	missing  []byte // those that are not stored yet
+	absent   int    // how many are not stored
+	lines    []int  // line numbers of the request's samples
 }
 
-// send sends the samples of a file that are not known.
+// send sends the samples of a file that are not stored yet.
 func (s *sender) send(ctx context.Context, in *input, known *comparison, found *survey) error {
-	s.place, s.body, s.missing, s.absent, s.lines = 0, nil, nil, 0, nil
+	s.position, s.body, s.missing, s.absent, s.lines = 0, nil, nil, 0, nil
 	in.counted = true
 	defer func() { in.counted = false }()
 	err := in.each(func(index int, one samplefile.Sample) error {
@@ -171,7 +172,7 @@ func (s *sender) send(ctx context.Context, in *input, known *comparison, found *
 
 func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) error {
 	before := len(s.body)
-	body, err := s.form.add(s.body, one.Observation)
+	body, err := s.encoding.add(s.body, one.Observation)
 	if err != nil {
 		return fault.Newf(fault.Invalid, "invalid_file", "line %d: %v", one.Line, err)
 	}
@@ -183,17 +184,17 @@ func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) er
 			s.probe.sent[s.probe.metric]++
 		}
 	}
-	if len(s.lines) == parts.batch || len(s.body) >= batchBytesMax {
+	if len(s.lines) == importLimits.batch || len(s.body) >= batchBytesMax {
 		return s.flush(ctx)
 	}
 	return nil
 }
 
-// flush sends what is missing of the samples that have been added.
+// flush sends the missing samples of the current batch.
 func (s *sender) flush(ctx context.Context) error {
 	if s.absent > 0 {
 		err := s.post(ctx, s.run)
-		for keys := 1; s.probe != nil && (err == nil || isFull(err) && keys <= fullMax); keys++ {
+		for keys := 1; s.probe != nil && (err == nil || isSeriesLimit(err) && keys <= seriesLimitKeysMax); keys++ {
 			stored := false
 			if err == nil {
 				if stored, err = s.isStored(ctx); err != nil {
@@ -217,44 +218,45 @@ func (s *sender) flush(ctx context.Context) error {
 		}
 		s.stored += s.absent
 	}
-	s.place += len(s.lines)
+	s.position += len(s.lines)
 	s.body, s.missing, s.absent, s.lines = s.body[:0], s.missing[:0], 0, s.lines[:0]
 	return nil
 }
 
-// post sends a request. Its key is the place and the content of all its samples, also of those that are stored. So another import
-// of the same file has the same key, also if it began when more or less was stored, and the server stores nothing twice.
+// post sends a request. Its idempotency key is derived from the position and content of all its samples, including
+// stored ones. Another import of the same file therefore uses the same key, however much was stored when it began, and
+// the server stores nothing twice.
 func (s *sender) post(ctx context.Context, run string) error {
-	digest := sha256.Sum256(append(strconv.AppendInt([]byte(run), int64(s.place), 10), s.body...))
-	r := s.form.Request
+	digest := sha256.Sum256(append(strconv.AppendInt([]byte(run), int64(s.position), 10), s.body...))
+	r := s.encoding.Request
 	r.Body, r.Key = s.missing, "import-"+hex.EncodeToString(digest[:])
 	err := s.sendBatch(ctx, r)
 	if isReused(err) && s.absent < len(s.lines) { // another import has sent all of them, or is about to
 		r.Body = s.body
 		err = s.sendBatch(ctx, r)
 	}
-	if isReused(err) { // then the next round finds out what is missing
+	if isReused(err) { // the next round finds what is missing
 		return nil
 	}
 	return err
 }
 
-// isFull reports whether a server has no room for a series. It also says so of a request that it had, if the series have been
-// deleted since.
-func isFull(err error) bool { return err != nil && fault.From(err).Code() == "series_limit" }
+// isSeriesLimit reports whether the server rejected a series because of its limit. It also does so for a repeated
+// request whose series have been deleted since.
+func isSeriesLimit(err error) bool { return err != nil && fault.From(err).Code() == "series_limit" }
 
-// isReused reports whether a server refuses a key because it had it with another body.
+// isReused reports whether the server rejected an idempotency key because it has seen it with another body.
 func isReused(err error) bool {
 	return err != nil && fault.From(err).Code() == "idempotency_key_reused"
 }
 
-// form is how samples are written for the server.
-type form struct {
+// encoding defines how samples are sent to the server.
+type encoding struct {
 	client.Request
 	add func(body []byte, one metric.Observation) ([]byte, error)
 }
 
-// sendBatch repeats a request while the server is busy. Its key makes that safe.
+// sendBatch retries a request while the server is busy. Its idempotency key makes that safe.
 func (s *session) sendBatch(ctx context.Context, r client.Request) error {
 	for attempt := 1; ; attempt++ {
 		_, err := s.Ask(ctx, r)
@@ -272,28 +274,28 @@ func (s *session) sendBatch(ctx context.Context, r client.Request) error {
 	}
 }
 
-// jsonForm writes samples for POST /metrics, which keeps all samples of one time.
-func jsonForm() form {
+// jsonEncoding encodes samples for POST /metrics, which keeps all samples with the same timestamp.
+func jsonEncoding() encoding {
 	type ends struct{ begin, end []byte }
-	held := map[metric.Series]ends{}
-	return form{client.Request{Method: http.MethodPost, Path: "/metrics", ContentType: "application/x-ndjson"}, func(body []byte, one metric.Observation) ([]byte, error) {
+	cached := map[metric.Series]ends{}
+	return encoding{client.Request{Method: http.MethodPost, Path: "/metrics", ContentType: "application/x-ndjson"}, func(body []byte, one metric.Observation) ([]byte, error) {
 		series := one.Series()
-		of, known := held[series]
+		of, known := cached[series]
 		if !known {
 			tags := map[string]string{}
 			for _, tag := range series.Tags().All() {
 				tags[tag.Key] = tag.Value
 			}
-			name, _ := json.Marshal(series.Name().String()) // texts have no errors
+			name, _ := json.Marshal(series.Name().String()) // strings always marshal
 			text, _ := json.Marshal(tags)
 			of = ends{append([]byte(`{"metric_name":`), name...), []byte("}\n")}
 			if len(tags) > 0 {
 				of.end = append(append([]byte(`,"tags":`), text...), "}\n"...)
 			}
-			if len(held) >= seriesCountedMax/10 {
-				clear(held)
+			if len(cached) >= seriesCountedMax/10 {
+				clear(cached)
 			}
-			held[series] = of
+			cached[series] = of
 		}
 		at := one.At(0)
 		body = append(append(body, of.begin...), `,"value":`...)
@@ -307,14 +309,14 @@ func jsonForm() form {
 	}}
 }
 
-// replacingForm writes samples for POST /write, where a sample replaces one of the same series and time. decode reads what is
-// written: line protocol has no way to write some names.
-func replacingForm(decode samplefile.Decoder) form {
-	held := map[metric.Series][]byte{}
+// replacingEncoding encodes samples for POST /write, where a sample replaces one with the same series and timestamp.
+// decode verifies the round trip, because line protocol cannot represent some names.
+func replacingEncoding(decode samplefile.Decoder) encoding {
+	cached := map[metric.Series][]byte{}
 	r := client.Request{Method: http.MethodPost, Path: "/write?precision=us", ContentType: "text/plain"}
-	return form{r, func(body []byte, one metric.Observation) ([]byte, error) {
+	return encoding{r, func(body []byte, one metric.Observation) ([]byte, error) {
 		series := one.Series()
-		begin, known := held[series]
+		begin, known := cached[series]
 		if !known {
 			escape := strings.NewReplacer(",", `\,`, " ", `\ `, "=", `\=`)
 			begin = []byte(strings.NewReplacer(",", `\,`, " ", `\ `).Replace(series.Name().String()))
@@ -325,10 +327,10 @@ func replacingForm(decode samplefile.Decoder) form {
 			if read, _, err := decode(append(slices.Clip(begin), "0 0"...)); err != nil || len(read) != 1 || read[0].Series().Key() != series.Key() {
 				return nil, fault.Newf(fault.Invalid, "invalid_file", "%q has characters that keep samples from being replaced; delete them first", series.Key())
 			}
-			if len(held) >= seriesCountedMax/10 {
-				clear(held)
+			if len(cached) >= seriesCountedMax/10 {
+				clear(cached)
 			}
-			held[series] = begin
+			cached[series] = begin
 		}
 		at := one.At(0)
 		body = strconv.AppendFloat(append(body, begin...), at.Value(), 'g', -1, 64)

@@ -15,35 +15,35 @@ import (
 const (
 	// seriesCountedMax bounds the series that a survey counts.
 	seriesCountedMax = 1_000_000
-	// namedMax is how many metrics or tags a summary names.
+	// namedMax bounds the metrics or tags that a summary lists.
 	namedMax = 5
 	// shownMax is how many samples --dry-run shows.
 	shownMax = 10
 )
 
-// survey is what a file has.
+// survey summarizes the contents of a file.
 type survey struct {
 	samples int
 	metrics map[string]*span
 	series  map[uint64]bool // by hash
 	tags    map[string]bool
-	known   map[metric.Series]*span // the handles that a pass has met
+	known   map[metric.Series]*span // the series handles seen in a pass
 	cutoffs metric.Cutoffs          // older samples can't be stored
-	expired int                     // how many these are
+	expired int                     // number of such samples
 }
 
-// span is the time between the first and the last sample of a metric.
+// span is the time range of a metric's samples.
 type span struct{ from, to metric.Timestamp }
 
-// isExpired reports whether a sample is older than samples are kept.
+// isExpired reports whether a sample is outside the retention.
 func (s *survey) isExpired(one metric.Sample) bool {
 	return (len(s.cutoffs.Rules) > 0 || one.Timestamp() < s.cutoffs.Default) && one.Timestamp() < s.cutoffs.Of(one.Series().Name())
 }
 
-// cutoffs returns which samples are too old to be stored. Where that can't be asked for, none is.
+// cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.
 func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 	var policy metric.RetentionPolicy
-	response, err := ask[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
+	response, err := fetchJSON[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
 	now, errNow := s.now(ctx)
 	if err == nil && errNow == nil {
 		rules := []string{response.Default}
@@ -64,7 +64,7 @@ func newSurvey(cutoffs metric.Cutoffs) *survey {
 func (s *survey) add(one metric.Sample) {
 	at := s.known[one.Series()]
 	if at == nil {
-		at = s.meet(one)
+		at = s.addSeries(one)
 	}
 	if s.samples++; s.isExpired(one) {
 		s.expired++
@@ -72,8 +72,8 @@ func (s *survey) add(one metric.Sample) {
 	at.from, at.to = min(at.from, one.Timestamp()), max(at.to, one.Timestamp())
 }
 
-// meet adds a series.
-func (s *survey) meet(one metric.Sample) *span {
+// addSeries records a series.
+func (s *survey) addSeries(one metric.Sample) *span {
 	series := one.Series()
 	name := series.Name().String()
 	at := s.metrics[name]
@@ -94,8 +94,8 @@ func (s *survey) meet(one metric.Sample) *span {
 	return at
 }
 
-// text describes what a file has, and what was left out.
-func (s *survey) text(notes samplefile.Notes, known *comparison) string {
+// summary describes the contents of the file and what was skipped.
+func (s *survey) summary(notes samplefile.Notes, known *comparison) string {
 	parts := []string{plural(s.samples, "sample")}
 	if known.same+s.expired > 0 {
 		parts[0] = strconv.Itoa(s.samples-known.same-s.expired) + " of " + parts[0]
@@ -105,7 +105,7 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 		if len(s.series) >= seriesCountedMax {
 			series = "over " + series
 		}
-		parts[0] += " of " + few(sortedKeys(s.metrics)) + " in " + series
+		parts[0] += " of " + abbreviate(sortedKeys(s.metrics)) + " in " + series
 	}
 	if known.same > 0 {
 		parts = append(parts, strconv.Itoa(known.same)+" were stored already")
@@ -114,7 +114,7 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 		parts = append(parts, "other values than those that were stored at their times: "+strconv.Itoa(known.differs))
 	}
 	if len(s.tags) > 0 {
-		parts = append(parts, "tags: "+few(sortedKeys(s.tags)))
+		parts = append(parts, "tags: "+abbreviate(sortedKeys(s.tags)))
 	}
 	var left []string
 	for _, l := range []struct {
@@ -126,16 +126,16 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 		}
 	}
 	if s.expired > 0 {
-		left = append(left, plural(s.expired, "sample")+" older than they are kept")
+		left = append(left, plural(s.expired, "sample")+" outside the retention")
 	}
 	if notes.Strings > 0 {
 		left = append(left, plural(notes.Strings, "text field"))
 	}
 	if len(notes.Ignored) > 0 {
-		left = append(left, "the columns "+few(notes.Ignored)+" (--value or --tag takes them)")
+		left = append(left, "the columns "+abbreviate(notes.Ignored)+" (--value or --tag imports them)")
 	}
 	if len(left) > 0 {
-		parts = append(parts, "left out: "+strings.Join(left, ", "))
+		parts = append(parts, "skipped: "+strings.Join(left, ", "))
 	}
 	if notes.Zone != "" {
 		parts = append(parts, "times taken as "+notes.Zone)
@@ -146,15 +146,15 @@ func (s *survey) text(notes samplefile.Notes, known *comparison) string {
 	return show.Plain(strings.Join(parts, "; "))
 }
 
-// few lists the first names.
-func few(names []string) string {
+// abbreviate lists the first namedMax names.
+func abbreviate(names []string) string {
 	if len(names) > namedMax {
 		return strings.Join(names[:namedMax], ", ") + fmt.Sprintf(" and %d more", len(names)-namedMax)
 	}
 	return strings.Join(names, ", ")
 }
 
-// showFile prints the first samples of a file as they are understood, and what it has.
+// showFile prints the first samples of a file as parsed, and a summary.
 func (s *session) showFile(ctx context.Context, in *input) error {
 	t, found := &show.Table{Columns: []string{"line", "time", "metric", "value", "tags"}}, newSurvey(s.cutoffs(ctx))
 	err := in.each(func(index int, one samplefile.Sample) error {
@@ -179,5 +179,5 @@ func (s *session) showFile(ctx context.Context, in *input) error {
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	return s.say("would store %s", found.text(in.Notes(), &comparison{}))
+	return s.outf("would store %s", found.summary(in.Notes(), &comparison{}))
 }

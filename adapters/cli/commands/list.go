@@ -16,9 +16,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-var listedMax = 100_000 // the most that the server lists at once; tests have fewer
+var listedMax = 100_000 // the server's limit per listing; tests lower it
 
-// listing is the answer of GET /series, with one of the lists.
+// listing is the response to GET /series, with one of the lists set.
 type listing struct {
 	Metrics   []string `json:"metrics"`
 	TagKeys   []string `json:"tag_keys"`
@@ -32,7 +32,7 @@ type listing struct {
 
 // metricNames returns the names of the first listedMax metrics.
 func (s *session) metricNames(ctx context.Context) ([]string, error) {
-	found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}})
+	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}})
 	return found.Metrics, err
 }
 
@@ -41,9 +41,9 @@ func (s *session) allMetricNames(ctx context.Context) ([]string, error) {
 	names, err := s.metricNames(ctx)
 	for more := len(names) >= listedMax; more && err == nil; {
 		last := names[len(names)-1]
-		selector := "{__name__=~" + strconv.Quote(after(last)) + "}"
+		selector := "{__name__=~" + strconv.Quote(patternAfter(last)) + "}"
 		var found struct{ Data, Warnings []string }
-		found, err = ask[struct{ Data, Warnings []string }](ctx, s, client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
+		found, err = fetchJSON[struct{ Data, Warnings []string }](ctx, s, client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
 		known := len(names)
 		for _, name := range found.Data {
 			if name > last {
@@ -57,9 +57,10 @@ func (s *session) allMetricNames(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// after returns a pattern for the names that are sorted behind one. It may match some before it, if the name is long.
-func after(name string) string {
-	const bytesMax = 900 // servers take 1000
+// patternAfter returns a regular expression for the names that sort after name. For a long name it may also match some
+// before it.
+func patternAfter(name string) string {
+	const bytesMax = 900 // servers accept 1000
 	pattern, end := "(?s:", ")"
 	for _, r := range name {
 		if len(pattern)+len(end) > bytesMax {
@@ -75,38 +76,38 @@ func after(name string) string {
 	return pattern + ".+" + end
 }
 
-// tagsOf returns the keys of a metric's tags, if there is such a metric.
+// tagsOf returns a metric's tag keys, if the metric exists.
 func (s *session) tagsOf(ctx context.Context, name string) (keys []string, stored bool) {
-	series, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
+	series, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
 	if err != nil || len(series.Series) == 0 {
-		return nil, false // where no server answers, a command that needs it says so later
+		return nil, false // a command that needs the server reports its absence later
 	}
-	found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"tag_keys"}, "metric": {name}}})
+	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"tag_keys"}, "metric": {name}}})
 	return found.TagKeys, err == nil
 }
 
-// tagKeys completes tag keys, those of the metric in the first argument if there is one.
-func (c *factory) tagKeys() cobra.CompletionFunc {
-	return c.completes(func(ctx context.Context, s *session, _ string) ([]string, error) {
+// completeTagKeys completes tag keys, restricted to the metric in the first argument if there is one.
+func (c *factory) completeTagKeys() cobra.CompletionFunc {
+	return c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
 		query := url.Values{"list": {"tag_keys"}}
 		if len(s.args) > 0 {
 			query.Set("metric", s.args[0])
 		}
-		found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: query})
+		found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
 		return found.TagKeys, err
 	})
 }
 
-// tags completes key=value.
-func (c *factory) tags() cobra.CompletionFunc {
-	keys := c.tagKeys()
-	values := c.completes(func(ctx context.Context, s *session, typed string) ([]string, error) {
+// completeTags completes key=value.
+func (c *factory) completeTags() cobra.CompletionFunc {
+	keys := c.completeTagKeys()
+	values := c.completeFromServer(func(ctx context.Context, s *session, typed string) ([]string, error) {
 		key, _, _ := strings.Cut(typed, "=")
 		query := url.Values{"list": {"tag_values"}, "key": {key}}
 		if len(s.args) > 0 {
 			query.Set("metric", s.args[0])
 		}
-		found, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: query})
+		found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
 		for i := range found.TagValues {
 			found.TagValues[i] = key + "=" + found.TagValues[i]
 		}
@@ -140,8 +141,8 @@ func (c *factory) list() *cobra.Command {
 	cmd.Flags().String("key", "", "list the values of the tag with this `key`")
 	cmd.Flags().BoolVar(&o.top, "top", false, "list the metrics with the most series, or the tags with the most values")
 	cmd.Flags().StringVar(&o.limit, "limit", "", "maximum `number` of results; default: 1000, or 20 with --top")
-	cli.CompleteFlag(cmd, "metric", c.metrics())
-	cli.CompleteFlag(cmd, "key", c.tagKeys())
+	cli.CompleteFlag(cmd, "metric", c.completeMetrics())
+	cli.CompleteFlag(cmd, "key", c.completeTagKeys())
 	return c.tableCommand(cmd, o.run)
 }
 
@@ -163,7 +164,7 @@ func (o *listOptions) run(ctx context.Context, s *session) error {
 		list = "tag_values"
 	}
 	query.Set("list", list)
-	found, err := printed(ctx, s, client.Request{Path: "/series", Query: query}, func(l listing) *show.Table {
+	found, err := fetchAndPrint(ctx, s, client.Request{Path: "/series", Query: query}, func(l listing) *show.Table {
 		t := &show.Table{Columns: []string{strings.TrimSuffix(list, "s")}}
 		for _, names := range [][]string{l.Metrics, l.TagKeys, l.TagValues} {
 			for _, name := range names {
@@ -176,7 +177,7 @@ func (o *listOptions) run(ctx context.Context, s *session) error {
 		return t
 	})
 	if err == nil && found.Truncated {
-		s.note("there are more; see --limit")
+		s.notef("there are more; see --limit")
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// topDefault is how many tags of a metric are ranked, as the server does for all metrics.
+// topDefault is the default number of ranked tags, the same as the server's.
 const topDefault = 20
 
 // listTop prints the metrics with most series, or the tags with most values.
@@ -40,7 +40,7 @@ func (o *listOptions) listTop(ctx context.Context, s *session, what string) erro
 			Values int    `json:"values_per_shard"`
 		} `json:"tags"`
 	}
-	_, err := printed(ctx, s, client.Request{Path: "/series/top", Query: query}, func(r ranking) *show.Table {
+	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/series/top", Query: query}, func(r ranking) *show.Table {
 		if what == "tags" {
 			t := &show.Table{Columns: []string{"tag", "values_per_shard"}}
 			for _, tag := range r.Tags {
@@ -57,14 +57,14 @@ func (o *listOptions) listTop(ctx context.Context, s *session, what string) erro
 	return err
 }
 
-// topTag is a tag of one metric, with the number of its values, of which at most listedMax count.
+// topTag is a tag of one metric with its cardinality, counted up to listedMax.
 type topTag struct {
 	Key    string `json:"tag"`
 	Values int    `json:"values"`
 }
 
-// listTopOf prints the tags of one metric with most values. The server keeps counts for all metrics together only, so this
-// lists the values of each tag.
+// listTopOf prints the tags of one metric with the most values. The server only tracks cardinality across all metrics,
+// so this lists the values of each tag.
 func (o *listOptions) listTopOf(ctx context.Context, s *session) error {
 	limit := topDefault
 	if s.isSet("limit") {
@@ -73,16 +73,16 @@ func (o *listOptions) listTopOf(ctx context.Context, s *session) error {
 			return fault.Field("--limit", "is "+strconv.Quote(o.limit), "a number from 1 on")
 		}
 	}
-	if _, err := s.form(); err != nil {
+	if _, err := s.outputFormat(); err != nil {
 		return err
 	}
-	keys, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {o.metric}, "list": {"tag_keys"}}})
+	keys, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {o.metric}, "list": {"tag_keys"}}})
 	if err != nil {
 		return err
 	}
 	tags := make([]topTag, 0, len(keys.TagKeys))
 	for _, key := range keys.TagKeys {
-		values, err := ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{
+		values, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{
 			"metric": {o.metric}, "list": {"tag_values"}, "key": {key}, "limit": {strconv.Itoa(listedMax)},
 		}})
 		if err != nil {

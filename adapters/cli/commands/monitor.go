@@ -12,7 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// OwnRules is the name of the rule file with the alerts about the cluster. The cluster scrapes itself while it has this file.
+// OwnRules is the name of the rule file with the self-monitoring alerts. The cluster scrapes itself while this file
+// exists.
 const OwnRules = rule.MonitorName
 
 func (c *factory) monitor() *cobra.Command {
@@ -37,19 +38,19 @@ func stopMonitoring(ctx context.Context, s *session) error {
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return err
 	}
-	return s.say("the cluster does not scrape itself")
+	return s.outf("the cluster does not scrape itself")
 }
 
 func startMonitoring(ctx context.Context, s *session, alerts []byte, replace bool) error {
-	there, err := ask[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
+	existing, err := fetchJSON[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
 	if err != nil {
 		return err
 	}
 	var f ruleFile
-	if at := slices.IndexFunc(there.Files, func(f ruleFile) bool { return f.Name == OwnRules }); at >= 0 && !replace {
-		f = there.Files[at]
-		s.note("the rule file %s was there, and stays as it is; --replace sets the alerts of this version", OwnRules)
-	} else if f, err = ask[ruleFile](ctx, s, client.Request{
+	if at := slices.IndexFunc(existing.Files, func(f ruleFile) bool { return f.Name == OwnRules }); at >= 0 && !replace {
+		f = existing.Files[at]
+		s.notef("the rule file %s already exists and is unchanged; --replace installs the alerts of this version", OwnRules)
+	} else if f, err = fetchJSON[ruleFile](ctx, s, client.Request{
 		Method: http.MethodPut, Path: rulesPath(OwnRules), Body: alerts, ContentType: "application/yaml",
 	}); err != nil {
 		return err
@@ -58,5 +59,5 @@ func startMonitoring(ctx context.Context, s *session, alerts []byte, replace boo
 	for _, g := range f.Groups {
 		rules += g.Rules
 	}
-	return s.say("the cluster scrapes its nodes, and follows %s; `raftmetrics alerts test` shows who gets the alerts", plural(rules, "rule"))
+	return s.outf("the cluster scrapes its nodes, and follows %s; `raftmetrics alerts test` shows who gets the alerts", plural(rules, "rule"))
 }

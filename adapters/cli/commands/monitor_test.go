@@ -11,10 +11,10 @@ func TestMonitor(t *testing.T) {
 		"PUT /rules/raftmetrics": `{"name":"raftmetrics","groups":[{"name":"g","interval":15,"rules":2}]}`, "DELETE /rules/raftmetrics": "204 ",
 	}}
 	f.expect("monitor", 0, "the cluster scrapes its nodes, and follows 2 rules; `raftmetrics alerts test` shows who gets the alerts", "GET /rules", "PUT /rules/raftmetrics groups: []")
-	// What somebody has changed stays.
+	// A changed file is kept.
 	f.results["GET /rules"] = `{"files":[{"name":"other"},{"name":"raftmetrics","groups":[{"name":"g","interval":15,"rules":1}]}]}`
 	f.expect("monitor", 0, "the cluster scrapes its nodes, and follows 1 rule; `raftmetrics alerts test` shows who gets the alerts", "GET /rules")
-	if _, _, notes := f.run("monitor"); !strings.Contains(notes, "stays as it is; --replace sets") {
+	if _, _, notes := f.run("monitor"); !strings.Contains(notes, "is unchanged; --replace installs") {
 		t.Errorf("the notes are %q", notes)
 	}
 	f.expect("monitor --replace", 0, "the cluster scrapes its nodes, and follows 2 rules; `raftmetrics alerts test` shows who gets the alerts", "GET /rules", "PUT /rules/raftmetrics groups: []")

@@ -21,7 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// promResponse is an answer of Prometheus' HTTP API to an expression.
+// promResponse is a query response of the Prometheus HTTP API.
 type promResponse struct {
 	Data struct {
 		Type   string          `json:"resultType"`
@@ -42,7 +42,7 @@ type promSeries struct {
 	Histograms []promPoint       `json:"histograms"`
 }
 
-// promPoint is a time, and a number, a text or a native histogram.
+// promPoint is a timestamp with a number, a string or a native histogram.
 type promPoint struct {
 	at    time.Time
 	value any
@@ -84,8 +84,8 @@ func (s promSeries) points() []promPoint {
 	return all
 }
 
-// read fills series.
-func (a *promResponse) read() error {
+// decodeResult fills series from Data.Result.
+func (a *promResponse) decodeResult() error {
 	switch a.Data.Type {
 	case "scalar", "string":
 		var one promPoint
@@ -103,7 +103,7 @@ func (a *promResponse) table(timed bool) *show.Table {
 			names[name] = true
 		}
 	}
-	labels := sortedKeys(names) // __name__ is before all letters
+	labels := sortedKeys(names) // __name__ sorts before lower-case letters
 	t := &show.Table{Columns: slices.Clone(labels)}
 	for i, name := range labels {
 		if name == model.MetricNameLabel {
@@ -144,7 +144,7 @@ func (c *factory) promql() *cobra.Command {
 }
 
 func (o *promQLOptions) run(ctx context.Context, s *session) error {
-	form, err := s.form()
+	form, err := s.outputFormat()
 	if err != nil {
 		return err
 	}
@@ -163,25 +163,25 @@ func (o *promQLOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	if form == formJSON {
+	if form == formatJSON {
 		return s.print(text, nil)
 	}
 	var response promResponse
 	if err := json.Unmarshal(text, &response); err != nil {
-		return fmt.Errorf("read the server's answer: %w", err)
+		return fmt.Errorf("read the server's response: %w", err)
 	}
-	if err := response.read(); err != nil {
-		return fmt.Errorf("read the server's answer: %w", err)
+	if err := response.decodeResult(); err != nil {
+		return fmt.Errorf("read the server's response: %w", err)
 	}
 	for _, remark := range append(response.Warnings, response.Infos...) {
-		s.note("%s", remark)
+		s.notef("%s", remark)
 	}
 	if len(response.series) == 0 {
 		reason := s.unknownMetric(ctx, s.args[0])
 		if reason == "" && span == 0 && !s.isSet("time") {
-			reason = s.oldMetric(ctx, s.args[0])
+			reason = s.staleMetric(ctx, s.args[0])
 		}
-		s.note("no series match%s", reason)
+		s.notef("no series match%s", reason)
 	}
 	if span > 0 && s.flags.output == "" {
 		if drawn, err := s.drawPromQL(response, query); drawn || err != nil {
@@ -191,35 +191,35 @@ func (o *promQLOptions) run(ctx context.Context, s *session) error {
 	return s.print(text, func() *show.Table { return response.table(span > 0) })
 }
 
-// promRange returns the parameters of the times that the user asks for, and how long they are; 0: a moment.
+// promRange returns the time parameters of the query and the length of its range, which is 0 for an instant query.
 func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Values, span time.Duration, err error) {
 	query = url.Values{}
-	if _, err := s.filter(); err != nil { // reads --since
+	if _, err := s.filter(); err != nil { // resolves --since
 		return nil, 0, err
 	}
-	begins, moment := s.isSet("from"), s.isSet("time")
+	begins, instant := s.isSet("from"), s.isSet("time")
 	switch {
-	case begins && moment:
+	case begins && instant:
 		return nil, 0, fault.Field("--time", "is given with a range", "one of them")
-	case moment:
-		at, err := s.moment(ctx, "time", o.time)
+	case instant:
+		at, err := s.parseTime(ctx, "time", o.time)
 		query.Set("time", seconds(at.Time()))
 		return query, 0, err
 	case !begins:
 		for _, name := range []string{"to", "step"} {
 			if s.isSet(name) {
-				return nil, 0, fault.Field("--"+name, "is given without a begin", "also --from or --since")
+				return nil, 0, fault.Field("--"+name, "is given without a start time", "also --from or --since")
 			}
 		}
 		return query, 0, nil
 	}
-	from, err := s.moment(ctx, "from", s.flags.from)
+	from, err := s.parseTime(ctx, "from", s.flags.from)
 	if err != nil {
 		return nil, 0, err
 	}
 	var to time.Time
 	if s.isSet("to") {
-		last, err := s.moment(ctx, "to", s.flags.to)
+		last, err := s.parseTime(ctx, "to", s.flags.to)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -228,7 +228,7 @@ func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Va
 		return nil, 0, err
 	}
 	if span = to.Sub(from.Time()); span <= 0 {
-		return nil, 0, fault.Field("--to", "is not after the begin", "a later time")
+		return nil, 0, fault.Field("--to", "is not after the start time", "a later time")
 	}
 	step := windowFor(span)
 	if s.isSet("step") {
@@ -248,7 +248,7 @@ func seconds(at time.Time) string {
 	return strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64)
 }
 
-// drawPromQL prints a chart of a few series of numbers, or a row with a small chart for each of many.
+// drawPromQL prints a chart for a few numeric series, or a table with a sparkline per series for many.
 func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err error) {
 	start, _ := strconv.ParseFloat(query.Get("start"), 64) // written by promRange
 	end, _ := strconv.ParseFloat(query.Get("end"), 64)
@@ -267,7 +267,7 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 				values[place] = number
 			}
 		}
-		lines[i] = show.Line{Name: nameOfLabels(one.Labels), Values: values}
+		lines[i] = show.Line{Name: formatLabels(one.Labels), Values: values}
 		newest.series[i] = promSeries{Labels: one.Labels, Value: &points[len(points)-1]}
 	}
 	if len(lines) > show.LinesMax {
@@ -285,11 +285,11 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 	if chart == "" {
 		return false, nil
 	}
-	return true, s.say("%s", chart)
+	return true, s.outf("%s", chart)
 }
 
-// nameOfLabels returns labels as PromQL writes them.
-func nameOfLabels(labels map[string]string) string {
+// formatLabels returns labels in PromQL notation.
+func formatLabels(labels map[string]string) string {
 	written := model.Metric{}
 	for name, value := range labels {
 		written[model.LabelName(name)] = model.LabelValue(value)

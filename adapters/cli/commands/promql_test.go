@@ -32,7 +32,7 @@ func TestPromQL(t *testing.T) {
 			t.Errorf("%s gives %q, want %q", expression, notes, want)
 		}
 	}
-	f.expect("promql up --step 5m", 2, "--step: is given without a begin")
+	f.expect("promql up --step 5m", 2, "--step: is given without a start time")
 	f.expect("promql up --since 1h --step soon", 2, "--step: is soon", "GET /health", "GET /health")
 	f.expect("promql up --since 1h --time 2026", 2, "--time: is given with a range")
 	f.results["POST /api/v1/query"] = `400 {"status":"error","errorType":"bad_data","error":"unexpected end of input"}`

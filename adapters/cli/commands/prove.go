@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// proveEvery is between two batches of a series.
-	proveEvery = 20 * time.Millisecond
-	// proveReport is between two lines about how it goes.
-	proveReport = 5 * time.Second
-	// proveRemoveMax bounds the removal of what was written.
+	// proveInterval is the pause between two batches of a series.
+	proveInterval = 20 * time.Millisecond
+	// proveReportInterval is the interval between progress lines.
+	proveReportInterval = 5 * time.Second
+	// proveRemoveMax bounds the deletion of the written samples.
 	proveRemoveMax = 30 * time.Second
 )
 
@@ -49,7 +49,7 @@ func (c *factory) prove() *cobra.Command {
 	return cmd
 }
 
-// stores returns a client for each URL, or for the server that the options name.
+// stores returns a client for each URL, or for the server that the flags select.
 func (c *factory) stores(urls []string) (list []*client.Client, err error) {
 	if len(urls) == 0 {
 		urls = []string{""}
@@ -88,13 +88,13 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 	if err != nil {
 		return err
 	}
-	p := prove.New(prove.Config{Stores: stores, Metric: "raftmetrics_prove_" + strings.ToLower(rand.Text()[:8]), Every: proveEvery, Own: own})
-	s.note("Writing for %s. Kill, cut off or restart whatever you like; Ctrl-C ends it and counts.", length)
+	p := prove.New(prove.Config{Stores: stores, Metric: "raftmetrics_prove_" + strings.ToLower(rand.Text()[:8]), Interval: proveInterval, Own: own})
+	s.notef("Writing for %s. Kill, partition or restart whatever you like; Ctrl-C stops writing and counts.", length)
 	writing, stop := context.WithTimeout(ctx, length)
 	defer stop()
 	done := make(chan error, 1)
 	go func() { done <- p.Write(writing) }()
-	report := time.NewTicker(proveReport)
+	report := time.NewTicker(proveReportInterval)
 	defer report.Stop()
 	for ended := false; !ended; {
 		select {
@@ -105,7 +105,7 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 			ended = true
 		case <-report.C:
 			r := p.Result()
-			s.note("%s acknowledged, %s failed and repeated", plural(r.Acknowledged, "sample"), plural(r.Failures, "request"))
+			s.notef("%s acknowledged, %s failed and repeated", plural(r.Acknowledged, "sample"), plural(r.Failures, "request"))
 		}
 	}
 	after := context.WithoutCancel(ctx) // Ctrl-C ended the writing only
@@ -114,13 +114,13 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 		after, cancel := context.WithTimeout(after, proveRemoveMax)
 		defer cancel()
 		if err := p.Remove(after); err != nil {
-			s.note("What was written is still there: %v", err)
+			s.notef("The written samples were not deleted: %v", err)
 		}
 	}
-	return errors.Join(s.sayProof(found), verdict(found))
+	return errors.Join(s.printProof(found), verdict(found))
 }
 
-// isOwn reports whether the store is a RaftMetrics.
+// isOwn reports whether the store is RaftMetrics.
 func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proveRemoveMax)
 	defer cancel()
@@ -134,9 +134,9 @@ func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 	return own, err
 }
 
-func (s *session) sayProof(r prove.Result) error {
+func (s *session) printProof(r prove.Result) error {
 	lines := fmt.Sprintf("acknowledged    %d samples\nmissing         %d\ncounted twice   %d\n", r.Acknowledged, r.Missing, r.Twice)
-	lines += fmt.Sprintf("contradictions  %d in %d answers\n", r.Contradictions, r.Queries)
+	lines += fmt.Sprintf("contradictions  %d in %d queries\n", r.Contradictions, r.Queries)
 	if n := len(r.Seen); n > 0 {
 		late, _ := slices.BinarySearch(r.Seen, 1)
 		lines += fmt.Sprintf("seen at once    %d of %d times", late, n)
@@ -146,12 +146,12 @@ func (s *session) sayProof(r prove.Result) error {
 		lines += "\n"
 	}
 	lines += fmt.Sprintf("longest pause   %s without an acknowledgement; %d requests failed and were repeated", short(r.LongestPause), r.Failures)
-	return s.say("%s", lines)
+	return s.outf("%s", lines)
 }
 
 func short(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }
 
-// verdict returns an error if the store did not keep what it promised.
+// verdict returns an error if the store lost or duplicated samples, or if that could not be checked.
 func verdict(r prove.Result) error {
 	switch {
 	case r.Acknowledged == 0:

@@ -18,7 +18,7 @@ type queryResponse struct {
 	Node     string
 	Route    string
 	Query    string
-	Span     string // the times that it asks for
+	Span     string // the queried time range
 	Started  time.Time
 	Duration int64  `json:"duration_ms"`
 	Samples  *int64 `json:"samples_read"`
@@ -29,8 +29,8 @@ type queriesResponse struct {
 }
 
 func (c *factory) queries() *cobra.Command {
-	running := c.completes(func(ctx context.Context, s *session, _ string) (ids []string, err error) {
-		found, err := ask[queriesResponse](ctx, s, client.Request{Path: "/queries"})
+	running := c.completeFromServer(func(ctx context.Context, s *session, _ string) (ids []string, err error) {
+		found, err := fetchJSON[queriesResponse](ctx, s, client.Request{Path: "/queries"})
 		for _, q := range found.Running {
 			ids = append(ids, q.ID)
 		}
@@ -43,7 +43,7 @@ func (c *factory) queries() *cobra.Command {
 	cmd.Flags().BoolVar(&slow, "slow", false, "show the slowest queries of about the last half hour")
 	cmd.AddCommand(c.clientCommand(kill, runKillQuery))
 	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
-		_, err := printed(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
+		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
 			if slow {
 				return queryTable(q.Slowest)
 			}
@@ -57,7 +57,7 @@ func runKillQuery(ctx context.Context, s *session) error {
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: "/queries/" + url.PathEscape(s.args[0])}); err != nil {
 		return err
 	}
-	return s.say("ended %s", s.args[0])
+	return s.outf("ended %s", s.args[0])
 }
 
 func queryTable(queries []queryResponse) *show.Table {
@@ -73,7 +73,7 @@ func queryTable(queries []queryResponse) *show.Table {
 }
 
 func (q queryResponse) text() string {
-	if !strings.HasPrefix(q.Route, "/") { // of a rule: an expression, and when it was due
+	if !strings.HasPrefix(q.Route, "/") { // a rule: its expression and evaluation time
 		return q.Route + " at " + q.Span + ": " + q.Query
 	}
 	text := q.Route + "?" + q.Query

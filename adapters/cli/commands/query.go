@@ -15,10 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// watchShortest is the least time between two queries of --watch.
-const watchShortest = 100 * time.Millisecond
+// watchIntervalMin is the minimum value of --watch.
+const watchIntervalMin = 100 * time.Millisecond
 
-// aggregateResponse is the answer of GET /aggregate in any of its forms.
+// aggregateResponse is the response to GET /aggregate, with or without groups and windows.
 type (
 	aggregateResponse struct {
 		groupResponse
@@ -35,7 +35,7 @@ type (
 	}
 )
 
-// all returns the groups, or the whole answer as the only one.
+// all returns the groups, or the whole response as the only group.
 func (a aggregateResponse) all() []groupResponse {
 	if a.Groups == nil {
 		return []groupResponse{a.groupResponse}
@@ -60,7 +60,7 @@ func (c *factory) addSinceFlags(cmd *cobra.Command) {
 func (c *factory) addFilterFlags(cmd *cobra.Command) {
 	c.addSinceFlags(cmd)
 	cmd.Flags().StringArrayVar(&c.flags.tags, "tag", nil, "only series with this `key=value` tag; repeat a key to match any of its values")
-	cli.CompleteFlag(cmd, "tag", c.tags())
+	cli.CompleteFlag(cmd, "tag", c.completeTags())
 }
 
 // filter returns the query parameters for the flags of addFilterFlags. It resolves --since by setting --from.
@@ -96,7 +96,7 @@ func isSpan(text string) bool {
 	return err == nil
 }
 
-// aggregationNames are those that are completed; there are more quantiles.
+// aggregationNames are offered by shell completion; other quantiles are valid too.
 var aggregationNames = append(aggregate.AggregationNames(), "p50", "p90", "p95", "p99", "p99.9")
 
 type queryOptions struct{ by, where, watch string }
@@ -107,7 +107,7 @@ func (c *factory) query() *cobra.Command {
 		Use: "query METRIC", Short: "query averages, quantiles and other aggregations of a metric, with a chart",
 		Long: "With a time range it draws a chart in a terminal, with windows that fit the range unless --window is given.\n" +
 			"With -o table each window has a row.",
-		ValidArgsFunction: c.metrics(),
+		ValidArgsFunction: c.completeMetrics(),
 	}
 	flags := cmd.Flags()
 	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
@@ -119,13 +119,13 @@ func (c *factory) query() *cobra.Command {
 	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
 	flags.StringVar(&o.watch, "watch", "", "repeat the query at this `interval`, such as 2s, until Ctrl-C")
 	cli.CompleteFlag(cmd, "agg", cli.CompleteList(cli.CompleteValues(aggregationNames...)))
-	cli.CompleteFlag(cmd, "by", cli.CompleteList(c.tagKeys()))
+	cli.CompleteFlag(cmd, "by", cli.CompleteList(c.completeTagKeys()))
 	c.addFilterFlags(cmd)
 	return c.tableCommand(cmd, o.run)
 }
 
 func (o *queryOptions) run(ctx context.Context, s *session) error {
-	form, err := s.form()
+	form, err := s.outputFormat()
 	if err != nil {
 		return err
 	}
@@ -141,21 +141,21 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	if s.isSet("where") {
 		query.Set("where", "value"+strings.TrimPrefix(o.where, "value"))
 	}
-	once := func() error { return s.answerQuery(ctx, query) }
-	if s.flags.output == "" && form == formTable {
+	once := func() error { return s.printQuery(ctx, query) }
+	if s.flags.output == "" && form == formatTable {
 		once = func() error { return s.drawQuery(ctx, query) }
 	}
 	if !s.isSet("watch") {
 		return once()
 	}
 	interval, err := time.ParseDuration(o.watch)
-	if err != nil || interval < watchShortest {
+	if err != nil || interval < watchIntervalMin {
 		return fault.Field("--watch", "is "+o.watch, "a span of at least 100ms, such as 2s")
 	}
 	for {
 		if cli.IsTerminal(s.stdout) {
 			const clearScreen = "\x1b[H\x1b[2J"
-			if err := s.say(clearScreen + s.args[0]); err != nil {
+			if err := s.outf(clearScreen + s.args[0]); err != nil {
 				return err
 			}
 		}
@@ -168,11 +168,11 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	}
 }
 
-// answerQuery prints a row for each group and window.
-func (s *session) answerQuery(ctx context.Context, query url.Values) error {
-	response, err := printed(ctx, s, client.Request{Path: "/aggregate", Query: query}, func(a aggregateResponse) *show.Table {
+// printQuery prints a row for each group and window.
+func (s *session) printQuery(ctx context.Context, query url.Values) error {
+	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/aggregate", Query: query}, func(a aggregateResponse) *show.Table {
 		t := windowTable(a, groupKeys(query), aggregations(query))
-		t.Zone = zoneOfTimes(query)
+		t.Zone = queryZone(query)
 		return t
 	})
 	if err != nil {
@@ -182,10 +182,10 @@ func (s *session) answerQuery(ctx context.Context, query url.Values) error {
 	return nil
 }
 
-// zoneOfTimes returns the time zone that the user asks for, and nil for none.
-func zoneOfTimes(query url.Values) *time.Location {
+// queryZone returns the query's time zone, or nil.
+func queryZone(query url.Values) *time.Location {
 	if name := query.Get("timezone"); name != "" {
-		zone, _ := time.LoadLocation(name) // the server knows it
+		zone, _ := time.LoadLocation(name) // the server has validated it
 		return zone
 	}
 	return nil
@@ -198,7 +198,7 @@ func groupKeys(query url.Values) []string {
 	return strings.Split(query.Get("group_by"), ",")
 }
 
-// aggregations returns those that a query asks for, in this order.
+// aggregations returns the query's aggregations, in order.
 func aggregations(query url.Values) []string {
 	if !query.Has("agg") {
 		return []string{"avg", "min", "max", "count"}

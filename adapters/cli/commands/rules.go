@@ -30,11 +30,11 @@ type ruleFile struct {
 type ruleFilesResponse struct{ Files []ruleFile }
 
 func (c *factory) rules() *cobra.Command {
-	names := c.completes(func(ctx context.Context, s *session, _ string) (names []string, err error) {
+	names := c.completeFromServer(func(ctx context.Context, s *session, _ string) (names []string, err error) {
 		if len(s.args) > 0 {
 			return nil, nil
 		}
-		response, err := ask[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
+		response, err := fetchJSON[ruleFilesResponse](ctx, s, client.Request{Path: "/rules"})
 		for _, f := range response.Files {
 			names = append(names, f.Name)
 		}
@@ -64,7 +64,7 @@ func (c *factory) rules() *cobra.Command {
 }
 
 func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
-	var wrong []error
+	var errs []error
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		groups, rules := 0, 0
@@ -72,14 +72,14 @@ func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 			groups, rules, err = c.decoders.Rules(path, text)
 		}
 		if err != nil {
-			wrong = append(wrong, err)
+			errs = append(errs, err)
 			continue
 		}
 		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s in %s\n", path, plural(rules, "rule"), plural(groups, "group")); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(wrong...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}
 	return nil
@@ -101,25 +101,25 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 	if _, _, err := c.decoders.Rules(path, text); err != nil {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}
-	f, err := ask[ruleFile](ctx, s, client.Request{Method: http.MethodPut, Path: rulesPath(name), Body: text, ContentType: "application/yaml"})
+	f, err := fetchJSON[ruleFile](ctx, s, client.Request{Method: http.MethodPut, Path: rulesPath(name), Body: text, ContentType: "application/yaml"})
 	if err != nil {
 		return err
 	}
-	if err := s.say("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil || history == "" {
+	if err := s.outf("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil || history == "" {
 		return err
 	}
-	return s.recordPast(ctx, name, history)
+	return s.backfill(ctx, name, history)
 }
 
-// pastResponse says how far the past of rules is there.
-type pastResponse struct {
+// backfillResponse reports the progress of a backfill.
+type backfillResponse struct {
 	Samples  int
 	Complete bool
 	Next     string
 	Later    []struct{ Group, Record, From string }
 }
 
-// samplesIn returns the number of samples that an error is about.
+// samplesIn returns the number of samples that an error refers to.
 func samplesIn(f *fault.Error) string {
 	for _, d := range f.Details() {
 		if d.Name == client.DetailSamples {
@@ -129,45 +129,45 @@ func samplesIn(f *fault.Error) string {
 	return ""
 }
 
-// pastTimeout is how long the server works on the past before it says how far it came.
-const pastTimeout = "5s"
+// backfillTimeout is how long the server backfills before it reports its progress.
+const backfillTimeout = "5s"
 
-// recordPast has the server store what the recording rules of a file would have recorded.
-func (s *session) recordPast(ctx context.Context, name, history string) error {
-	query := url.Values{"from": {"-" + history}, "timeout": {pastTimeout}}
+// backfill makes the server backfill the recording rules of a file.
+func (s *session) backfill(ctx context.Context, name, history string) error {
+	query := url.Values{"from": {"-" + history}, "timeout": {backfillTimeout}}
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for samples := 0; ; {
-		response, err := ask[pastResponse](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
+		response, err := fetchJSON[backfillResponse](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
 		switch f := fault.From(err); {
 		case err != nil && f.Code() == "samples_of_others" && query.Get("overwrite") == "":
 			others := samplesIn(f)
 			p.End()
-			s.note("The rules record metrics that have %s samples which no rule has written.", others)
+			s.notef("The rules record metrics that have %s samples which no rule has written.", others)
 			if err := s.confirm(ctx, "Store the results among them?"); err != nil {
 				return err
 			}
 			query.Set("overwrite", others)
 			continue
 		case err != nil:
-			return fmt.Errorf("compute the past from %s on (the same command does no harm): %w", query.Get("from"), err)
+			return fmt.Errorf("backfill from %s (it is safe to repeat the command): %w", query.Get("from"), err)
 		}
 		samples += response.Samples
 		if response.Complete {
 			p.End()
 			for _, l := range response.Later {
-				s.note("%s begins at %s: earlier samples that it reads have expired", l.Record, l.From)
+				s.notef("%s begins at %s: earlier samples that it reads have expired", l.Record, l.From)
 			}
-			return s.say("stored %s of the past", plural(samples, "sample"))
+			return s.outf("backfilled %s", plural(samples, "sample"))
 		}
-		p.Step("the past is there until %s", response.Next)
+		p.Step("backfilled up to %s", response.Next)
 		query.Set("from", response.Next)
 	}
 }
 
 func runShowRules(ctx context.Context, s *session) error {
 	if len(s.args) == 0 {
-		_, err := printed(ctx, s, client.Request{Path: "/rules"}, ruleFileTable)
+		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/rules"}, ruleFileTable)
 		return err
 	}
 	text, err := s.Ask(ctx, client.Request{Path: rulesPath(s.args[0])})
@@ -190,11 +190,11 @@ func ruleFileTable(response ruleFilesResponse) *show.Table {
 
 func runRemoveRules(ctx context.Context, s *session) error {
 	name := s.args[0]
-	if err := s.confirmHere(ctx, "Remove the rule file "+name+"?"); err != nil {
+	if err := s.confirmIfTerminal(ctx, "Remove the rule file "+name+"?"); err != nil {
 		return err
 	}
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(name)}); err != nil {
 		return err
 	}
-	return s.say("removed %s; what its rules have recorded stays", name)
+	return s.outf("removed %s; its recorded samples are kept", name)
 }

@@ -24,9 +24,9 @@ func TestRules(t *testing.T) {
 	f.expect("rules show -o csv", 0, "file,group,every,rules\na/b,g,15s,2", "GET /rules")
 	f.expect("rules show a/b", 0, "groups: []", "GET /rules/a%2Fb")
 	f.results["POST /rules/a%2Fb/evaluate"] = `{"samples":5,"complete":true}`
-	f.expect("rules set a/b "+good+" --history 30d", 0, "the cluster follows a/b: 1 group\nstored 5 samples of the past",
+	f.expect("rules set a/b "+good+" --history 30d", 0, "the cluster follows a/b: 1 group\nbackfilled 5 samples",
 		"PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
 	f.results["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
 	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
-	f.expect("rules rm a/b", 0, "removed a/b; what its rules have recorded stays", "DELETE /rules/a%2Fb")
+	f.expect("rules rm a/b", 0, "removed a/b; its recorded samples are kept", "DELETE /rules/a%2Fb")
 }

@@ -25,15 +25,15 @@ func (s *session) forward(query url.Values, flags ...string) {
 	}
 }
 
-// note prints a remark that is not part of the output.
-func (s *session) note(format string, args ...any) {
-	_, _ = fmt.Fprintf(s.stderr, format+"\n", args...) // The command has done its work.
+// notef prints a line to standard error.
+func (s *session) notef(format string, args ...any) {
+	_, _ = fmt.Fprintf(s.stderr, format+"\n", args...) // best effort
 }
 
-// warn passes on the warnings of an answer.
+// warn prints the warnings of a response.
 func (s *session) warn(warnings []string) {
 	for _, warning := range warnings {
-		s.note("%s", show.Plain(warning))
+		s.notef("%s", show.Plain(warning))
 	}
 }
 

@@ -25,19 +25,19 @@ func (c *factory) sql() *cobra.Command {
 		Long: "Tables have the columns time and value, and one for each tag. - reads the statement from standard input.",
 	}
 	c.addOutputFlag(cmd, "output `format`: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
-		formTable, formJSON, formCSV, formParquet, formArrow)
+		formatTable, formatJSON, formatCSV, formatParquet, formatArrow)
 	return c.clientCommand(cmd, runSQL)
 }
 
 func runSQL(ctx context.Context, s *session) error {
 	form := s.flags.output
-	binary := form == formParquet || form == formArrow
+	binary := form == formatParquet || form == formatArrow
 	switch {
 	case binary && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is "+form+" in a terminal", "a file: raftmetrics sql … -o "+form+" > FILE")
 	case !binary:
 		var err error
-		if form, err = s.form(); err != nil {
+		if form, err = s.outputFormat(); err != nil {
 			return err
 		}
 	}
@@ -50,16 +50,16 @@ func runSQL(ctx context.Context, s *session) error {
 	}
 	use := s.printRaw
 	query := url.Values{"format": {form}}
-	if form == formTable {
-		query.Set("format", formCSV)
-		use = s.tableOfCSV
+	if form == formatTable {
+		query.Set("format", formatCSV)
+		use = s.printCSVAsTable
 	}
 	_, err := s.Do(ctx, client.Request{Method: http.MethodPost, Path: "/sql", Query: query, Body: text, ContentType: "application/sql"}, use)
 	return err
 }
 
-// tableOfCSV prints CSV for people.
-func (s *session) tableOfCSV(from io.Reader) error {
+// printCSVAsTable renders CSV as a table.
+func (s *session) printCSVAsTable(from io.Reader) error {
 	rows, err := csv.NewReader(from).ReadAll()
 	if err != nil || len(rows) == 0 {
 		return err

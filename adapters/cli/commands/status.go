@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// These are the parts that commands show of the answers of GET /health and GET /cluster.
+// The displayed parts of the responses to GET /health and GET /cluster.
 type (
 	healthResponse struct {
 		Status   string `json:"status"`
@@ -52,7 +52,7 @@ func (c *factory) status() *cobra.Command {
 }
 
 func runStatus(ctx context.Context, s *session) error {
-	form, err := s.form()
+	form, err := s.outputFormat()
 	if err != nil {
 		return err
 	}
@@ -62,20 +62,20 @@ func runStatus(ctx context.Context, s *session) error {
 	}
 	var h healthResponse
 	if err := json.Unmarshal(health, &h); err != nil {
-		return fmt.Errorf("read the server's answer: %w", err)
+		return fmt.Errorf("read the server's response: %w", err)
 	}
-	cluster, err := ask[json.RawMessage](ctx, s, client.Request{Path: "/cluster"})
+	cluster, err := fetchJSON[json.RawMessage](ctx, s, client.Request{Path: "/cluster"})
 	if err != nil {
 		return err
 	}
 	var c clusterResponse
 	if err := json.Unmarshal(cluster, &c); err != nil {
-		return fmt.Errorf("read the server's answer: %w", err)
+		return fmt.Errorf("read the server's response: %w", err)
 	}
 	switch form {
-	case formJSON:
+	case formatJSON:
 		err = json.NewEncoder(s.stdout).Encode(map[string]json.RawMessage{"health": health, "cluster": cluster})
-	case formCSV:
+	case formatCSV:
 		err = nodeTable(c).CSV(s.stdout)
 	default:
 		err = s.showStatus(h, c)
@@ -87,32 +87,32 @@ func runStatus(ctx context.Context, s *session) error {
 }
 
 func (s *session) showStatus(h healthResponse, c clusterResponse) error {
-	copies := 0
+	replicas := 0
 	for _, shard := range c.Shards {
-		copies = max(copies, len(shard.Replicas))
+		replicas = max(replicas, len(shard.Replicas))
 	}
-	nodes, silent := plural(len(c.Nodes), "node"), 0
+	nodes, unreachable := plural(len(c.Nodes), "node"), 0
 	for _, n := range c.Nodes {
 		if n.State == "silent" {
-			silent++
+			unreachable++
 		}
 	}
-	if silent > 0 { // which is a problem only after a while
-		nodes += fmt.Sprintf(" (%d silent)", silent)
+	if unreachable > 0 { // reported as a problem only after a while
+		nodes += fmt.Sprintf(" (%d unreachable)", unreachable)
 	}
 	keeps := "everything is kept"
 	if c.Retention.Default != "0" {
 		keeps = "samples are kept for " + c.Retention.Default
 	}
-	if err := s.say("%s   %s, %s in %s, %s\n", strings.ToUpper(h.Status),
-		nodes, plural(len(c.Shards), "shard"), pluralOf(copies, "copy", "copies"), keeps); err != nil {
+	if err := s.outf("%s   %s, %s with %s, %s\n", strings.ToUpper(h.Status),
+		nodes, plural(len(c.Shards), "shard"), pluralOf(replicas, "replica", "replicas"), keeps); err != nil {
 		return err
 	}
 	if err := nodeTable(c).Text(s.stdout); err != nil {
 		return err
 	}
 	for _, p := range h.Problems {
-		if err := s.say("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"), show.Escape(p.Message)); err != nil {
+		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"), show.Escape(p.Message)); err != nil {
 			return err
 		}
 	}
@@ -121,11 +121,11 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 
 // nodeTable lists the nodes with their replicas.
 func nodeTable(c clusterResponse) *show.Table {
-	copies, leads, lag := map[string]int{}, map[string]int{}, map[string]uint64{}
+	replicas, leads, lag := map[string]int{}, map[string]int{}, map[string]uint64{}
 	for _, shard := range c.Shards {
 		leads[shard.Leader]++
 		for _, r := range shard.Replicas {
-			copies[r.Node]++
+			replicas[r.Node]++
 			if r.Lag != nil {
 				lag[r.Node] = max(lag[r.Node], *r.Lag)
 			}
@@ -140,7 +140,7 @@ func nodeTable(c clusterResponse) *show.Table {
 		if n.Clock != nil {
 			clock = time.Duration(*n.Clock) * time.Millisecond
 		}
-		t.Add(n.ID, n.Role, n.State, n.Version, n.Address, copies[n.ID], leads[n.ID], lag[n.ID], free, clock)
+		t.Add(n.ID, n.Role, n.State, n.Version, n.Address, replicas[n.ID], leads[n.ID], lag[n.ID], free, clock)
 	}
 	return t
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// targetsResponse is the part that is shown of the answer of GET /api/v1/targets.
+// targetsResponse is the displayed part of the response to GET /api/v1/targets.
 type targetsResponse struct {
 	Data struct {
 		ActiveTargets []targetResponse
@@ -38,7 +38,7 @@ func (c *factory) targets() *cobra.Command {
 }
 
 func runTargets(ctx context.Context, s *session) error {
-	response, err := printed(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
+	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
 	if err != nil {
 		return err
 	}
@@ -53,12 +53,12 @@ func runTargets(ctx context.Context, s *session) error {
 	case down > 0:
 		return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
 	case len(response.Warnings) > 0:
-		return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not answer")
+		return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not respond")
 	}
 	return nil
 }
 
-// targetTable has the targets that are down first.
+// targetTable lists the targets that are down first.
 func targetTable(response targetsResponse) *show.Table {
 	targets := response.Data.ActiveTargets
 	slices.SortStableFunc(targets, func(a, b targetResponse) int { return cmp.Compare(a.Health, b.Health) })

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// receiversResponse is the answer of POST /alerts/test.
+// receiversResponse is the response to POST /alerts/test.
 type receiversResponse struct {
 	Receivers []struct {
 		Receiver string
@@ -27,13 +27,13 @@ func (c *factory) testAlert() *cobra.Command {
 }
 
 func runTestAlert(ctx context.Context, s *session) error {
-	response, err := printed(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
+	response, err := fetchAndPrint(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
 	if err != nil {
 		return err
 	}
 	for _, r := range response.Receivers {
 		if !r.Accepted {
-			return fault.New(fault.Unavailable, "alert_refused", "a receiver did not take the alert")
+			return fault.New(fault.Unavailable, "alert_refused", "a receiver did not accept the alert")
 		}
 	}
 	return nil

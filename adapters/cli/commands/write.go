@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// sample is what POST /metrics takes.
+// sample is the JSON format of POST /metrics.
 type sample struct {
 	Metric    string            `json:"metric_name"`
 	Value     json.Number       `json:"value"`
@@ -42,7 +42,7 @@ func runWrite(ctx context.Context, s *session, timestamp string) error {
 	}
 	one := sample{Metric: name, Value: json.Number(value), Tags: map[string]string{}}
 	if s.isSet("time") {
-		at, err := s.moment(ctx, "time", timestamp)
+		at, err := s.parseTime(ctx, "time", timestamp)
 		if err != nil {
 			return err
 		}
@@ -65,10 +65,10 @@ func runWrite(ctx context.Context, s *session, timestamp string) error {
 	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}); err != nil {
 		return err
 	}
-	return s.say("stored %s", strings.Join(s.args, " "))
+	return s.outf("stored %s", strings.Join(s.args, " "))
 }
 
-// assignment cuts NAME=VALUE where index finds the sign.
+// assignment splits NAME=VALUE at the equals sign that index finds.
 func assignment(text string, index func(string, byte) int) (name, value string, err error) {
 	cut := index(text, '=')
 	if cut < 1 {
@@ -78,7 +78,7 @@ func assignment(text string, index func(string, byte) int) (name, value string, 
 }
 
 func (c *factory) remove() *cobra.Command {
-	cmd := &cobra.Command{Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.metrics()}
+	cmd := &cobra.Command{Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.completeMetrics()}
 	c.addRangeFlags(cmd)
 	c.addYesFlag(cmd)
 	return c.clientCommand(cmd, runRemove)
@@ -90,7 +90,7 @@ func runRemove(ctx context.Context, s *session) error {
 		if !s.isSet(bound.flag) {
 			continue
 		}
-		at, err := s.moment(ctx, bound.flag, bound.value)
+		at, err := s.parseTime(ctx, bound.flag, bound.value)
 		if err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func runRemove(ctx context.Context, s *session) error {
 		return err
 	}
 	if count == 0 && len(query) > 0 {
-		return s.say("%s has no samples in that range, %s; nothing was deleted", name, rangeText(query))
+		return s.outf("%s has no samples in that range, %s; nothing was deleted", name, rangeText(query))
 	}
 	from, to := query.Get("from"), query.Get("to")
 	if from == "" {
@@ -111,18 +111,18 @@ func runRemove(ctx context.Context, s *session) error {
 		to = s.newest(ctx, name)
 	}
 	span := "from " + from + " to " + to
-	s.note("%s has %s %s.", name, plural(count, "sample"), span)
-	if err := s.confirm(ctx, "Delete them? There is no way back."); err != nil {
+	s.notef("%s has %s %s.", name, plural(count, "sample"), span)
+	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
 		return err
 	}
 	deleted, err := s.deleteMetric(ctx, name, query)
 	if err != nil {
 		return err
 	}
-	return s.say("deleted %s of %s %s", deleted, name, span)
+	return s.outf("deleted %s of %s %s", deleted, name, span)
 }
 
-// rangeText describes the range of a query that has an end.
+// rangeText describes the time range of a query that has from, to or both.
 func rangeText(query url.Values) string {
 	parts := make([]string, 0, len(query))
 	for _, end := range sortedKeys(query) {
@@ -136,25 +136,25 @@ func (s *session) countSamples(ctx context.Context, name string, query url.Value
 	query = maps.Clone(query)
 	query.Set("metric", name)
 	query.Set("agg", "count")
-	response, err := ask[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	response, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
 	if count := response.Aggregations["count"]; count != nil {
 		return int(*count), err
 	}
 	return 0, err
 }
 
-// oldest describes where a range without a beginning begins: by the time of its first sample, if the server reports it.
+// oldest describes the start of a range without from, with the time of its first sample if the server reports it.
 func (s *session) oldest(ctx context.Context, name string, query url.Values) string {
 	query = maps.Clone(query)
 	query.Set("metric", name)
 	query.Set("limit", "1")
-	first, err := ask[sample](ctx, s, client.Request{Path: "/samples", Query: query})
+	first, err := fetchJSON[sample](ctx, s, client.Request{Path: "/samples", Query: query})
 	return atOf("the oldest", first, err)
 }
 
-// newest describes where a range without an end ends.
+// newest describes the end of a range without to.
 func (s *session) newest(ctx context.Context, name string) string {
-	last, err := ask[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(name)})
+	last, err := fetchJSON[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(name)})
 	return atOf("the newest", last, err)
 }
 
@@ -169,26 +169,26 @@ func (c *factory) addYesFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&c.flags.yes, "yes", "y", false, "do not prompt for confirmation")
 }
 
-// confirmHere is confirm for commands that scripts run without --yes: it asks in a terminal only.
-func (s *session) confirmHere(ctx context.Context, query string) error {
+// confirmIfTerminal is confirm for commands that scripts run without --yes: it prompts only in a terminal.
+func (s *session) confirmIfTerminal(ctx context.Context, query string) error {
 	if !cli.IsTerminal(s.stdin) {
 		return nil
 	}
 	return s.confirm(ctx, query)
 }
 
-// confirm asks a question before something is deleted, unless --yes is given. It returns an error unless the answer is yes.
-func (s *session) confirm(ctx context.Context, query string) error {
+// confirm prompts before a destructive action, unless --yes is given. It returns an error unless the user agrees.
+func (s *session) confirm(ctx context.Context, prompt string) error {
 	if s.flags.yes {
 		return nil
 	}
 	if !cli.IsTerminal(s.stdin) {
-		return fault.Field("--yes", "is missing", "it, because nobody can be asked here")
+		return fault.Field("--yes", "is missing", "it, because there is no terminal to confirm in")
 	}
-	s.note("%s [y/N]", query)
+	s.notef("%s [y/N]", prompt)
 	typed := make(chan string, 1)
-	go func() { // ends with the program, since nothing ends the wait for a key
-		response, _ := bufio.NewReader(s.stdin).ReadString('\n') // the end of the input is a no
+	go func() { // ends with the process, since the read cannot be canceled
+		response, _ := bufio.NewReader(s.stdin).ReadString('\n') // EOF means no
 		typed <- strings.ToLower(strings.TrimSpace(response))
 	}()
 	response := ""
@@ -202,7 +202,7 @@ func (s *session) confirm(ctx context.Context, query string) error {
 	return nil
 }
 
-// deleteMetric deletes samples of a metric, and says how many these were if the server reports it.
+// deleteMetric deletes samples of a metric, and describes how many if the server reports that.
 func (s *session) deleteMetric(ctx context.Context, name string, query url.Values) (deleted string, err error) {
 	deleted = "the samples"
 	_, err = s.Ask(ctx, client.Request{

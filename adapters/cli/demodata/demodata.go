@@ -1,5 +1,5 @@
-// Package demodata has two weeks of real metrics of servers in a cloud. They are from the Numenta Anomaly Benchmark; the
-// file LICENSE is about them.
+// Package demodata embeds two weeks of real metrics of cloud servers from the Numenta Anomaly Benchmark. The file
+// LICENSE applies to this data.
 package demodata
 
 import (
@@ -14,12 +14,12 @@ import (
 //go:embed *.csv
 var files embed.FS
 
-// Series is what one server reported about one thing.
+// Series is one metric of one server.
 type Series struct {
 	Metric   string // begins with "demo_"
 	Service  string // the kind of server, such as ec2
 	Instance string
-	Points   []Point // in the order of time
+	Points   []Point // sorted by time
 }
 
 // Point is a value at a time.

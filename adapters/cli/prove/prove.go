@@ -1,8 +1,8 @@
-// Package prove finds out whether a store keeps what it acknowledges. It writes numbered samples and asks for them while
-// somebody kills, cuts off or restarts nodes, and counts them afterwards.
+// Package prove checks that a store keeps the samples that it acknowledges. It writes and queries numbered samples
+// while the user kills, partitions or restarts nodes, and counts them afterwards.
 //
-// Each writer has a series of its own and repeats a batch until it is acknowledged, as agents do. So the acknowledged
-// samples are the numbers from 1 to the last one, and whatever is not there afterwards was lost.
+// Each writer has its own series and retries a batch until it is acknowledged, as agents do. The acknowledged samples
+// are therefore the numbers from 1 to the last one, and any that is missing afterwards was lost.
 package prove
 
 import (
@@ -18,36 +18,36 @@ import (
 )
 
 const (
-	writersOfEach = 2 // series of each way to write
-	batchSamples  = 10
-	// requestMax bounds one request, so that a node that hangs costs no more than its agents would wait.
-	requestMax = 5 * time.Second
-	// retryPause is between two tries, each at the next node.
+	writersPerProtocol = 2 // series per protocol
+	batchSamples       = 10
+	// requestTimeout bounds one request, so that a hanging node costs no more time than agents would wait for it.
+	requestTimeout = 5 * time.Second
+	// retryPause is the delay before a retry, which goes to the next node.
 	retryPause = 50 * time.Millisecond
-	// askPause is between two questions of a series.
-	askPause = 100 * time.Millisecond
-	// settleMax is how long acknowledged samples may take to be seen after the end.
+	// queryPause is the delay between two queries of a series.
+	queryPause = 100 * time.Millisecond
+	// settleMax bounds the wait for acknowledged samples to become visible at the end.
 	settleMax = time.Minute
 )
 
-// Config is what to prove.
+// Config configures a Proof.
 type Config struct {
-	Stores []*client.Client // nodes of one store; each request that fails is repeated at the next one
-	Metric string           // whose name no other run has
-	Every  time.Duration    // between two batches of a series
-	Own    bool             // the store is a RaftMetrics: also write by its own API, where equal samples count twice
+	Stores   []*client.Client // nodes of one store; a failed request is retried at the next one
+	Metric   string           // unique to this run
+	Interval time.Duration    // pause between two batches of a series
+	Own      bool             // the store is RaftMetrics: also use its native API, which keeps duplicates
 }
 
-// Result is what was found.
+// Result holds the findings of a run.
 type Result struct {
 	Acknowledged   int
 	Missing        int
 	Twice          int           // samples that count more than once
-	Failures       int           // requests that failed and were repeated
-	LongestPause   time.Duration // in which no batch of a series was acknowledged
+	Failures       int           // requests that failed and were retried
+	LongestPause   time.Duration // without an acknowledged batch of a series
 	Queries        int
-	Contradictions int             // answers that lacked what an earlier answer had
-	Seen           []time.Duration // how long after their acknowledgement samples were not seen yet, in order; 0: seen at once
+	Contradictions int             // results that lacked what an earlier result had
+	Seen           []time.Duration // sorted delays until acknowledged samples were visible; 0: at once
 	Unknown        error           // why samples could not be counted; nil if they were
 }
 
@@ -63,7 +63,7 @@ type Proof struct {
 
 // writer writes one series.
 type writer struct {
-	way
+	protocol
 	number int // of the series
 	node   int // that it writes to
 	mu     struct {
@@ -74,28 +74,28 @@ type writer struct {
 	}
 }
 
-// New returns a proof that has not begun.
+// New returns a Proof that has not started.
 func New(c Config) *Proof {
 	p := &Proof{c: c}
-	ways := []way{remoteWrite{c.Metric}}
+	protocols := []protocol{remoteWrite{c.Metric}}
 	if c.Own {
-		ways = append(ways, keyedWrite{c.Metric + "_keyed"})
+		protocols = append(protocols, keyedWrite{c.Metric + "_keyed"})
 	}
-	for _, one := range ways {
-		for range writersOfEach {
-			p.writers = append(p.writers, &writer{way: one, number: len(p.writers), node: len(p.writers)})
+	for _, one := range protocols {
+		for range writersPerProtocol {
+			p.writers = append(p.writers, &writer{protocol: one, number: len(p.writers), node: len(p.writers)})
 		}
 	}
 	return p
 }
 
-// Write writes and asks until ctx ends. It returns an error if the store refuses the samples themselves.
+// Write writes and queries until ctx ends. It returns an error if the store rejects the samples permanently.
 func (p *Proof) Write(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for _, w := range p.writers {
 		all.Go(func() error { return p.write(ctx, w) })
 		all.Go(func() error {
-			p.ask(ctx, w)
+			p.poll(ctx, w)
 			return nil
 		})
 	}
@@ -131,13 +131,13 @@ func (p *Proof) write(ctx context.Context, w *writer) error {
 			w.mu.first = begin
 		}
 		w.mu.Unlock()
-		_ = sleep(ctx, p.c.Every) // the loop looks at ctx
+		_ = sleep(ctx, p.c.Interval) // the loop checks ctx
 	}
 	return nil
 }
 
-// store repeats a batch until it is acknowledged. When ctx ends before, it is unknown whether it was stored. An error says that the
-// store refuses such samples.
+// store retries a batch until it is acknowledged. If ctx ends first, it is unknown whether the batch was stored. An
+// error means that the store rejects such samples.
 func (p *Proof) store(ctx context.Context, w *writer, batch []sample) (stored bool, err error) {
 	rejections := []fault.Kind{fault.Invalid, fault.Unauthenticated, fault.Forbidden, fault.NotFound}
 	for ctx.Err() == nil {
@@ -151,21 +151,21 @@ func (p *Proof) store(ctx context.Context, w *writer, batch []sample) (stored bo
 			p.count(func(r *Result) { r.Failures++ })
 		}
 		w.node++
-		_ = sleep(ctx, retryPause) // the loop looks at ctx
+		_ = sleep(ctx, retryPause) // the loop checks ctx
 	}
 	return false, nil
 }
 
-// ask asks for the newest number again and again, each time another node.
-func (p *Proof) ask(ctx context.Context, w *writer) {
+// poll repeatedly queries the newest number, each time from another node.
+func (p *Proof) poll(ctx context.Context, w *writer) {
 	seen := 0
-	for node := w.number; sleep(ctx, askPause) == nil; {
+	for node := w.number; sleep(ctx, queryPause) == nil; {
 		w.mu.Lock()
 		last, at := w.mu.last, time.Time{}
 		w.mu.Unlock()
 		for tries := 0; last > seen && ctx.Err() == nil; {
 			node++
-			found, asked := 0, time.Now()
+			found, queried := 0, time.Now()
 			err := p.request(ctx, node, func(ctx context.Context, c *client.Client) (err error) {
 				found, err = w.newest(ctx, c, w.number)
 				return err
@@ -175,7 +175,7 @@ func (p *Proof) ask(ctx context.Context, w *writer) {
 				continue
 			}
 			if tries++; tries == 1 {
-				at = asked
+				at = queried
 			}
 			p.count(func(r *Result) {
 				r.Queries++
@@ -183,19 +183,19 @@ func (p *Proof) ask(ctx context.Context, w *writer) {
 					r.Contradictions++
 				}
 				if found >= last {
-					r.Seen = append(r.Seen, asked.Sub(at))
+					r.Seen = append(r.Seen, queried.Sub(at))
 				}
 			})
 			if seen = max(seen, found); seen < last {
-				_ = sleep(ctx, askPause)
+				_ = sleep(ctx, queryPause)
 			}
 		}
 	}
 }
 
-// request sends a request to a node, within a time of its own.
+// request sends a request to a node, with its own timeout.
 func (p *Proof) request(ctx context.Context, node int, send func(context.Context, *client.Client) error) error {
-	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return send(ctx, p.c.Stores[node%len(p.c.Stores)])
 }
@@ -206,7 +206,7 @@ func (p *Proof) count(change func(*Result)) {
 	change(&p.mu.Result)
 }
 
-// Result returns what is known until now.
+// Result returns the findings so far.
 func (p *Proof) Result() Result {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -215,7 +215,7 @@ func (p *Proof) Result() Result {
 	return r
 }
 
-// Count counts what is there, once Write has returned. Samples may take a while to be seen.
+// Count counts the stored samples after Write has returned. It waits for late samples to become visible.
 func (p *Proof) Count(ctx context.Context) Result {
 	ctx, cancel := context.WithTimeout(ctx, settleMax)
 	defer cancel()
@@ -235,7 +235,7 @@ func (p *Proof) Count(ctx context.Context) Result {
 	return p.Result()
 }
 
-// countOf counts a series until it is whole or the time is over.
+// countOf counts a series until it is complete or ctx ends.
 func (p *Proof) countOf(ctx context.Context, w *writer) (missing, twice int, err error) {
 	w.mu.Lock()
 	last, from, to := w.mu.last, w.mu.first, w.mu.until
@@ -256,13 +256,13 @@ func (p *Proof) countOf(ctx context.Context, w *writer) (missing, twice int, err
 		} else if !counted {
 			err = failed
 		}
-		if counted && missing == 0 || sleep(ctx, askPause) != nil {
+		if counted && missing == 0 || sleep(ctx, queryPause) != nil {
 			return missing, twice, err
 		}
 	}
 }
 
-// compare returns how many of the numbers from 1 to last are missing, and how many are there more than once.
+// compare returns how many of the numbers from 1 to last are missing, and how many are duplicated.
 func compare(numbers []int, last int) (missing, twice int) {
 	times := make(map[int]int, last)
 	for _, n := range numbers {
@@ -279,7 +279,7 @@ func compare(numbers []int, last int) (missing, twice int) {
 	return missing, twice
 }
 
-// Remove deletes what the run wrote, where the store can do that.
+// Remove deletes the written samples, if the store supports that.
 func (p *Proof) Remove(ctx context.Context) (err error) {
 	for _, w := range p.writers {
 		for node := range p.c.Stores {
@@ -294,7 +294,7 @@ func (p *Proof) Remove(ctx context.Context) (err error) {
 	return nil
 }
 
-// sleep waits, or returns an error if ctx ends before.
+// sleep waits for d, or returns an error if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

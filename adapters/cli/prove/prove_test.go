@@ -23,14 +23,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// store is a store that acknowledges everything, and loses or doubles what lose and double name.
+// store acknowledges everything, but drops the number lose and duplicates the number double.
 type store struct {
 	t            *testing.T
 	lose, double int // numbers in each series; 0: none
 	reject       bool
 
 	mu     sync.Mutex
-	failed map[string]bool  // batches that were refused once
+	failed map[string]bool  // batches that were rejected once
 	series map[string][]int // numbers, by metric and series
 }
 
@@ -65,7 +65,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	answer := func(format string, values ...any) { _, _ = fmt.Fprintf(w, format, values...) }
+	respond := func(format string, values ...any) { _, _ = fmt.Fprintf(w, format, values...) }
 	q := r.URL.Query()
 	keyed := s.series[q.Get("metric")+q.Get("tag.series")]
 	switch r.URL.Path {
@@ -94,12 +94,12 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		for _, n := range numbers {
 			points = append(points, fmt.Sprintf(`[0,"%d"]`, n))
 		}
-		answer(`{"data":{"result":[{"values":[%s]}]}}`, strings.Join(points, ","))
+		respond(`{"data":{"result":[{"values":[%s]}]}}`, strings.Join(points, ","))
 	case "/aggregate":
-		answer(`{"aggregations":{"max":%d}}`, slices.Max(append([]int{0}, keyed...)))
+		respond(`{"aggregations":{"max":%d}}`, slices.Max(append([]int{0}, keyed...)))
 	case "/samples":
 		for _, n := range keyed {
-			answer("{\"value\":%d}\n", n)
+			respond("{\"value\":%d}\n", n)
 		}
 	default: // a removal
 		s.series = map[string][]int{}
@@ -122,7 +122,7 @@ func (s *store) remoteWrite(body []byte) {
 	}
 }
 
-// run proves a store until it has acknowledged some samples.
+// run runs a proof until the store has acknowledged some samples.
 func (s *store) run(own bool) (Result, error) {
 	s.t.Helper()
 	s.failed, s.series = map[string]bool{}, map[string][]int{}
@@ -130,7 +130,7 @@ func (s *store) run(own bool) (Result, error) {
 	defer server.Close()
 	c := client.New(client.Server{URL: server.URL})
 	defer c.Close()
-	p := New(Config{Stores: []*client.Client{c}, Metric: "m", Every: time.Millisecond, Own: own})
+	p := New(Config{Stores: []*client.Client{c}, Metric: "m", Interval: time.Millisecond, Own: own})
 	ctx, stop := context.WithTimeout(s.t.Context(), time.Minute)
 	defer stop()
 	go func() {
@@ -142,7 +142,7 @@ func (s *store) run(own bool) (Result, error) {
 	if err := p.Write(ctx); err != nil {
 		return Result{}, err
 	}
-	counting, cancel := context.WithTimeout(s.t.Context(), time.Second) // what is lost never comes
+	counting, cancel := context.WithTimeout(s.t.Context(), time.Second) // lost samples never appear
 	defer cancel()
 	r := p.Count(counting)
 	if err := p.Remove(s.t.Context()); err != nil || len(s.series) > 0 {
@@ -157,14 +157,14 @@ func TestProof(t *testing.T) {
 		if err != nil || r.Unknown != nil || r.Missing != 0 || r.Twice != 0 || r.Contradictions != 0 || r.Failures == 0 || r.Acknowledged < 3*batchSamples {
 			t.Errorf("a good store, own %v: %+v, %v", own, r, err)
 		}
-		if r, err = (&store{t: t, lose: 7}).run(own); err != nil || r.Missing != writersOfEach*(1+map[bool]int{true: 1}[own]) || r.Twice != 0 {
+		if r, err = (&store{t: t, lose: 7}).run(own); err != nil || r.Missing != writersPerProtocol*(1+map[bool]int{true: 1}[own]) || r.Twice != 0 {
 			t.Errorf("a store that loses, own %v: %+v, %v", own, r, err)
 		}
-		if r, err = (&store{t: t, double: 7}).run(own); err != nil || r.Missing != 0 || r.Twice != writersOfEach*(1+map[bool]int{true: 1}[own]) {
+		if r, err = (&store{t: t, double: 7}).run(own); err != nil || r.Missing != 0 || r.Twice != writersPerProtocol*(1+map[bool]int{true: 1}[own]) {
 			t.Errorf("a store that doubles, own %v: %+v, %v", own, r, err)
 		}
 	}
 	if _, err := (&store{t: t, reject: true}).run(false); err == nil {
-		t.Error("a store that refuses samples passes")
+		t.Error("a store that rejects samples passes")
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Bytes is a size.
 type Bytes int64
 
-// String returns the size in the largest unit that leaves a whole number before the point.
+// String formats the size in the largest unit in which it is at least 1.
 func (b Bytes) String() string {
 	value, unit := float64(b), 0
 	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
@@ -24,7 +24,7 @@ func (b Bytes) String() string {
 
 const digitsShown = 4
 
-// Number returns a value with at least digitsShown digits, and no more behind the point than needed for them.
+// Number formats a value with at least digitsShown digits, and no more decimals than those need.
 func Number(v float64) string {
 	if abs := math.Abs(v); abs != 0 && (abs < 1e-3 || abs >= 1e15) {
 		return strconv.FormatFloat(v, 'g', digitsShown, 64)
@@ -37,28 +37,28 @@ func Number(v float64) string {
 	return text
 }
 
-// timeForm is how people see a time.
-const timeForm = "2006-01-02 15:04:05"
+// timeLayout is the format of times in tables.
+const timeLayout = "2006-01-02 15:04:05"
 
-// forPeople returns a cell of a table in a terminal. Control characters are replaced, because stored names may hold them.
-func forPeople(cell any) string {
+// textCell formats a cell for a terminal. Control characters are replaced, because stored names may contain them.
+func textCell(cell any) string {
 	switch c := cell.(type) {
 	case nil:
 		return "-"
 	case float64:
 		return Number(c)
 	case time.Time:
-		return c.UTC().Format(timeForm)
+		return c.UTC().Format(timeLayout)
 	case time.Duration:
 		return c.Round(time.Millisecond).String()
 	}
 	return Plain(oneLine.Replace(fmt.Sprint(cell)))
 }
 
-// oneLine keeps texts of several lines readable in a row, such as descriptions of alerts.
+// oneLine keeps multi-line strings, such as alert descriptions, in one row.
 var oneLine = strings.NewReplacer("\r\n", " ", "\n", " ", "\t", " ")
 
-// Plain returns a text without what a terminal would obey.
+// Plain replaces the control characters that a terminal would interpret.
 func Plain(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
@@ -68,8 +68,8 @@ func Plain(text string) string {
 	}, text)
 }
 
-// forPrograms returns a cell of a CSV file. Durations are in milliseconds.
-func forPrograms(cell any) string {
+// csvCell formats a cell for CSV. Durations are in milliseconds.
+func csvCell(cell any) string {
 	switch c := cell.(type) {
 	case nil:
 		return ""

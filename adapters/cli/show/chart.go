@@ -15,11 +15,11 @@ const LinesMax = 6
 
 const (
 	chartHeight = 10
-	axisColumns = 12 // left of the chart, for its values
+	axisColumns = 12 // width of the y-axis labels
 	ticks       = 5
 )
 
-// Line is a series of values at equal distances; NaN is a gap.
+// Line is a series of evenly spaced values; NaN is a gap.
 type Line struct {
 	Name   string
 	Values []float64
@@ -29,55 +29,55 @@ var colors = [LinesMax]asciigraph.AnsiColor{
 	asciigraph.DodgerBlue, asciigraph.Orange, asciigraph.MediumSeaGreen, asciigraph.Orchid, asciigraph.Gold, asciigraph.Tomato,
 }
 
-// Chart draws at most LinesMax lines from one time to another in so many columns. It has the times of a zone; nil: UTC.
+// Chart draws at most LinesMax lines over a time range, columns wide. Times are shown in zone; nil means UTC.
 func Chart(lines []Line, from, to time.Time, zone *time.Location, columns int) string {
 	if zone == nil {
 		zone = time.UTC
 	}
 	data, names := make([][]float64, len(lines)), make([]string, len(lines))
-	least, most := math.Inf(1), math.Inf(-1)
+	lowest, highest := math.Inf(1), math.Inf(-1)
 	for i, l := range lines {
-		data[i], names[i] = joined(l.Values), forPeople(l.Name)
+		data[i], names[i] = interpolate(l.Values), textCell(l.Name)
 		for _, v := range l.Values {
 			if !math.IsNaN(v) {
-				least, most = min(least, v), max(most, v)
+				lowest, highest = min(lowest, v), max(highest, v)
 			}
 		}
 	}
-	if least > most {
+	if lowest > highest {
 		return ""
 	}
-	form := "15:04"
+	layout := "15:04"
 	switch span := to.Sub(from); {
 	case span > 7*24*time.Hour:
-		form = "Jan 2"
+		layout = "Jan 2"
 	case span > 24*time.Hour:
-		form = "Jan 2 15:04"
+		layout = "Jan 2 15:04"
 	}
 	return asciigraph.PlotMany(data,
 		asciigraph.Height(chartHeight), asciigraph.Width(max(columns-axisColumns, chartHeight)),
 		asciigraph.SeriesColors(colors[:len(lines)]...), asciigraph.SeriesLegends(names...),
-		asciigraph.YAxisValueFormatter(axisFormat(least, most)),
+		asciigraph.YAxisValueFormatter(axisFormat(lowest, highest)),
 		asciigraph.Caption("times in "+zone.String()),
 		asciigraph.XAxisRange(float64(from.Unix()), float64(to.Unix())), asciigraph.XAxisTickCount(ticks),
-		asciigraph.XAxisValueFormatter(func(at float64) string { return time.Unix(int64(at), 0).In(zone).Format(form) }))
+		asciigraph.XAxisValueFormatter(func(at float64) string { return time.Unix(int64(at), 0).In(zone).Format(layout) }))
 }
 
-// axisFormat returns what writes the labels of an axis: 5.13M, 909.7T, or with as many digits as make them differ.
-func axisFormat(least, most float64) func(float64) string {
-	const apart = 20 // by this part of the greatest value at least, digitsShown digits do
-	greatest, step := max(-least, most), (most-least)/chartHeight
+// axisFormat returns the formatter for the y-axis labels: 5.13M, 909.7T, or with enough digits to distinguish them.
+func axisFormat(lowest, highest float64) func(float64) string {
+	const apart = 20 // digitsShown digits suffice for a range of at least 1/apart of the maximum
+	greatest, step := max(-lowest, highest), (highest-lowest)/chartHeight
 	switch {
-	case most-least >= greatest/apart && greatest >= 1e6 && greatest < 1e18:
-		return shortly
-	case most == least || most-least >= greatest/apart || greatest < 1e-3:
+	case highest-lowest >= greatest/apart && greatest >= 1e6 && greatest < 1e18:
+		return withSIPrefix
+	case highest == lowest || highest-lowest >= greatest/apart || greatest < 1e-3:
 		return Number
 	}
 	digits := max(0, int(math.Ceil(-math.Log10(step))))
 	return func(v float64) string { return strconv.FormatFloat(v, 'f', digits, 64) }
 }
 
-func shortly(v float64) string {
+func withSIPrefix(v float64) string {
 	unit := ""
 	for _, letter := range []string{"k", "M", "G", "T", "P"} {
 		if math.Abs(v) < 1000 {
@@ -88,18 +88,18 @@ func shortly(v float64) string {
 	return Number(v) + unit
 }
 
-// joined fills the gaps between values that are as far apart as most are, because samples came less often than the windows
-// are wide. Larger gaps stay.
-func joined(values []float64) []float64 {
-	var places, steps []int
+// interpolate fills gaps of the typical length, which occur when samples are further apart than the windows are wide.
+// Longer gaps remain.
+func interpolate(values []float64) []float64 {
+	var indexes, steps []int
 	for i, v := range values {
 		if math.IsNaN(v) {
 			continue
 		}
-		if len(places) > 0 {
-			steps = append(steps, i-places[len(places)-1])
+		if len(indexes) > 0 {
+			steps = append(steps, i-indexes[len(indexes)-1])
 		}
-		places = append(places, i)
+		indexes = append(indexes, i)
 	}
 	if len(steps) == 0 {
 		return values
@@ -107,7 +107,7 @@ func joined(values []float64) []float64 {
 	usual := slices.Sorted(slices.Values(steps))[(len(steps)-1)/2]
 	filled := slices.Clone(values)
 	for k, step := range steps {
-		at := places[k]
+		at := indexes[k]
 		for i := 1; i < step && 2*step <= 3*usual; i++ {
 			filled[at+i] = values[at] + (values[at+step]-values[at])*float64(i)/float64(step)
 		}
@@ -115,14 +115,14 @@ func joined(values []float64) []float64 {
 	return filled
 }
 
-// Spark draws the values in one line of so many characters at most; a gap is a space.
+// Spark draws a sparkline of at most columns characters; a gap is a space.
 func Spark(values []float64, columns int) string {
 	const bars = "▁▂▃▄▅▆▇█"
 	levels := []rune(bars)
-	least, most := math.Inf(1), math.Inf(-1)
+	lowest, highest := math.Inf(1), math.Inf(-1)
 	for _, v := range values {
 		if !math.IsNaN(v) {
-			least, most = min(least, v), max(most, v)
+			lowest, highest = min(lowest, v), max(highest, v)
 		}
 	}
 	var b strings.Builder
@@ -130,10 +130,10 @@ func Spark(values []float64, columns int) string {
 		switch {
 		case math.IsNaN(v):
 			b.WriteByte(' ')
-		case most == least:
+		case highest == lowest:
 			b.WriteRune(levels[0])
 		default:
-			b.WriteRune(levels[int((v-least)/(most-least)*float64(len(levels)-1)+0.5)])
+			b.WriteRune(levels[int((v-lowest)/(highest-lowest)*float64(len(levels)-1)+0.5)])
 		}
 	}
 	return b.String()

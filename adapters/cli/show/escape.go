@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Escape returns text with the characters that a terminal would obey written as \uXXXX, which is also how JSON and
-// PromQL strings spell them. Tabs and line feeds stay.
+// Escape writes the characters that a terminal would interpret as \uXXXX, as JSON and PromQL strings do. Tabs and line
+// feeds are kept.
 func Escape(text string) string {
 	escaped, _, _ := transform.String(escaper{}, text) // escaper returns no errors of its own.
 	return escaped
@@ -43,8 +43,7 @@ func (escaper) Transform(dst, src []byte, atEOF bool) (written, read int, err er
 	return written, read, nil
 }
 
-// SpreadsheetCell returns text for a CSV cell: escaped, and with an apostrophe before what a spreadsheet would run as a
-// formula.
+// SpreadsheetCell escapes text for a CSV cell, and prefixes an apostrophe if a spreadsheet would run it as a formula.
 func SpreadsheetCell(text string) string {
 	if text != "" && strings.IndexByte("=+-@\t\r", text[0]) >= 0 {
 		return "'" + Escape(text)
@@ -52,7 +51,7 @@ func SpreadsheetCell(text string) string {
 	return Escape(text)
 }
 
-// csvText is SpreadsheetCell for tables that programs read, too: numbers such as -1 and +Inf stay as they are.
+// csvText is SpreadsheetCell for tables that programs also read: numbers such as -1 and +Inf are unchanged.
 func csvText(text string) string {
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		return text

@@ -39,11 +39,11 @@ func TestSpark(t *testing.T) {
 	}
 }
 
-func TestJoined(t *testing.T) {
+func TestInterpolate(t *testing.T) {
 	nan := math.NaN()
 	f := func(values, want []float64) {
 		t.Helper()
-		if got := joined(values); fmt.Sprint(got) != fmt.Sprint(want) {
+		if got := interpolate(values); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%v: %v, want %v", values, got, want)
 		}
 	}
@@ -91,7 +91,7 @@ func TestChart(t *testing.T) {
 	}
 }
 
-func TestTextsOfSeveralLinesStayInTheirRow(t *testing.T) {
+func TestMultiLineStringsStayInTheirRow(t *testing.T) {
 	var out strings.Builder
 	table := Table{Columns: []string{"alert", "summary"}, Rows: [][]any{{"High", "load:\n\t5\r\nof 4\x1b"}}}
 	if err := table.Text(&out); err != nil {

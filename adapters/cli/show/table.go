@@ -1,4 +1,4 @@
-// Package show writes answers for people and for programs: tables, CSV, charts.
+// Package show renders results as tables, CSV and charts.
 package show
 
 import (
@@ -12,18 +12,18 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// Table is an answer in rows. A cell is a string, a number, Bytes, a time.Time or time.Duration, or nil for an unknown
+// Table is a result in rows. A cell is a string, a number, Bytes, a time.Time or time.Duration, or nil for an unknown
 // value.
 type Table struct {
 	Columns []string
 	Rows    [][]any
-	Zone    *time.Location // of times for people; nil: UTC
+	Zone    *time.Location // for Text; nil: UTC
 }
 
 // Add appends a row.
 func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
-// Text writes the table for people.
+// Text writes the table with aligned columns.
 func (t *Table) Text(out io.Writer) error {
 	w := table.NewWriter()
 	w.SetStyle(table.Style{Box: table.BoxStyle{PaddingRight: "  "}})
@@ -39,9 +39,9 @@ func (t *Table) Text(out io.Writer) error {
 	for _, row := range t.Rows {
 		w.AppendRow(cells(row, func(c any) any {
 			if at, is := c.(time.Time); is && t.Zone != nil {
-				return at.In(t.Zone).Format(timeForm)
+				return at.In(t.Zone).Format(timeLayout)
 			}
-			return forPeople(c)
+			return textCell(c)
 		}))
 	}
 	for line := range strings.Lines(w.Render() + "\n") {
@@ -52,14 +52,14 @@ func (t *Table) Text(out io.Writer) error {
 	return nil
 }
 
-// CSV writes the table for programs, with whole numbers and times.
+// CSV writes the table as CSV, with numbers and times at full precision.
 func (t *Table) CSV(out io.Writer) error {
 	w := csv.NewWriter(out)
 	if err := w.Write(cells(t.Columns, csvText)); err != nil {
 		return err
 	}
 	for _, row := range t.Rows {
-		if err := w.Write(cells(row, forPrograms)); err != nil {
+		if err := w.Write(cells(row, csvCell)); err != nil {
 			return err
 		}
 	}
@@ -67,7 +67,7 @@ func (t *Table) CSV(out io.Writer) error {
 	return w.Error()
 }
 
-// isNumeric reports whether a column has numbers and nothing else.
+// isNumeric reports whether a column contains only numbers.
 func (t *Table) isNumeric(column int) bool {
 	some := false
 	for _, row := range t.Rows {

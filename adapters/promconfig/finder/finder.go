@@ -1,7 +1,7 @@
-// Package finder runs Prometheus' kinds of service discovery, and collects the targets that they find.
+// Package finder runs Prometheus' service discovery mechanisms and collects their targets.
 //
-// It stands in for Prometheus' discovery.Manager, which wakes the process ten times a second to look for news: two of those
-// took about a third of the processor time of an idle node.
+// It replaces Prometheus' discovery.Manager, which wakes the process ten times a second to poll for updates: two
+// managers took about a third of the CPU time of an idle node.
 package finder
 
 import (
@@ -19,32 +19,32 @@ import (
 	"github.com/prometheus/prometheus/discovery/targetgroup"
 )
 
-// settle is how long news wait for others before they are announced.
-const settle = 250 * time.Millisecond
+// debounce is how long an update waits for further ones before it is announced.
+const debounce = 250 * time.Millisecond
 
-// Finder finds the targets of named sets, such as jobs. Its methods are for one goroutine, which calls Close at the end.
+// Finder discovers the targets of named sets, such as jobs. One goroutine calls its methods, and Close at the end.
 type Finder struct {
 	logger  *slog.Logger
 	metrics *discovery.SDMetrics
 	sources []*source
 	running sync.WaitGroup
-	news    *time.Timer
+	timer   *time.Timer
 
 	mu struct {
 		sync.Mutex      // also guards the groups and failures of sources
-		announced  bool // news is set, or has fired, since Groups was called
+		announced  bool // the timer was set, or has fired, since Groups was called
 	}
 }
 
 // New returns a finder without sets.
 func New(logger *slog.Logger) (*Finder, error) {
-	metrics, err := discovery.CreateAndRegisterSDMetrics(prometheus.NewRegistry()) // nobody reads them
-	f := &Finder{logger: logger, metrics: metrics, news: time.NewTimer(settle)}
-	f.news.Stop()
+	metrics, err := discovery.CreateAndRegisterSDMetrics(prometheus.NewRegistry()) // not exported
+	f := &Finder{logger: logger, metrics: metrics, timer: time.NewTimer(debounce)}
+	f.timer.Stop()
 	return f, err
 }
 
-// Use replaces the sets. Discoveries that stay the same go on with what they have found; new ones run until ctx ends.
+// Use replaces the sets. Unchanged discoveries keep running with their targets; new ones run until ctx ends.
 func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) {
 	first := f.IsEmpty()
 	for _, s := range f.sources {
@@ -61,13 +61,13 @@ func (f *Finder) Use(ctx context.Context, sets map[string]discovery.Configs) {
 		}
 		return len(s.sets) == 0
 	})
-	if first { // That nothing is found yet is no news.
+	if first { // There is nothing to announce yet.
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.announced = true
-	f.news.Reset(settle) // News that wait would lack what new sources are about to find.
+	f.timer.Reset(debounce) // A pending update would lack the targets of the new sources.
 }
 
 func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Config) {
@@ -84,18 +84,18 @@ func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Con
 	f.running.Go(func() { s.run(ctx) })
 }
 
-// update changes what a source has found, and announces it.
+// update changes the state of a source and announces it.
 func (f *Finder) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
 	if !f.mu.announced {
 		f.mu.announced = true
-		f.news.Reset(settle)
+		f.timer.Reset(debounce)
 	}
 }
 
-// Failures returns, by set, the error of the first of its discoveries that fails. It changes only with News.
+// Failures returns, by set, the error of its first failing discovery. It changes only with Updates.
 func (f *Finder) Failures() map[string]error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -113,10 +113,10 @@ func (f *Finder) Failures() map[string]error {
 // IsEmpty reports whether no discovery runs.
 func (f *Finder) IsEmpty() bool { return len(f.sources) == 0 }
 
-// News has a value when Groups or Failures may return something else than the last time. Call Groups then.
-func (f *Finder) News() <-chan time.Time { return f.news.C }
+// Updates receives a value when Groups or Failures may have changed. Call Groups then.
+func (f *Finder) News() <-chan time.Time { return f.timer.C }
 
-// Groups returns what is found, by set.
+// Groups returns the discovered target groups, by set.
 func (f *Finder) Groups() map[string][]*targetgroup.Group {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -130,10 +130,10 @@ func (f *Finder) Groups() map[string][]*targetgroup.Group {
 	return found
 }
 
-// closeMax bounds the wait for discoveries: a question to a name server cannot be canceled.
-const closeMax = time.Second
+// closeTimeout bounds the wait for discoveries, since a DNS lookup cannot be canceled.
+const closeTimeout = time.Second
 
-// Close ends all discoveries.
+// Close stops all discoveries.
 func (f *Finder) Close() {
 	for _, s := range f.sources {
 		s.stop()
@@ -142,6 +142,6 @@ func (f *Finder) Close() {
 	go func() { f.running.Wait(); close(ended) }()
 	select {
 	case <-ended:
-	case <-time.After(closeMax):
+	case <-time.After(closeTimeout):
 	}
 }

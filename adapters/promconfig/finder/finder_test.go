@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
 )
 
-// scripted is a discovery that finds what the test sends it.
+// scripted is a discovery that delivers the groups that the test sends it.
 type scripted struct {
 	discovery.StaticConfig
 	groups chan []*targetgroup.Group
@@ -71,7 +71,7 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
 		select {
 		case <-f.News():
-			t.Fatal("news before a discovery has answered")
+			t.Fatal("an update before a discovery has delivered")
 		case <-time.After(time.Hour):
 		}
 		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {shared}})

@@ -80,7 +80,7 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 				updates = nil
 				continue
 			}
-			s.finder.update(func() { s.note(groups, delivered) })
+			s.finder.update(func() { s.apply(groups, delivered) })
 			errs.put(missingFile(s.config))
 			if recovered == nil && retry == nil {
 				recovered = time.After(recoveredAfter)
@@ -125,8 +125,8 @@ func drain(updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
 	}
 }
 
-// note applies an update, and records in delivered which groups the current discoverer knows.
-func (s *source) note(groups []*targetgroup.Group, delivered map[string]bool) {
+// apply applies an update, and records in delivered which groups the current discoverer knows.
+func (s *source) apply(groups []*targetgroup.Group, delivered map[string]bool) {
 	for _, g := range groups {
 		switch {
 		case g == nil:

@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Check returns an error if a rule file has something that could never be evaluated. expressions decides that for the
-// expressions. It is for new files only: those that are stored must keep loading, so that their other rules run.
+// Check returns an error if a rule file contains something that could never be evaluated; expressions validates the
+// expressions. It is for new files only: stored files must keep loading, so that their other rules run.
 func Check(name string, text []byte, expressions parser.Parser) error {
 	if err := checkTemplateSizes(text); err != nil {
 		return fmt.Errorf("%s: %w", name, err)

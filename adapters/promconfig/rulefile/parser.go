@@ -14,9 +14,9 @@ var _ outbound.RuleParser = Parser{}
 
 // Parser parses the rule files that are set through the API.
 type Parser struct {
-	// Enabled are the features of PromQL that rules may use.
+	// Enabled are the PromQL features that rules may use.
 	Enabled promconfig.Features
-	// Cluster says whether all nodes can load rules with experimental functions.
+	// Cluster reports whether all nodes can load rules with experimental functions.
 	Cluster outbound.Features
 }
 

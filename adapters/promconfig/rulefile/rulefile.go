@@ -1,4 +1,4 @@
-// Package rulefile reads rule files of Prometheus.
+// Package rulefile parses Prometheus rule files.
 package rulefile
 
 import (
@@ -20,14 +20,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// Defaults are what groups have that do not say otherwise.
+// Defaults apply to groups that do not override them.
 type Defaults struct {
 	Interval    time.Duration // 0: a minute, as in Prometheus
 	QueryOffset time.Duration
 	Features    promconfig.Features // that expressions may use
 }
 
-// Parse returns the groups of a rule file, in their order. name is what their File is. An error names the file and the line of each mistake.
+// Parse returns the groups of a rule file, in order, with name as their File. An error names the file and the line of
+// each mistake.
 func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
 	return parse(name, text, d, d.Features.Parser())
 }
@@ -38,7 +39,7 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 	}
 	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {
-		// The parser decodes a file twice, and then has the same mistake twice, but for the case of a type's name.
+		// The parser decodes a file twice and reports each mistake twice, differing only in the case of a type name.
 		errs = slices.CompactFunc(errs, func(a, b error) bool { return strings.EqualFold(a.Error(), b.Error()) })
 		for i, err := range errs {
 			errs[i] = fmt.Errorf("%s: %w", name, err)
@@ -70,8 +71,8 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 	return groups, nil
 }
 
-// ParseWhole is Parse for files that people check or set. It also refuses what Prometheus leaves out with a warning in its log: all
-// documents of YAML but the first.
+// ParseWhole is Parse for files that users check or upload. It also rejects what Prometheus ignores with a warning:
+// YAML documents after the first.
 func ParseWhole(name string, text []byte, enabled promconfig.Features) ([]rule.Group, error) {
 	groups, err := Parse(name, text, Defaults{Features: enabled})
 	if err != nil {

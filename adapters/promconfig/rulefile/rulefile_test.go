@@ -57,7 +57,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 	f("record: x", "'expr' must be set")
 }
 
-func TestNoDocumentIsLeftOut(t *testing.T) {
+func TestSecondDocumentIsRejected(t *testing.T) {
 	const one = "groups:\n- name: a\n"
 	for text, want := range map[string]string{
 		"": "", one: "", "---\n" + one + "---\n": "", one + "---\n# nothing\n": "", one + "---\n" + one: "a.yml: line 4: only the rules before ---",

@@ -14,9 +14,9 @@ func (s *Scraper) offer() {
 	if s.c.Ownership == nil {
 		return
 	}
-	hashes := make([]uint64, 0, len(s.found))
+	hashes := make([]uint64, 0, len(s.targets))
 	var failing []uint64
-	for _, f := range s.found {
+	for _, f := range s.targets {
 		if f.job.usable {
 			hashes = append(hashes, f.hash)
 		} else {
@@ -27,19 +27,19 @@ func (s *Scraper) offer() {
 	s.c.Ownership.Offer(ownership.FailingTarget, failing)
 }
 
-func (s *Scraper) owns(f *found) bool {
+func (s *Scraper) owns(f *activeTarget) bool {
 	return s.c.Ownership == nil || s.c.Ownership.Owns(ownership.Task{Kind: ownership.Target, ID: f.hash})
 }
 
-// share begins to scrape what this node owns from now on, and ends what it owns no more.
-func (s *Scraper) share(ctx, store context.Context) {
+// sync starts loops for the targets that this node now owns, and stops those for the targets that it no longer owns.
+func (s *Scraper) sync(ctx, store context.Context) {
 	if !s.c.Clock.IsSynchronized() {
 		return
 	}
 	changed := false
-	former := map[string]*loop{} // of targets that this node scrapes further, in another way
+	former := map[string]*loop{} // of targets that this node keeps with a changed configuration
 	for key, o := range s.loops {
-		f := s.found[key]
+		f := s.targets[key]
 		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.owns(f) {
 			continue
 		}
@@ -48,7 +48,7 @@ func (s *Scraper) share(ctx, store context.Context) {
 		changed = true
 		switch {
 		case f == nil:
-			s.running.Go(func() { <-o.ended; o.end(ctx) })
+			s.running.Go(func() { <-o.ended; o.endOfRunStaleness(ctx) })
 		case s.owns(f):
 			former[key] = o.loop
 		}
@@ -56,32 +56,32 @@ func (s *Scraper) share(ctx, store context.Context) {
 	for _, l := range former {
 		<-l.ended
 	}
-	var fresh []*found
-	for key, f := range s.found {
+	var fresh []*activeTarget
+	for key, f := range s.targets {
 		if s.loops[key] == nil && s.owns(f) {
 			fresh = append(fresh, f)
 		}
 	}
 	if len(fresh) > 0 {
-		s.begin(ctx, store, fresh, former)
+		s.startLoops(ctx, store, fresh, former)
 		changed = true
 	}
 	if changed {
-		s.list()
+		s.publishLoops()
 	}
 }
 
-// begin begins to scrape targets. Those that were scraped lately are due at once, unless they have all samples of the current slot; so
-// are all if that cannot be found out. A scrape too many does no harm.
-func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[string]*loop) {
+// startLoops starts scraping targets. Those that were scraped recently are due at once, unless the current slot is
+// completely stored; if that is unknown, all are due. An extra scrape is harmless.
+func (s *Scraper) startLoops(ctx, store context.Context, fresh []*activeTarget, former map[string]*loop) {
 	lookback := lookbackOf(fresh)
-	asking, cancel := context.WithTimeout(ctx, recentMax)
-	recent, err := s.c.History.LastScrapes(asking, s.now(), lookback)
+	queryCtx, cancel := context.WithTimeout(ctx, lastScrapesTimeout)
+	recent, err := s.c.History.LastScrapes(queryCtx, s.now(), lookback)
 	cancel()
 	now := s.now()
-	var heirs []*loop
+	var successors []*loop
 	sharing := map[string]int{} // The series of targets with equal labels are indistinguishable.
-	for _, f := range s.found {
+	for _, f := range s.targets {
 		sharing[f.health]++
 	}
 	for _, f := range fresh {
@@ -91,26 +91,26 @@ func (s *Scraper) begin(ctx, store context.Context, fresh []*found, former map[s
 		case before != nil && before.job == f.job:
 			l.cache, l.report, l.done = before.cache, before.report, before.done
 		case before != nil:
-			l.cache, l.done = before.cache.follow(), before.done
-		case err == nil && !scraped: // new targets wait for their time, so that they are spread
+			l.cache, l.done = before.cache.successor(), before.done
+		case err == nil && !scraped: // new targets wait for their slot, which spreads the load
 			l.done = slotAt(f.hash, f.interval, now)
-		case scraped && !s.c.Cluster.IsAlone(): // a node that is alone stores the health together with the rest
+		case scraped && !s.c.Cluster.IsAlone(): // a single node commits up together with the other samples
 			l.done = slotAt(f.hash, f.interval, last)
 		}
 		if former[f.key] == nil && sharing[f.health] == 1 && (scraped || err != nil) {
-			heirs = append(heirs, l)
+			successors = append(successors, l)
 		}
 		run, stop := context.WithCancel(ctx)
-		s.loops[f.key] = &owned{l, stop}
+		s.loops[f.key] = &runningLoop{l, stop}
 		s.running.Go(func() { l.run(run, store) })
 	}
-	if len(heirs) > 0 { // A scrape that begins now may have a timestamp up to lateAfter ago.
-		s.running.Go(func() { s.inherit(ctx, heirs, now.Add(-lateAfter-time.Millisecond), lookback) })
+	if len(successors) > 0 { // A scrape that begins now may have a timestamp up to jitterMax ago.
+		s.running.Go(func() { s.inherit(ctx, successors, now.Add(-jitterMax-time.Millisecond), lookback) })
 	}
 }
 
-// list notes the loops for Targets.
-func (s *Scraper) list() {
+// publishLoops records the loops for Targets.
+func (s *Scraper) publishLoops() {
 	loops := make([]*loop, 0, len(s.loops))
 	for _, o := range s.loops {
 		loops = append(loops, o.loop)

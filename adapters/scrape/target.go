@@ -58,26 +58,26 @@ func (j *job) close() {
 	}
 }
 
-// found is a target that is to be scraped, by whatever node.
-type found struct {
+// activeTarget is a discovered target that some node has to scrape.
+type activeTarget struct {
 	job      *job
 	target   *scrape.Target
 	key      string // job, labels and URL
 	url      string // without secrets
-	health   string // the labels of its health
+	health   string // the labels of its up series
 	hash     uint64
 	interval time.Duration
 	timeout  time.Duration
-	failure  error // why it is not even asked
+	failure  error // if set, scrapes fail without a request
 }
 
-// findTargets returns the targets of a job by key, after relabeling, and adds those that it drops to the report.
-// The error names those that are invalid.
-func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, report *target.Report) error {
+// findTargets adds the relabeled targets of a job to into, by key, and the dropped ones to the report. The error names
+// the invalid ones.
+func findTargets(j *job, groups []*targetgroup.Group, into map[string]*activeTarget, report *target.Report) error {
 	var invalid []string
 	b := labels.NewBuilder(labels.EmptyLabels())
 	name := j.config.JobName
-	own := map[string]*found{}
+	own := map[string]*activeTarget{}
 	for _, g := range groups {
 		all, failures := scrape.TargetsFromGroup(g, j.config, nil, b)
 		for _, err := range failures {
@@ -87,7 +87,7 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, re
 			public := t.Labels(b)
 			if public.IsEmpty() && t.GetValue(model.AddressLabel) == "" {
 				report.DroppedCount[name]++
-				if most := j.config.KeepDroppedTargets; most == 0 || report.DroppedCount[name] <= int(most) {
+				if limit := j.config.KeepDroppedTargets; limit == 0 || report.DroppedCount[name] <= int(limit) {
 					discovered := target.RedactLabels(t.DiscoveredLabels(b).Map())
 					report.Dropped = append(report.Dropped, target.Dropped{Job: name, Discovered: discovered})
 				}
@@ -98,17 +98,17 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, re
 				invalid = append(invalid, err.Error())
 				continue
 			}
-			f := &found{job: j, target: t, url: target.Redact(address), health: public.String()}
+			f := &activeTarget{job: j, target: t, url: target.Redact(address), health: public.String()}
 			f.key = name + "\x00" + f.health + "\x00" + address
 			f.hash = hashOf(name, f.health, address)
 			f.interval, f.timeout = durationOf(t, model.ScrapeIntervalLabel, j.config.ScrapeInterval), durationOf(t, model.ScrapeTimeoutLabel, j.config.ScrapeTimeout)
 			own[f.key] = f
 		}
 	}
-	most := int(j.config.TargetLimit)
+	limit := int(j.config.TargetLimit)
 	for key, f := range own {
-		if most > 0 && len(own) > most {
-			f.failure = fmt.Errorf("target_limit exceeded (number of targets: %d, limit: %d)", len(own), most)
+		if limit > 0 && len(own) > limit {
+			f.failure = fmt.Errorf("target_limit exceeded (number of targets: %d, limit: %d)", len(own), limit)
 		}
 		into[key] = f
 	}
@@ -118,7 +118,7 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*found, re
 	return nil
 }
 
-// durationOf returns a duration that relabeling may have changed. Prometheus has checked it.
+// durationOf returns a duration that relabeling may have changed. Prometheus has validated it.
 func durationOf(t *scrape.Target, label string, of model.Duration) time.Duration {
 	if d, err := model.ParseDuration(t.GetValue(label)); err == nil && d > 0 {
 		return time.Duration(d)

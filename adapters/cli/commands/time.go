@@ -14,15 +14,15 @@ import (
 // now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report it.
 func (s *session) now(ctx context.Context) (time.Time, error) {
 	type response struct{ Time time.Time }
-	health, err := ask[response](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	health, err := fetchJSON[response](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
 	if err == nil && health.Time.IsZero() {
 		return time.Now().UTC(), nil
 	}
 	return health.Time, err
 }
 
-// moment parses the value of a time flag the way the server parses its parameters.
-func (s *session) moment(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
+// parseTime parses the value of a time flag the way the server parses its parameters.
+func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
 	var now time.Time
 	if strings.HasPrefix(value, "-") || strings.HasPrefix(value, "now") {
 		if now, err = s.now(ctx); err != nil {

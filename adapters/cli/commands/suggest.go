@@ -14,14 +14,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// withNearest adds to the error about an unknown metric which one may be meant.
+// withNearest adds a suggestion to the error about an unknown metric.
 func (s *session) withNearest(ctx context.Context, name string, err error) error {
 	if fault.KindOf(err) != fault.NotFound {
 		return err
 	}
 	if strings.ContainsAny(name, "({[") {
-		if _, wrong := parser.NewParser(parser.Options{}).ParseExpr(name); wrong == nil {
-			return fault.New(fault.NotFound, "metric_not_found", "there is no metric "+strconv.Quote(name)+"; `raftmetrics promql` answers expressions")
+		if _, parseErr := parser.NewParser(parser.Options{}).ParseExpr(name); parseErr == nil {
+			return fault.New(fault.NotFound, "metric_not_found", "there is no metric "+strconv.Quote(name)+"; `raftmetrics promql` evaluates expressions")
 		}
 	}
 	names, failed := s.metricNames(ctx)
@@ -33,7 +33,7 @@ func (s *session) withNearest(ctx context.Context, name string, err error) error
 	return fault.New(e.Kind(), e.Code(), "there is no metric "+strconv.Quote(name)+"; the nearest is "+near)
 }
 
-// unknownMetric says which metric of an expression there is not, and which one may be meant; "" if there are all.
+// unknownMetric names a metric of an expression that does not exist, with a suggestion. It returns "" if all exist.
 func (s *session) unknownMetric(ctx context.Context, expression string) (reason string) {
 	parsed, err := parser.NewParser(parser.Options{}).ParseExpr(expression)
 	names, failed := s.metricNames(ctx)
@@ -54,11 +54,12 @@ func (s *session) unknownMetric(ctx context.Context, expression string) (reason 
 	return reason
 }
 
-// lookback is how old a value may be to count as the present one in PromQL.
+// lookback is PromQL's lookback delta.
 const lookback = 5 * time.Minute
 
-// oldMetric says which metric of an expression about now has no value of the last minutes; "" if all have one, or are asked for others.
-func (s *session) oldMetric(ctx context.Context, expression string) (reason string) {
+// staleMetric names a metric of an instant query whose newest sample is older than the lookback delta, or returns "".
+// It ignores range selectors and those with offset or @.
+func (s *session) staleMetric(ctx context.Context, expression string) (reason string) {
 	parsed, err := parser.NewParser(parser.Options{}).ParseExpr(expression)
 	if err != nil {
 		return ""
@@ -77,38 +78,38 @@ func (s *session) oldMetric(ctx context.Context, expression string) (reason stri
 				return nil
 			}
 		}
-		last, err := ask[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(selector.Name)})
-		if at, wrong := time.Parse(time.RFC3339, last.Timestamp); err == nil && wrong == nil && now.Sub(at) > lookback {
-			reason = ": the newest sample of " + selector.Name + " is of " + last.Timestamp + ", and PromQL looks back 5 minutes; --since or --time asks for earlier ones"
+		last, err := fetchJSON[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(selector.Name)})
+		if at, parseErr := time.Parse(time.RFC3339, last.Timestamp); err == nil && parseErr == nil && now.Sub(at) > lookback {
+			reason = ": the newest sample of " + selector.Name + " is of " + last.Timestamp + ", and PromQL looks back 5 minutes; use --since or --time to query earlier samples"
 		}
 		return nil
 	})
 	return reason
 }
 
-// explain says which tags and values in a question no series has, if the answer lacks something for that reason.
+// explain reports the tags and values of a query that no series has, if the result is empty or lacks a grouping tag.
 func (s *session) explain(ctx context.Context, query url.Values, a aggregateResponse) {
 	by := groupKeys(query)
 	if !a.isEmpty() && !slices.ContainsFunc(by, func(key string) bool { return !a.hasTag(key) }) {
 		return
 	}
 	list := func(what, key string) (listing, error) {
-		return ask[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{
+		return fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{
 			"metric": {query.Get("metric")}, "list": {what}, "key": {key}, "limit": {strconv.Itoa(listedMax)},
 		}})
 	}
 	found, err := list("tag_keys", "")
 	if err != nil || found.Truncated {
-		return // the answer itself is right
+		return // the result itself is still correct
 	}
 	noted := false
 	note := func(what, given string, names []string) {
 		noted = true
 		if near := nearest(given, names); near != "" {
-			s.note("no series of %s has the %s; the nearest is %s", query.Get("metric"), what, near)
+			s.notef("no series of %s has the %s; the nearest is %s", query.Get("metric"), what, near)
 			return
 		}
-		s.note("no series of %s has the %s", query.Get("metric"), what)
+		s.notef("no series of %s has the %s", query.Get("metric"), what)
 	}
 	for _, name := range sortedKeys(query) {
 		key, is := strings.CutPrefix(name, "tag.")
@@ -132,13 +133,13 @@ func (s *session) explain(ctx context.Context, query url.Values, a aggregateResp
 		}
 	}
 	if metric := query.Get("metric"); !noted && a.isEmpty() && (query.Has("from") || query.Has("to")) {
-		if last, err := ask[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(metric)}); err == nil {
-			s.note("no such samples in this time; the newest of %s is of %s", metric, last.Timestamp)
+		if last, err := fetchJSON[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(metric)}); err == nil {
+			s.notef("no such samples in this time; the newest of %s is of %s", metric, last.Timestamp)
 		}
 	}
 }
 
-// isEmpty reports whether the answer is made of no samples.
+// isEmpty reports whether the result covers no samples.
 func (a aggregateResponse) isEmpty() bool {
 	return !slices.ContainsFunc(a.all(), func(g groupResponse) bool {
 		if len(g.Windows) > 0 {
@@ -153,24 +154,24 @@ func (a aggregateResponse) isEmpty() bool {
 	})
 }
 
-// hasTag reports whether a group has a value of a tag.
+// hasTag reports whether any group has a value for a tag.
 func (a aggregateResponse) hasTag(key string) bool {
 	return slices.ContainsFunc(a.all(), func(g groupResponse) bool { return g.Tags[key] != "" })
 }
 
-// nearest returns the name that takes the fewest changes of single characters to become text, or "" if all take many.
+// nearest returns the name with the smallest edit distance to text, or "" if none is close.
 func nearest(text string, names []string) (near string) {
 	least := max(2, len(text)/3) + 1
 	for _, name := range names {
-		if n := changes(strings.ToLower(text), strings.ToLower(name)); n < least {
+		if n := editDistance(strings.ToLower(text), strings.ToLower(name)); n < least {
 			near, least = name, n
 		}
 	}
 	return near
 }
 
-// changes returns how many bytes must be added, removed or replaced to make b of a.
-func changes(a, b string) int {
+// editDistance returns the Levenshtein distance between a and b, in bytes.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -33,31 +33,33 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// shelf is a storage.AppendableV2 that keeps what was committed: by series its values, in order.
-type shelf struct {
+// recordingStorage is a storage.AppendableV2 that records the committed values by series, in order.
+type recordingStorage struct {
 	mu      sync.Mutex
 	refs    map[string]storage.SeriesRef
 	values  map[string][]string
-	newest  map[string]int64 // appended, also if that was taken back
+	newest  map[string]int64 // appended, even if rolled back
 	commits atomic.Int32
 }
 
-func newShelf() *shelf {
-	return &shelf{refs: map[string]storage.SeriesRef{}, values: map[string][]string{}, newest: map[string]int64{}}
+func newRecordingStorage() *recordingStorage {
+	return &recordingStorage{refs: map[string]storage.SeriesRef{}, values: map[string][]string{}, newest: map[string]int64{}}
 }
 
-func (s *shelf) AppenderV2(context.Context) storage.AppenderV2 { return &sheet{to: s} }
+func (s *recordingStorage) AppenderV2(context.Context) storage.AppenderV2 {
+	return &recordingAppender{to: s}
+}
 
-func (s *shelf) inSlot(ctx context.Context, _ target.Slot) storage.AppenderV2 {
+func (s *recordingStorage) inSlot(ctx context.Context, _ target.Slot) storage.AppenderV2 {
 	return s.AppenderV2(ctx)
 }
 
-type sheet struct {
-	to    *shelf
+type recordingAppender struct {
+	to    *recordingStorage
 	lines [][2]string
 }
 
-func (a *sheet) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
+func (a *recordingAppender) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
 	text := fmt.Sprint(v)
 	switch {
 	case value.IsStaleNaN(v):
@@ -83,7 +85,7 @@ func (a *sheet) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v flo
 	return a.to.refs[ls.String()], nil
 }
 
-func (a *sheet) Commit() error {
+func (a *recordingAppender) Commit() error {
 	a.to.mu.Lock()
 	defer a.to.mu.Unlock()
 	for _, l := range a.lines {
@@ -93,21 +95,21 @@ func (a *sheet) Commit() error {
 	return nil
 }
 
-func (a *sheet) Rollback() error { a.lines = nil; return nil }
+func (a *recordingAppender) Rollback() error { a.lines = nil; return nil }
 
-// room is memory for any body.
-type room struct{}
+// unlimitedMemory is a reservation for a body of any size.
+type unlimitedMemory struct{}
 
-func (room) Reach(size int64) (int64, bool) { return size, true }
-func (room) End() bool                      { return true }
-func (room) Close()                         {}
+func (unlimitedMemory) Reach(size int64) (int64, bool) { return size, true }
+func (unlimitedMemory) End() bool                      { return true }
+func (unlimitedMemory) Close()                         {}
 
-// exporter answers a text after the other, and the last one for ever.
+// exporter serves the bodies in turn, and then repeats the last one.
 func exporter(t *testing.T, contentType string, results ...string) http.Handler {
 	t.Helper()
-	var asked atomic.Int32
+	var request atomic.Int32
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		text := results[min(int(asked.Add(1)), len(results))-1]
+		text := results[min(int(request.Add(1)), len(results))-1]
 		if text == "broken" {
 			w.WriteHeader(http.StatusInternalServerError)
 			return
@@ -117,7 +119,7 @@ func exporter(t *testing.T, contentType string, results ...string) http.Handler 
 	})
 }
 
-// native answers as a program with native histograms and exemplars does.
+// native serves native histograms and exemplars.
 func native() http.Handler {
 	registry := prometheus.NewRegistry()
 	h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "latency", Help: "How long.", Buckets: []float64{1, 2}, NativeHistogramBucketFactor: 1.01})
@@ -132,9 +134,9 @@ func native() http.Handler {
 
 const plain = "text/plain; version=0.0.4"
 
-// TestAnswersMeanWhatTheyMeanInPrometheus scrapes the same exporter with Prometheus' own scraper and with this one, three times or more, and
-// compares all that they store.
-func TestAnswersMeanWhatTheyMeanInPrometheus(t *testing.T) {
+// TestScrapesMatchPrometheus scrapes the same exporter with Prometheus' scraper and with this one, at least three
+// times, and compares everything that they store.
+func TestScrapesMatchPrometheus(t *testing.T) {
 	t.Parallel()
 	const some = "# HELP a A.\n# TYPE a counter\na{instance=\"x\",exported_job=\"y\",job=\"z\"} 1\na{b=\"1\"} 2 \nb{long=\"value\"} NaN\nc -Inf\n"
 	for name, c := range map[string]struct {
@@ -184,7 +186,8 @@ func TestAnswersMeanWhatTheyMeanInPrometheus(t *testing.T) {
 	}
 }
 
-// attempts is how often both scrape before what differs is an error: on a busy machine one of them may get no answer in time.
+// attempts is how often the comparison is tried before a difference fails the test, since on a busy machine a scrape
+// may time out.
 const attempts = 4
 
 func differences(theirs, ours map[string][]string) (differ []string) {
@@ -208,7 +211,7 @@ func merge(a, b map[string][]string) map[string][]string {
 }
 
 // scrapeWith returns what some scrapes of an exporter store.
-func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context.Context, *testing.T, *promconfig.Source, *shelf)) map[string][]string {
+func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context.Context, *testing.T, *promconfig.Source, *recordingStorage)) map[string][]string {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -223,7 +226,7 @@ func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context
 	if left := source.Current().LeftOut; len(left) > 0 {
 		t.Fatal(left)
 	}
-	to := newShelf()
+	to := newRecordingStorage()
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); run(ctx, t, source, to) }()
@@ -247,7 +250,7 @@ func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context
 	return to.values
 }
 
-func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source, to *shelf) {
+func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source, to *recordingStorage) {
 	t.Helper()
 	m, err := promscrape.NewManager(&promscrape.Options{DiscoveryReloadInterval: model.Duration(10 * time.Millisecond)}, nil, nil, nil, to, prometheus.NewRegistry())
 	if err != nil {
@@ -270,13 +273,13 @@ func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source,
 	_ = m.Run(targets)
 }
 
-func runOurs(ctx context.Context, t *testing.T, source *promconfig.Source, to *shelf) {
+func runOurs(ctx context.Context, t *testing.T, source *promconfig.Source, to *recordingStorage) {
 	t.Helper()
 	s := scrape.New(scrape.Config{
 		Node: "one", Setup: source, Storage: appenders(to.inSlot), Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: testCluster{},
 		History: history{},
-		Room:    func(func()) (scrape.Share, bool) { return room{}, true },
+		Room:    func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
 	})
 	if err := s.Run(ctx); err != nil {
 		t.Error(err)

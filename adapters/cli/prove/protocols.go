@@ -27,20 +27,20 @@ type sample struct {
 	at     time.Time
 }
 
-// way is a way to write and to read samples.
-type way interface {
+// protocol is an API for writing and reading samples.
+type protocol interface {
 	send(ctx context.Context, c *client.Client, series int, batch []sample) error
-	// newest returns the newest number that a question finds, 0 if there is none.
+	// newest returns the newest number that a query finds, or 0.
 	newest(ctx context.Context, c *client.Client, series int) (int, error)
-	// stored returns all numbers between two times, which both count; one that counts twice stands there twice.
+	// stored returns all numbers between two times, inclusive, with duplicates.
 	stored(ctx context.Context, c *client.Client, series int, from, to time.Time) ([]int, error)
 	remove(ctx context.Context, c *client.Client, own bool) error
 }
 
-// tagSeries is the tag by which the series of a run differ.
+// tagSeries is the tag that distinguishes the series of a run.
 const tagSeries = "series"
 
-// remoteWrite writes as Prometheus does, and asks with PromQL.
+// remoteWrite writes with Prometheus remote write and reads with PromQL.
 type remoteWrite struct{ metric string }
 
 func (w remoteWrite) selector(series int) string {
@@ -89,7 +89,7 @@ func (w remoteWrite) values(ctx context.Context, c *client.Client, expression st
 		} `json:"data"`
 	}
 	if err := json.Unmarshal(text, &response); err != nil {
-		return nil, fmt.Errorf("read the answer to %s: %w", expression, err)
+		return nil, fmt.Errorf("read the response to %s: %w", expression, err)
 	}
 	for _, one := range response.Data.Result {
 		if one.Value != nil {
@@ -99,7 +99,7 @@ func (w remoteWrite) values(ctx context.Context, c *client.Client, expression st
 			text, _ := p[1].(string)
 			number, err := strconv.ParseFloat(text, 64)
 			if err != nil {
-				return nil, fmt.Errorf("read the answer to %s: %w", expression, err)
+				return nil, fmt.Errorf("read the response to %s: %w", expression, err)
 			}
 			numbers = append(numbers, int(number))
 		}
@@ -115,11 +115,11 @@ func (w remoteWrite) newest(ctx context.Context, c *client.Client, series int) (
 	return found[0], nil
 }
 
-// span is the range of one question, so that no store has too many samples in an answer.
+// span is the range of one query, small enough for any store's sample limit.
 const span = time.Minute
 
 func (w remoteWrite) stored(ctx context.Context, c *client.Client, series int, from, to time.Time) (all []int, err error) {
-	for end := to; !end.Before(from); end = end.Add(-span) { // a range is without its begin, for VictoriaMetrics and Prometheus 3
+	for end := to; !end.Before(from); end = end.Add(-span) { // ranges exclude their start in VictoriaMetrics and Prometheus 3
 		found, err := w.values(ctx, c, fmt.Sprintf("%s[%dms]", w.selector(series), span.Milliseconds()), end)
 		if err != nil {
 			return nil, err
@@ -139,7 +139,7 @@ func (w remoteWrite) remove(ctx context.Context, c *client.Client, own bool) err
 	return err
 }
 
-// removeOwn deletes a metric from a RaftMetrics.
+// removeOwn deletes a metric from RaftMetrics.
 func removeOwn(ctx context.Context, c *client.Client, metric string) error {
 	_, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/metrics/" + metric}, discard)
 	if fault.KindOf(err) == fault.NotFound {
@@ -148,7 +148,8 @@ func removeOwn(ctx context.Context, c *client.Client, metric string) error {
 	return err
 }
 
-// keyedWrite writes by RaftMetrics' own API, where every sample counts, and a key keeps a repeated batch from counting twice.
+// keyedWrite uses the native API, which keeps duplicate samples. An idempotency key keeps a retried batch from being
+// stored twice.
 type keyedWrite struct{ metric string }
 
 func (w keyedWrite) send(ctx context.Context, c *client.Client, series int, batch []sample) error {

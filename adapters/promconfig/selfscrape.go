@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// OwnJob is the name of the job by which the cluster scrapes itself.
+	// OwnJob is the name of the job with which the cluster scrapes itself.
 	OwnJob = "raftmetrics"
-	// ownInterval is how often.
+	// ownInterval is its scrape interval.
 	ownInterval = 15 * time.Second
 )
 
-// ScrapeNodes has the cluster scrape these nodes, whose names are the addresses of the targets. Without nodes it ends. A job of the
-// configuration file with the name OwnJob stands for it.
+// ScrapeNodes makes the cluster scrape these nodes, using their names as target addresses. An empty list stops that. A
+// job named OwnJob in the configuration file takes precedence.
 func (s *Source) ScrapeNodes(nodes []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -28,7 +28,7 @@ func (s *Source) ScrapeNodes(nodes []string) {
 	}
 }
 
-// changeLocked makes a setup of the file and the nodes, and uses it.
+// changeLocked combines the file and the nodes into the current setup.
 func (s *Source) changeLocked() {
 	next := s.mu.file
 	isOwn := func(job *config.ScrapeConfig) bool { return job.JobName == OwnJob }
@@ -43,7 +43,7 @@ func (s *Source) changeLocked() {
 	s.mu.changed = make(chan struct{})
 }
 
-// ownJob returns a job with Prometheus' defaults, whatever the file says.
+// ownJob returns a job with Prometheus' defaults, regardless of the file's global section.
 func ownJob(nodes []string) *config.ScrapeConfig {
 	job := config.DefaultScrapeConfig
 	job.JobName, job.ScrapeInterval = OwnJob, model.Duration(ownInterval)
@@ -53,7 +53,7 @@ func ownJob(nodes []string) *config.ScrapeConfig {
 	}
 	job.ServiceDiscoveryConfigs = discovery.Configs{discovery.StaticConfig{group}}
 	if err := job.Validate(config.DefaultGlobalConfig); err != nil {
-		panic(err) // it says nothing that could be wrong
+		panic(err) // the defaults are always valid
 	}
 	return &job
 }

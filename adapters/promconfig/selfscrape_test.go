@@ -6,10 +6,10 @@ import (
 	"github.com/prometheus/prometheus/discovery"
 )
 
-// TestOwnNodes has the cluster scrape itself, also when the file changes, but not when that has such a job.
+// TestOwnNodes checks that the self-scrape job survives changes of the file, unless the file defines such a job.
 func TestOwnNodes(t *testing.T) {
 	t.Parallel()
-	s, folder := open(t)
+	s, dir := open(t)
 	check := func(jobs, targets int) {
 		t.Helper()
 		got, found := s.Current(), 0
@@ -29,7 +29,7 @@ func TestOwnNodes(t *testing.T) {
 	s.ScrapeNodes([]string{"a"})
 	<-changed
 	check(1, 1)
-	if err := use(t, s, folder, "scrape_configs: [{job_name: app}]"); err != nil {
+	if err := use(t, s, dir, "scrape_configs: [{job_name: app}]"); err != nil {
 		t.Fatal(err)
 	}
 	check(2, 1)
@@ -42,7 +42,7 @@ func TestOwnNodes(t *testing.T) {
 	}
 	s.ScrapeNodes([]string{"a", "b"})
 	check(2, 2)
-	if err := use(t, s, folder, "scrape_configs: [{job_name: raftmetrics}, {job_name: app}]"); err != nil {
+	if err := use(t, s, dir, "scrape_configs: [{job_name: raftmetrics}, {job_name: app}]"); err != nil {
 		t.Fatal(err)
 	}
 	check(2, 0)
