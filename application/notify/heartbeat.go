@@ -44,7 +44,7 @@ type HeartbeatConfig struct {
 	Senders       []DeliveryChecker
 	Clock         outbound.Clock
 	Timer         outbound.Timer
-	Observer outbound.TaskObserver
+	Observer      outbound.TaskObserver
 }
 
 // Heartbeat is a dead man's switch: it pings a receiver every minute for as long as people would learn of alerts.

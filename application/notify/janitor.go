@@ -94,7 +94,9 @@ func (j *janitor) prune(ctx context.Context, entries []outbound.LedgerEntry) err
 		return nil
 	}
 	j.pruned = j.c.Clock.Monotonic()
-	before := func(t metric.Timestamp, d time.Duration) metric.Timestamp { return t - metric.Timestamp(d.Microseconds()) }
+	before := func(t metric.Timestamp, d time.Duration) metric.Timestamp {
+		return t - metric.Timestamp(d.Microseconds())
+	}
 	needed := before(now, ledgerRetention)
 	for _, e := range entries {
 		if e.IsOpen() {

@@ -18,8 +18,10 @@ const (
 	streakProven = 20
 	// tolerance is the inverse of the fraction that a gap may exceed the ideal one, and jitter may add to a pause.
 	tolerance = 20
-	// pausesRemembered is after how many times the length of the last pause the limit is forgotten: it may be gone.
+	// A limit may be lifted, so it is forgotten after pausesRemembered times the last pause, but not before memoryMin.
+	// Finding it again costs about ten pauses.
 	pausesRemembered = 200
+	memoryMin        = 10 * time.Minute
 )
 
 // pauseBackoff is the pause after a 429 without Retry-After.
@@ -57,7 +59,7 @@ func (p *pacer) hold(until time.Duration) { p.resume = max(p.resume, until) }
 // start records the start of a request.
 func (p *pacer) start(now time.Duration) {
 	p.started = now
-	if p.lastPause > 0 && now-p.cycleStart > pausesRemembered*p.lastPause {
+	if p.lastPause > 0 && now-p.cycleStart > max(pausesRemembered*p.lastPause, memoryMin) {
 		p.gap, p.tooShort, p.sufficient, p.lastPause = 0, 0, 0, 0
 	}
 }

@@ -158,3 +158,22 @@ func TestRetryAfterPausesTheWholeQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestLiftedLimitIsNoticed(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.ledger = &indexedLedger{NotificationLedger: w.ledger}
+		w.failOver()
+		began, limit := time.Now(), tokenBucket(time.Second, 1, time.Second)
+		w.webhook.respondBy(func(notification.Notification) error { return limit(time.Since(began)) })
+		for i := range 1000 {
+			w.fire(strconv.Itoa(i))
+		}
+		w.evaluate(1)
+		wait(time.Minute)
+		w.webhook.respondWith(nil)
+		wait(11 * time.Minute)
+		if got := len(w.webhook.take()); got != 1000 {
+			t.Errorf("%d of 1000 arrived", got)
+		}
+	})
+}

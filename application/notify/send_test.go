@@ -32,13 +32,25 @@ type mocked struct {
 	alert   rule.Alert
 }
 
+// stoppingReporter takes the group away at an unexpected call, which the queue would otherwise retry without end.
+type stoppingReporter struct {
+	*testing.T
+	groups *groups
+}
+
+func (r stoppingReporter) Fatalf(format string, args ...any) {
+	r.groups.lost.Store(true)
+	r.T.Fatalf(format, args...)
+}
+
 func withMocks(t *testing.T, expect func(*mocked)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		ctrl := gomock.NewController(t)
+		owner := &groups{}
+		ctrl := gomock.NewController(stoppingReporter{t, owner})
 		m := &mocked{
 			ledger: outboundmock.NewMockNotificationLedger(ctrl), webhook: outboundmock.NewMockWebhook(ctrl),
-			groups: &groups{}, alert: firing("a"),
+			groups: owner, alert: firing("a"),
 		}
 		store := outboundmock.NewMockNotificationStore(ctrl)
 		store.EXPECT().Load(anyArg, anyArg, anyArg).AnyTimes()

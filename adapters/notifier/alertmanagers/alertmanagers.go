@@ -1,5 +1,5 @@
-// Package alertmanagers sends alerts to Alertmanagers as Prometheus does. Each has a queue of its own, so that a slow one delays no
-// other.
+// Package alertmanagers sends alerts to Alertmanagers as Prometheus does. Each has its own queue, so that a slow one
+// delays no other.
 package alertmanagers
 
 import (
@@ -16,31 +16,31 @@ import (
 
 var _ outbound.Alertmanagers = (*Sender)(nil)
 
-// Sender sends notices to a changing set of Alertmanagers. It is safe for concurrent use. The zero Sender has none.
+// Sender sends notifications to a changing set of Alertmanagers. It is safe for concurrent use. The zero Sender has none.
 type Sender struct {
 	mu struct {
 		sync.Mutex
-		feeds   map[string]*running // by address
+		loops   map[string]*runningLoop // by URL
 		stopped bool
-		found   bool                        // Use was called, with Alertmanagers if any are expected
-		early   []notification.Notification // sent before
+		found   bool                        // discovery has finished, with Alertmanagers if any are expected
+		early   []notification.Notification // sent before that
 		// expected says that the configuration asks for at least one Alertmanager.
 		expected bool
 		failures []target.Failure // of clients and discoveries
 	}
 }
 
-// running is a feed with its goroutine.
-type running struct {
-	*feed
+// runningLoop is a sendLoop with its goroutine.
+type runningLoop struct {
+	*sendLoop
 	stop context.CancelFunc
 	done chan struct{}
 }
 
-// Use sends to these Alertmanagers from now on. Those that were there keep what waits for them. It must not be called concurrently.
+// Use sends to these Alertmanagers from now on. Those that remain keep their queues. It must not be called concurrently.
 func (s *Sender) Use(servers []Server) {
 	s.mu.Lock()
-	left, next := s.mu.feeds, make(map[string]*running, len(servers))
+	left, next := s.mu.loops, make(map[string]*runningLoop, len(servers))
 	if s.mu.stopped {
 		servers = nil
 	}
@@ -55,28 +55,28 @@ func (s *Sender) Use(servers []Server) {
 			delete(left, key)
 			continue
 		}
-		f := &feed{server: server, queue: newQueue()}
+		l := &sendLoop{server: server, queue: newQueue()}
 		if before != nil {
-			f.queue = before.queue
+			l.queue = before.queue
 		}
-		f.queue.add(s.mu.early)
-		next[key] = start(f)
+		l.queue.add(s.mu.early)
+		next[key] = start(l)
 	}
-	s.mu.feeds, s.mu.found = next, len(next) > 0 || !s.mu.expected
+	s.mu.loops, s.mu.found = next, len(next) > 0 || !s.mu.expected
 	if s.mu.found {
 		s.mu.early = nil
 	}
 	s.mu.Unlock()
-	for _, f := range left {
-		f.stop()
+	for _, l := range left {
+		l.stop()
 	}
-	for _, f := range left {
-		<-f.done
+	for _, l := range left {
+		<-l.done
 	}
 }
 
-// keep keeps the newest notices for Use, unless it has found the Alertmanagers.
-func (s *Sender) keep(notifications []notification.Notification) bool {
+// holdEarly holds the newest notifications for Use, and reports false once the Alertmanagers are discovered.
+func (s *Sender) holdEarly(notifications []notification.Notification) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.found {
@@ -87,17 +87,17 @@ func (s *Sender) keep(notifications []notification.Notification) bool {
 	return true
 }
 
-func start(f *feed) *running {
+func start(l *sendLoop) *runningLoop {
 	ctx, stop := context.WithCancel(context.Background())
-	r := &running{feed: f, stop: stop, done: make(chan struct{})}
+	r := &runningLoop{sendLoop: l, stop: stop, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
-		f.run(ctx)
+		l.run(ctx)
 	}()
 	return r
 }
 
-// Stop ends all sending, for good.
+// Stop ends all sending permanently.
 func (s *Sender) Stop() {
 	s.mu.Lock()
 	s.mu.stopped = true
@@ -105,43 +105,43 @@ func (s *Sender) Stop() {
 	s.Use(nil)
 }
 
-func (s *Sender) feeds() []*running {
+func (s *Sender) loops() []*runningLoop {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := make([]*running, 0, len(s.mu.feeds))
-	for _, f := range s.mu.feeds {
-		list = append(list, f)
+	list := make([]*runningLoop, 0, len(s.mu.loops))
+	for _, l := range s.mu.loops {
+		list = append(list, l)
 	}
-	slices.SortFunc(list, func(a, b *running) int { return strings.Compare(a.server.URL.String(), b.server.URL.String()) })
+	slices.SortFunc(list, func(a, b *runningLoop) int { return strings.Compare(a.server.URL.String(), b.server.URL.String()) })
 	return list
 }
 
-// Addresses returns the addresses of their APIs, without secrets.
+// Addresses returns the URLs of their APIs, without secrets.
 func (s *Sender) Addresses() (addresses []string) {
-	for _, f := range s.feeds() {
-		addresses = append(addresses, f.server.URL.Redacted())
+	for _, l := range s.loops() {
+		addresses = append(addresses, l.server.URL.Redacted())
 	}
 	return addresses
 }
 
-// Send implements outbound.Alertmanagers. A node may evaluate rules before it has found the Alertmanagers: they get its notices then.
+// Send implements outbound.Alertmanagers. What is sent before discovery has finished is delivered afterwards.
 func (s *Sender) Send(notifications []notification.Notification) {
-	if s.keep(notifications) {
+	if s.holdEarly(notifications) {
 		return
 	}
-	for _, f := range s.feeds() {
-		f.queue.add(notifications)
+	for _, l := range s.loops() {
+		l.queue.add(notifications)
 	}
 }
 
 // Try implements outbound.Alertmanagers.
 func (s *Sender) Try(ctx context.Context, n notification.Notification) []notification.Response {
-	feeds := s.feeds()
-	results := make([]notification.Response, len(feeds))
+	loops := s.loops()
+	results := make([]notification.Response, len(loops))
 	var all sync.WaitGroup
-	for i, f := range feeds {
+	for i, l := range loops {
 		all.Go(func() {
-			results[i] = notification.Response{Receiver: f.server.Name(), Err: f.server.post(ctx, []notification.Notification{n})}
+			results[i] = notification.Response{Receiver: l.server.Name(), Err: l.server.post(ctx, []notification.Notification{n})}
 		})
 	}
 	all.Wait()
@@ -149,7 +149,7 @@ func (s *Sender) Try(ctx context.Context, n notification.Notification) []notific
 }
 
 // Count implements outbound.Alertmanagers.
-func (s *Sender) Count() int { return len(s.feeds()) }
+func (s *Sender) Count() int { return len(s.loops()) }
 
 // Failing implements outbound.Alertmanagers.
 func (s *Sender) Failing() (failing []notification.Response) {
@@ -157,9 +157,9 @@ func (s *Sender) Failing() (failing []notification.Response) {
 		err := fault.New(fault.Unavailable, "alertmanager_missing", missing.Reason)
 		return []notification.Response{{Receiver: "the Alertmanagers", Err: err}}
 	}
-	for _, f := range s.feeds() {
-		if err := f.failure.Load(); err != nil {
-			failing = append(failing, notification.Response{Receiver: f.server.Name(), Err: *err})
+	for _, l := range s.loops() {
+		if err := l.failure.Load(); err != nil {
+			failing = append(failing, notification.Response{Receiver: l.server.Name(), Err: *err})
 		}
 	}
 	return failing
@@ -181,7 +181,7 @@ func (s *Sender) setFailures(failures []target.Failure) {
 func (s *Sender) missing() (target.Failure, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.mu.expected || len(s.mu.feeds) > 0 {
+	if !s.mu.expected || len(s.mu.loops) > 0 {
 		return target.Failure{}, false
 	}
 	reason := "alerting finds no Alertmanager"

@@ -21,7 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 )
 
-// one returns a notice that an alert fires, or has ended.
+// one returns a notification of a firing or resolved alert.
 func one(name string, ends bool) notification.Notification {
 	fired := time.Now().Add(-time.Minute).Truncate(time.Second)
 	labels := map[string]string{"alertname": name}
@@ -32,7 +32,7 @@ func one(name string, ends bool) notification.Notification {
 	return n
 }
 
-// serve returns an Alertmanager that answers with handle.
+// serve returns an Alertmanager that responds with handle.
 func serve(t *testing.T, handle http.HandlerFunc) alertmanagers.Server {
 	t.Helper()
 	server := httptest.NewServer(handle)
@@ -44,7 +44,7 @@ func serve(t *testing.T, handle http.HandlerFunc) alertmanagers.Server {
 	return alertmanagers.Server{URL: u, Client: server.Client(), Timeout: 5 * time.Second}
 }
 
-// TestSlowOneDelaysNoOther also expects that what was refused at first comes again, in its order.
+// TestSlowOneDelaysNoOther also expects that a failed batch is retried in its order.
 func TestSlowOneDelaysNoOther(t *testing.T) {
 	stuck, tries := make(chan struct{}), 0
 	slow := serve(t, func(http.ResponseWriter, *http.Request) { <-stuck })
@@ -83,7 +83,7 @@ type rejecting struct{}
 
 func (rejecting) RoundTrip(*http.Request) (*http.Response, error) { return nil, errors.New("refused") }
 
-// TestOldFailuresAreForgotten expects that a node which has nothing to send any more does not fail for ever.
+// TestOldFailuresAreForgotten expects that a node with nothing left to send stops reporting a failure.
 func TestOldFailuresAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s alertmanagers.Sender
@@ -125,7 +125,7 @@ func TestTry(t *testing.T) {
 	}
 }
 
-// TestAsConfigured reads a section alerting, changes it, and looks at what arrives where.
+// TestAsConfigured loads an alerting section, changes it, and checks what arrives where.
 func TestAsConfigured(t *testing.T) {
 	type request struct{ path, user, label string }
 	got := make(chan request, 10)

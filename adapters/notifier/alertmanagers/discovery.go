@@ -32,11 +32,11 @@ const clientRetry = 5 * time.Second
 // Run sends to the Alertmanagers that the configuration names, until ctx ends. A nil source names none.
 func (s *Sender) Run(ctx context.Context, source *promconfig.Source, logger *slog.Logger) error {
 	if source == nil {
-		s.Use(nil) //nolint:contextcheck // starts no feed
+		s.Use(nil) //nolint:contextcheck // starts no send loop
 		<-ctx.Done()
 		return nil
 	}
-	defer s.Stop() //nolint:contextcheck // feeds end by Stop
+	defer s.Stop() //nolint:contextcheck // Stop ends the send loops
 	discoveries, err := finder.New(logger)
 	if err != nil {
 		return fmt.Errorf("find Alertmanagers: %w", err)
@@ -44,23 +44,23 @@ func (s *Sender) Run(ctx context.Context, source *promconfig.Source, logger *slo
 	defer discoveries.Close()
 	for ctx.Err() == nil {
 		changed := source.Changed()
-		s.follow(ctx, source.Current(), discoveries, changed)
+		s.applySetup(ctx, source.Current(), discoveries, changed)
 	}
 	return nil
 }
 
-// follow sends to the Alertmanagers of one setup, until ctx ends or changed is closed.
-func (s *Sender) follow(
+// applySetup sends to the Alertmanagers of one setup, until ctx ends or changed is closed.
+func (s *Sender) applySetup(
 	ctx context.Context, current *promconfig.Setup, discoveries *finder.Finder, changed <-chan struct{},
 ) {
-	sets, where := []*set{}, map[string]discovery.Configs{}
+	sets, where := []*serverSet{}, map[string]discovery.Configs{}
 	for i, c := range current.Config.AlertingConfig.AlertmanagerConfigs {
-		one := &set{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c}
+		one := &serverSet{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c}
 		sets, where[one.name] = append(sets, one), c.ServiceDiscoveryConfigs
 	}
 	discoveries.Use(ctx, where)
 	s.expect(current.WantsAlertmanager())
-	var groups map[string][]*targetgroup.Group // nil until a discovery has answered
+	var groups map[string][]*targetgroup.Group // nil until a discovery has a result
 	for {
 		var (
 			servers  []Server
@@ -79,7 +79,7 @@ func (s *Sender) follow(
 			}
 		}
 		if groups != nil || discoveries.IsEmpty() {
-			s.Use(servers) //nolint:contextcheck // feeds end by Stop
+			s.Use(servers) //nolint:contextcheck // Stop ends the send loops
 		}
 		s.setFailures(failures)
 		select {
@@ -94,15 +94,15 @@ func (s *Sender) follow(
 	}
 }
 
-// set are the Alertmanagers of one entry of the configuration.
-type set struct {
+// serverSet holds the Alertmanagers of one entry of the configuration.
+type serverSet struct {
 	name   string
 	config *config.AlertmanagerConfig
 	client *http.Client // nil until it can be built
 }
 
 // servers returns the usable Alertmanagers among the discovered ones, and why the first of the others is not usable.
-func (s *set) servers(groups []*targetgroup.Group) (servers []Server, failure error) {
+func (s *serverSet) servers(groups []*targetgroup.Group) (servers []Server, failure error) {
 	if s.client == nil {
 		client, err := commonconfig.NewClientFromConfig(s.config.HTTPClientConfig, "alertmanager")
 		if err != nil {
@@ -126,7 +126,7 @@ func (s *set) servers(groups []*targetgroup.Group) (servers []Server, failure er
 }
 
 // locate returns the address of a target, or nil if relabel_configs drop it.
-func (s *set) locate(own, common model.LabelSet) (*url.URL, error) {
+func (s *serverSet) locate(own, common model.LabelSet) (*url.URL, error) {
 	b := labels.NewBuilder(labels.EmptyLabels())
 	b.Set(model.SchemeLabel, s.config.Scheme)
 	b.Set(pathLabel, path.Join("/", s.config.PathPrefix, "api", string(s.config.APIVersion), "alerts"))
@@ -149,7 +149,7 @@ func (s *set) locate(own, common model.LabelSet) (*url.URL, error) {
 	return address, nil
 }
 
-// relabeling returns what alert_relabel_configs do, nil if there are none.
+// relabeling returns a function that applies alert_relabel_configs, or nil if there are none.
 func relabeling(rules []*relabel.Config) Relabel {
 	if len(rules) == 0 {
 		return nil

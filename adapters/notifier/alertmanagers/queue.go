@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// queueMax bounds the notices that wait for one Alertmanager, and batchMax those of one request, as in Prometheus.
+	// queueMax bounds the notifications that wait for one Alertmanager, and batchMax those of one request, as in Prometheus.
 	queueMax = 10_000
 	batchMax = 256
 )
 
-// queue has the notices that wait for one Alertmanager, oldest first, each change of an alert once.
+// queue holds the notifications for one Alertmanager, oldest first, with one entry for each state change.
 type queue struct {
 	filled chan struct{}
 	mu     struct {
@@ -29,7 +29,7 @@ func newQueue() *queue {
 	return q
 }
 
-// add adds notices, of which the newest repetition counts. If there are too many, it drops the oldest ones.
+// add queues notifications. A resend replaces the queued one. A full queue drops its oldest.
 func (q *queue) add(notifications []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -48,18 +48,18 @@ func (q *queue) add(notifications []notification.Notification) {
 	}
 	select {
 	case q.filled <- struct{}{}:
-	default: // known
+	default:
 	}
 }
 
-// next returns the oldest notices that still say something at a time, and leaves them in the queue.
+// next returns the oldest notifications that have not expired, and leaves them in the queue.
 func (q *queue) next(now time.Time) (batch []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	kept := q.mu.order[:0]
 	for _, key := range q.mu.order {
 		if n := q.mu.notifications[key]; n.Fires() && n.Until.Before(now) {
-			delete(q.mu.notifications, key) // the Alertmanager would take it for ended
+			delete(q.mu.notifications, key) // the Alertmanager would treat it as resolved
 			continue
 		}
 		kept = append(kept, key)
@@ -71,7 +71,7 @@ func (q *queue) next(now time.Time) (batch []notification.Notification) {
 	return batch
 }
 
-// done removes notices that were sent, unless they were repeated meanwhile.
+// done removes notifications that were sent, unless a resend has replaced them.
 func (q *queue) done(batch []notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -13,30 +13,30 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 const (
-	// The time between two tries grows from the first to the second.
-	retryLeast = time.Second
-	retryMost  = 30 * time.Second
-	// responseBytesMax bounds what is read of an answer.
+	// responseBytesMax bounds what is read of a response.
 	responseBytesMax = 64 << 10
 )
+
+var retryBackoff = backoff.Exponential{First: time.Second, Max: 30 * time.Second}
 
 // Relabel returns the labels that an Alertmanager gets, or false if it does not get the alert.
 type Relabel func(labels map[string]string) (map[string]string, bool)
 
 // Server is an Alertmanager.
 type Server struct {
-	URL     *url.URL // of its API for alerts
+	URL     *url.URL // of its alerts endpoint
 	Client  *http.Client
 	Timeout time.Duration
-	Relabel Relabel // nil: all as they are
+	Relabel Relabel // nil if labels are sent unchanged
 }
 
-// Name returns its name for people, without secrets.
+// Name returns its display name, without secrets.
 func (s Server) Name() string { return "the Alertmanager at " + s.URL.Host }
 
 // alert is an alert in Alertmanager's API.
@@ -48,7 +48,7 @@ type alert struct {
 	GeneratorURL string            `json:"generatorURL,omitempty"`
 }
 
-// alerts returns notices as Prometheus sends them.
+// alerts returns notifications as Prometheus sends them.
 func (s Server) alerts(notifications []notification.Notification) []alert {
 	list := make([]alert, 0, len(notifications))
 	for _, n := range notifications {
@@ -68,7 +68,7 @@ func (s Server) alerts(notifications []notification.Notification) []alert {
 	return list
 }
 
-// post sends notices in one request.
+// post sends notifications in one request.
 func (s Server) post(ctx context.Context, notifications []notification.Notification) error {
 	list := s.alerts(notifications)
 	if len(list) == 0 {
@@ -89,16 +89,16 @@ func (s Server) post(ctx context.Context, notifications []notification.Notificat
 	response, err := s.Client.Do(req)
 	if err != nil {
 		if wrapped, ok := errors.AsType[*url.Error](err); ok {
-			err = wrapped.Err // without the address, which may have a password
+			err = wrapped.Err // without the URL, which may have a password
 		}
 		if ctx.Err() != nil {
-			return fault.Newf(fault.Timeout, "alertmanager_silent", "%s did not answer within %v", s.Name(), s.Timeout)
+			return fault.Newf(fault.Timeout, "alertmanager_silent", "%s did not respond within %v", s.Name(), s.Timeout)
 		}
-		return fault.Newf(fault.Unavailable, "alertmanager_silent", "%s is not reached: %s", s.Name(),
+		return fault.Newf(fault.Unavailable, "alertmanager_silent", "%s is unreachable: %s", s.Name(),
 			target.ErrorText(err.Error()))
 	}
 	defer func() { _ = response.Body.Close() }()
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, responseBytesMax)) // so that the connection is used again
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, responseBytesMax)) // so that the connection is reused
 	switch code := response.StatusCode; {
 	case code/100 == 2:
 		return nil
@@ -109,48 +109,48 @@ func (s Server) post(ctx context.Context, notifications []notification.Notificat
 	}
 }
 
-// feed sends what is queued for one Alertmanager.
-type feed struct {
+// sendLoop sends what is queued for one Alertmanager.
+type sendLoop struct {
 	server  Server
 	queue   *queue
 	failure atomic.Pointer[error] // of the last request
 }
 
 // run sends until ctx ends.
-func (f *feed) run(ctx context.Context) {
-	wait := retryLeast
+func (l *sendLoop) run(ctx context.Context) {
+	failures := 0
 	for {
-		batch := f.queue.next(time.Now())
+		batch := l.queue.next(time.Now())
 		if len(batch) == 0 {
-			if failed := f.failure.Load(); failed != nil && fault.KindOf(*failed) != fault.Unprocessable {
-				f.failure.Store(nil) // what was not taken is out of date
+			if failed := l.failure.Load(); failed != nil && fault.KindOf(*failed) != fault.Unprocessable {
+				l.failure.Store(nil) // The notifications that failed have expired.
 			}
 			select {
 			case <-ctx.Done():
 				return
-			case <-f.queue.filled:
+			case <-l.queue.filled:
 			}
 			continue
 		}
-		err := f.server.post(ctx, batch)
+		err := l.server.post(ctx, batch)
 		if ctx.Err() != nil {
 			return
 		}
 		if err == nil {
-			f.failure.Store(nil)
+			l.failure.Store(nil)
 		} else {
-			f.failure.Store(&err)
+			l.failure.Store(&err)
 		}
-		if err == nil || fault.KindOf(err) == fault.Unprocessable { // the alerts of that come again in a minute
-			f.queue.done(batch)
-			wait = retryLeast
+		if err == nil || fault.KindOf(err) == fault.Unprocessable { // Rejected alerts are resent in a minute anyway.
+			l.queue.done(batch)
+			failures = 0
 			continue
 		}
+		failures++
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(wait):
+		case <-time.After(retryBackoff.Delay(failures)):
 		}
-		wait = min(2*wait, retryMost)
 	}
 }

@@ -82,7 +82,9 @@ func (w *Webhook) Post(ctx context.Context, n notification.Notification) error {
 }
 
 // Ping implements outbound.HeartbeatReceiver.
-func (w *Webhook) Ping(ctx context.Context) error { return w.do(ctx, http.MethodGet, http.Header{}, nil) }
+func (w *Webhook) Ping(ctx context.Context) error {
+	return w.do(ctx, http.MethodGet, http.Header{}, nil)
+}
 
 func (w *Webhook) body(n notification.Notification) ([]byte, error) {
 	m := newMessage(n, w.options.ExternalURL)

@@ -122,10 +122,10 @@ func TestTemplateIsTriedOnASample(t *testing.T) {
 	resolved := disk()
 	resolved.Ended = fired
 	for text, want := range map[string]struct{ warning, post string }{
-		`{{ template "none" . }}`:                        {"template_failed", "template_failed"},
+		`{{ template "none" . }}`:                         {"template_failed", "template_failed"},
 		`{{ range 2000 }}{{ printf "%999d" 1 }}{{ end }}`: {"template_failed", "template_failed"},
-		"{{ define \"a\" }}a{{ end }}\n":                 {"template_empty", "template_empty"},
-		`{{ range .Alerts.Firing }}fires{{ end }} `:      {"", "template_empty"},
+		"{{ define \"a\" }}a{{ end }}\n":                  {"template_empty", "template_empty"},
+		`{{ range .Alerts.Firing }}fires{{ end }} `:       {"", "template_empty"},
 	} {
 		if err := w.UseTemplate(text); err != nil {
 			t.Fatal(err)

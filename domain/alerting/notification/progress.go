@@ -26,7 +26,9 @@ type Progress struct {
 func (p Progress) IsOpen() bool { return p.Phase == Pending || p.Phase == Delivered }
 
 // Equal reports whether two positions are the same.
-func (p Progress) Equal(other Progress) bool { return p.Phase == other.Phase && p.Fired.Equal(other.Fired) }
+func (p Progress) Equal(other Progress) bool {
+	return p.Phase == other.Phase && p.Fired.Equal(other.Fired)
+}
 
 // Number returns p as the value of a sample.
 func (p Progress) Number() float64 { return float64(p.Fired.UnixMilli()*phases + int64(p.Phase)) }
