@@ -21,7 +21,7 @@ func recording(name string) gomock.Matcher {
 }
 
 func TestStagesAreStoredInOrderBeforeTheJournal(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.acceptWrites()
 		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
 		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b"), nil)
@@ -38,17 +38,17 @@ func TestStagesAreStoredInOrderBeforeTheJournal(t *testing.T) {
 // TestRetryableErrorsFailTheEvaluation sets no expectation on the recorder: nothing may be stored.
 func TestRetryableErrorsFailTheEvaluation(t *testing.T) {
 	for _, want := range []error{errUnavailable, errDiskFull, errTooSlow, context.Canceled} {
-		inRig(t, func(t *testing.T, r *rig) {
+		inRig(t, func(r *rig) {
 			r.engine.Record(anything, anything, anything, anything).Return(nil, want)
-			if _, _, err := r.Evaluate(t.Context(), groupOf(rule.Rule{Record: "a"}), nil, time.Now()); !errors.Is(err, want) {
-				t.Errorf("Evaluate = %v, want %v", err, want)
+			if _, _, err := r.Evaluate(r.t.Context(), groupOf(rule.Rule{Record: "a"}), nil, time.Now()); !errors.Is(err, want) {
+				r.t.Errorf("Evaluate = %v, want %v", err, want)
 			}
 		})
 	}
 }
 
 func TestFailingRuleKeepsItsSeries(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.acceptWrites()
 		g := groupOf(rule.Rule{Record: "a"})
 		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
@@ -57,7 +57,7 @@ func TestFailingRuleKeepsItsSeries(t *testing.T) {
 		state, _ := r.evaluate(g, nil)
 		state, status := r.evaluate(g, state)
 		if status[0].Error != errPermanent.Message() {
-			t.Errorf("the rule's error is %q, want %q", status[0].Error, errPermanent.Message())
+			r.t.Errorf("the rule's error is %q, want %q", status[0].Error, errPermanent.Message())
 		}
 		r.wantWrites("a=1", "__rules__", "__rules__")
 		r.evaluate(g, state)
@@ -66,21 +66,21 @@ func TestFailingRuleKeepsItsSeries(t *testing.T) {
 }
 
 func TestLimitOfSeries(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.acceptWrites()
 		g := groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"})
 		g.Limit = 1
 		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
 		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b", `b{x="1"}`), nil)
 		if _, status := r.evaluate(g, nil); status[0].Error != "" || !strings.Contains(status[1].Error, "limit of 1") {
-			t.Errorf("status %+v, want only b over the limit", status)
+			r.t.Errorf("status %+v, want only b over the limit", status)
 		}
 		r.wantWrites("a=1", "__rules__")
 	})
 }
 
 func TestRepeatedEvaluationDoesNotCountTwice(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.acceptWrites()
 		r.store("total", time.Now(), 7)
 		r.engine.Record(anything, anything, anything, anything).Return(r.samples("total"), nil)
@@ -90,7 +90,7 @@ func TestRepeatedEvaluationDoesNotCountTwice(t *testing.T) {
 }
 
 func TestRejectedSampleIsTheErrorOfItsRule(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.engine.Record(anything, anything, recording("a"), anything).Return(r.samples("a"), nil)
 		r.engine.Record(anything, anything, recording("b"), anything).Return(r.samples("b"), nil)
 		r.recorder.Record(anything, anything).DoAndReturn(
@@ -101,14 +101,14 @@ func TestRejectedSampleIsTheErrorOfItsRule(t *testing.T) {
 		r.acceptWrites()
 		_, status := r.evaluate(groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"}), nil)
 		if status[0].Error != "" || status[1].Error == "" {
-			t.Errorf("status %+v, want an error for b only", status)
+			r.t.Errorf("status %+v, want an error for b only", status)
 		}
 	})
 }
 
 func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
 	for file, want := range map[string]bool{"f": false, rule.FileOfAPI(rule.MonitorName): true} {
-		inRig(t, func(_ *testing.T, r *rig) {
+		inRig(t, func(r *rig) {
 			g := groupOf(rule.Rule{Record: "a"})
 			g.File = file
 			r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
@@ -121,7 +121,7 @@ func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
 
 // TestHeavyRuleIsRetriedOnlyAtFirst has a rule that always times out after 16 seconds, next to one that works.
 func TestHeavyRuleIsRetriedOnlyAtFirst(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.configure(groupOf(rule.Rule{Record: "heavy"}, rule.Rule{Record: "light"}))
 		r.acceptWrites()
 		var attempts atomic.Int32
@@ -138,14 +138,14 @@ func TestHeavyRuleIsRetriedOnlyAtFirst(t *testing.T) {
 			r.runFor(55 * time.Second)
 			r.wantWrites("light=1", "__rules__")
 			if got := attempts.Swap(0); got != want {
-				t.Errorf("%d attempts, want %d", got, want)
+				r.t.Errorf("%d attempts, want %d", got, want)
 			}
 		}
 	})
 }
 
 func TestSeriesThatMovesToAnotherRuleIsNotMarkedStale(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.acceptWrites()
 		g := groupOf(rule.Rule{Record: "a", Expression: "x"}, rule.Rule{Record: "a", Expression: "y"})
 		r.engine.Record(anything, anything, &g.Rules[0], anything).Return(r.samples("a"), nil)
@@ -159,7 +159,7 @@ func TestSeriesThatMovesToAnotherRuleIsNotMarkedStale(t *testing.T) {
 }
 
 func TestQueryOffsetShiftsResultsButNotTheJournal(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		g := groupOf(rule.Rule{Record: "a"})
 		g.QueryOffset = time.Minute
 		at := func(want time.Time) gomock.Matcher {
@@ -182,18 +182,18 @@ func TestQueryOffsetShiftsResultsButNotTheJournal(t *testing.T) {
 
 // TestUnreadableScrapeLog retries after a transient error. After any other, a false alert is better than none.
 func TestUnreadableScrapeLog(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		g := groupOf(rule.Rule{Alert: "A"})
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).AnyTimes()
 		r.inputs, r.readErr = []rule.Input{{}}, errUnavailable
-		if _, _, err := r.Evaluate(t.Context(), g, nil, time.Now()); !errors.Is(err, errUnavailable) {
-			t.Errorf("Evaluate = %v, want %v", err, errUnavailable)
+		if _, _, err := r.Evaluate(r.t.Context(), g, nil, time.Now()); !errors.Is(err, errUnavailable) {
+			r.t.Errorf("Evaluate = %v, want %v", err, errUnavailable)
 		}
 		r.acceptWrites()
 		for _, r.readErr = range []error{errTooSlow, errPermanent} {
 			r.observer.TaskFailed(anything, r.readErr)
 			if _, status := r.evaluate(g, nil); status[0].State != rule.Firing {
-				t.Errorf("after %v the rule is %s, want it firing", r.readErr, status[0].State)
+				r.t.Errorf("after %v the rule is %s, want it firing", r.readErr, status[0].State)
 			}
 		}
 	})

@@ -57,7 +57,7 @@ type rig struct {
 	stored                   []rawdata.Series // of one sample each
 }
 
-func inRig(t *testing.T, test func(t *testing.T, r *rig)) {
+func inRig(t *testing.T, test func(r *rig)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		ctrl := gomock.NewController(t)
@@ -80,7 +80,7 @@ func inRig(t *testing.T, test func(t *testing.T, r *rig)) {
 		owners.EXPECT().Unassigned(anything).AnyTimes()
 		owners.EXPECT().Owns(anything).DoAndReturn(func(ownership.Task) bool { return !r.notOwner.Load() }).AnyTimes()
 		queries.EXPECT().Samples(anything, anything).DoAndReturn(r.read).AnyTimes()
-		test(t, r)
+		test(r)
 	})
 }
 

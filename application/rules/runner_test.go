@@ -15,7 +15,7 @@ import (
 
 func TestNothingIsEvaluatedWithoutOwnershipOrClusterTime(t *testing.T) {
 	for _, owner := range []bool{false, true} {
-		inRig(t, func(_ *testing.T, r *rig) {
+		inRig(t, func(r *rig) {
 			r.notOwner.Store(!owner)
 			r.unsynchronized.Store(owner)
 			slot := r.configure(groupOf(rule.Rule{Record: "a"}))
@@ -32,7 +32,7 @@ func TestNothingIsEvaluatedWithoutOwnershipOrClusterTime(t *testing.T) {
 }
 
 func TestFullDiskRetriesTheSameTimestamp(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		slot := r.configure(groupOf(rule.Rule{Record: "a"}))
 		r.engine.Record(anything, anything, anything, slot).Return(r.samples("a"), nil)
 		r.recorder.Record(anything, anything).Return(inbound.RecordReply{}, errDiskFull).Times(3)
@@ -44,7 +44,7 @@ func TestFullDiskRetriesTheSameTimestamp(t *testing.T) {
 }
 
 func TestCatchUpNotifiesOnlyOfTheLatestEvaluation(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		slot := r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.store(journal, slot.Add(-3*time.Minute), 0)
 		r.acceptWrites()
@@ -61,7 +61,7 @@ func TestCatchUpNotifiesOnlyOfTheLatestEvaluation(t *testing.T) {
 
 // TestStalledOwnerDoesNotNotify sets no expectation on the notifier.
 func TestStalledOwnerDoesNotNotify(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.acceptWrites()
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active)
@@ -71,7 +71,7 @@ func TestStalledOwnerDoesNotNotify(t *testing.T) {
 }
 
 func TestPendingAlertsAreNotNotified(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		slot := r.configure(groupOf(rule.Rule{Alert: "A", For: time.Minute}))
 		r.acceptWrites()
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).Times(2)
@@ -83,7 +83,7 @@ func TestPendingAlertsAreNotNotified(t *testing.T) {
 }
 
 func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
-	inRig(t, func(t *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		g := groupOf(rule.Rule{Record: "a"})
 		g.Interval = time.Hour
 		slot := r.configure(g)
@@ -93,14 +93,14 @@ func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
 		r.observer.Evaluated(anything).Times(24)
 		r.runFor(time.Second)
 		if got := r.Local()[0]; got.Skipped != 6 || !got.LastEvaluation.Equal(slot) {
-			t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
+			r.t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
 		}
 	})
 }
 
 // TestEarlyNotificationIsSavedInTheReserve has a full disk, which accepts only writes that may use the reserve.
 func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		r.configure(groupOf(rule.Rule{Alert: "A"}))
 		r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active).AnyTimes()
 		r.observer.TaskFailed(anything, errDiskFull)
@@ -117,7 +117,7 @@ func TestEarlyNotificationIsSavedInTheReserve(t *testing.T) {
 
 // TestStaleMarkersOfARemovedGroupWait gives another group two intervals to continue its series.
 func TestStaleMarkersOfARemovedGroupWait(t *testing.T) {
-	inRig(t, func(_ *testing.T, r *rig) {
+	inRig(t, func(r *rig) {
 		slot := r.configure(groupOf(rule.Rule{Record: "a"}))
 		r.acceptWrites()
 		r.engine.Record(anything, anything, anything, anything).Return(r.samples("a", `a{moved="1"}`), nil)
@@ -138,13 +138,13 @@ func TestGroupsAreOfferedByKind(t *testing.T) {
 		ownership.RecordingGroup: groupOf(rule.Rule{Record: "a"}),
 		ownership.AlertingGroup:  groupOf(rule.Rule{Record: "a"}, rule.Rule{Alert: "A"}),
 	} {
-		inRig(t, func(t *testing.T, r *rig) {
+		inRig(t, func(r *rig) {
 			r.notOwner.Store(true)
 			r.configure(g)
 			r.runFor(time.Second)
 			want := []uint64{ownership.ID(g.Key().String())}
 			if !slices.Equal(r.offered[kind], want) || len(slices.Concat(r.offered[:]...)) != 1 {
-				t.Errorf("offered %v, want only %v of kind %v", r.offered, want, kind)
+				r.t.Errorf("offered %v, want only %v of kind %v", r.offered, want, kind)
 			}
 		})
 	}

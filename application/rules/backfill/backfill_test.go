@@ -116,7 +116,7 @@ func TestSeriesThatEndAreMarkedStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, start := oneRule()
 		start = start.Add(-5 * time.Hour)
-		minute := func(n time.Duration) time.Time { return start.Add(n * time.Minute) }
+		minute := func(n int) time.Time { return start.Add(time.Duration(n) * time.Minute) }
 		r := newRig(t, g)
 		r.noForeign()
 		result := r.resultAt(minute(0), minute(1), minute(119), minute(130))

@@ -2,6 +2,7 @@ package rulefiles_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"go.uber.org/mock/gomock"
@@ -117,11 +118,11 @@ func TestLoaderFollowsTheStoredFiles(t *testing.T) {
 		_, before := registry.Groups()
 		loader.Load()
 		groups, after := registry.Groups()
-		names := ""
+		var names []string
 		for _, g := range groups {
-			names += g.Name
+			names = append(names, g.Name)
 		}
-		if names != wantGroups || (before != after) != wantChange || !errors.Is(loader.Err(), wantErr) {
+		if strings.Join(names, ",") != wantGroups || (before != after) != wantChange || !errors.Is(loader.Err(), wantErr) {
 			t.Errorf("groups %q, changed %v, error %v; want %q, %v, %v",
 				names, before != after, loader.Err(), wantGroups, wantChange, wantErr)
 		}
