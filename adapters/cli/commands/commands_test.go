@@ -388,7 +388,7 @@ func TestHelpHasOnlyOwnOptions(t *testing.T) {
 	for _, c := range All(nil, decoders, nil) {
 		_, out, _ := f.run(c.Name(), "--help")
 		if strings.Contains(out, "DATA_DIR") || len(c.Commands()) == 0 && !strings.Contains(out, "--server URL") {
-			t.Errorf("%s --help: %s", c.Name, out)
+			t.Errorf("%s --help: %s", c.Name(), out)
 		}
 	}
 }

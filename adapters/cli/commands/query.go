@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// watchIntervalMin is the minimum value of --watch.
-const watchIntervalMin = 100 * time.Millisecond
+// watchIntervalFloor is the minimum value of --watch.
+const watchIntervalFloor = 100 * time.Millisecond
 
 // aggregateResponse is the response to GET /aggregate, with or without groups and windows.
 type (
@@ -149,7 +149,7 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 		return once()
 	}
 	interval, err := time.ParseDuration(o.watch)
-	if err != nil || interval < watchIntervalMin {
+	if err != nil || interval < watchIntervalFloor {
 		return fault.Field("--watch", "is "+o.watch, "a span of at least 100ms, such as 2s")
 	}
 	for {
