@@ -141,3 +141,28 @@ func TestNewMapRejects(t *testing.T) {
 		t.Errorf("ID(42) prints %q", text)
 	}
 }
+
+// TestDoublingSplitsEachShardInTwo pins what splitting shards would rely on: with twice as many shards and the same
+// spread, a series of shard s is in s or s + n.
+func TestDoublingSplitsEachShardInTwo(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		n := rapid.IntRange(1, shard.CountMax/2).Draw(rt, "shards")
+		spread := rapid.IntRange(1, n).Draw(rt, "spread")
+		version := rapid.IntRange(1, shard.MapVersion).Draw(rt, "version")
+		before, after := mustVersion(rt, mustMap(rt, n, spread), version), mustVersion(rt, mustMap(rt, 2*n, spread), version)
+		name, upper := rapid.StringMatching("[a-z]{1,8}").Draw(rt, "name"), 0
+		for i := range 200 {
+			series := mustSeries(rt, fmt.Sprintf(`%s%d{h="%d"}`, name, i, i))
+			s, got := before.Of(series), after.Of(series)
+			if got != s && got != s+shard.ID(n) {
+				rt.Fatalf("%v is in shard %d of %d, but in %d of %d", series, s, n, got, 2*n)
+			}
+			if got != s {
+				upper++
+			}
+		}
+		if upper < 50 || upper > 150 {
+			rt.Fatalf("%d of 200 series move to the new shards, want about half", upper)
+		}
+	})
+}
