@@ -42,6 +42,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock.Beat(), Entropy: system.Entropy{},
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
+			RetainedBytesMax: uint64(n.config.LogRetention),
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
 		NewMetaMachine: bridge.newMetaMachine, Founding: m.founding, Locate: bridge.locate,

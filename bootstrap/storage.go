@@ -52,7 +52,9 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 			err = errors.Join(err, s.close.run())
 		}
 	}()
-	log := raftlog.Options{Dir: "raftlog", FS: vfs.NewMem(), Log: n.logger, Fatal: n.failLog, DiskFull: pauseOnFullDisk}
+	log := raftlog.Options{
+		Dir: "raftlog", FS: vfs.NewMem(), Log: n.logger, Fatal: n.failLog, DiskFull: pauseOnFullDisk, Features: view,
+	}
 	if n.directory != "" {
 		log.Dir, log.FS = filepath.Join(n.directory, datadir.LogFolder), raftlog.PrivateFS()
 	}

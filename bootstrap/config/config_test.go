@@ -109,6 +109,7 @@ func TestRejections(t *testing.T) {
 		{"DUCKDB_MEMORY_LIMIT", "80%", "64MiB"},
 		{"MEMTABLE_MEMORY_LIMIT", "0", "1MiB"},
 		{"QUERY_CACHE_MEMORY_LIMIT", "much", "256MiB"},
+		{"RAFT_LOG_RETENTION_LIMIT", "long", "4GiB"},
 		{"DUCKDB_THREADS", "-1", "at least 0"},
 		{"LOG_LEVEL", "loud", "debug"},
 		{"LOG_FORMAT", "xml", "json or text"},

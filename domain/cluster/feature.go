@@ -31,6 +31,11 @@ const (
 	ExtendedSeries
 	// ExperimentalRules lets stored rule files use experimental functions of PromQL.
 	ExperimentalRules
+	// LogBlobs lets the Raft log keep the data of its entries in blob files.
+	LogBlobs
+	// EqualRoles lets a few workers among control nodes count like these in placements. Earlier releases would keep
+	// moving replicas and leaders back to the workers.
+	EqualRoles
 )
 
 var featureLevels = [...]FormatLevel{
@@ -38,7 +43,7 @@ var featureLevels = [...]FormatLevel{
 
 	OwnKeys: 3, DeletedCount: 3, ListedNames: 3, LeadSteps: 3, Chunks: 3, EvenShards: 3, Claims: 3, Slots: 3, Documents: 3,
 
-	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4,
+	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4,
 }
 
 // Level returns the lowest format level that has the feature.

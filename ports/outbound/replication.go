@@ -49,6 +49,9 @@ type ShardStatus struct {
 	Leader  bool // this replica is the leader
 	Learner bool // this replica receives the log but does not vote
 	Serving bool // a leader is known, so reads and writes are possible
+	// CaughtUp is true once this replica votes and has applied what its leader has committed, so that a quorum can rely
+	// on it. It turns false again when the replica needs a snapshot.
+	CaughtUp bool
 	// LeaderReplica is the Raft id of the leader, which may be this replica. 0 if no leader is known.
 	LeaderReplica uint64
 	Term          uint64

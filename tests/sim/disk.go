@@ -176,3 +176,12 @@ func (d *logDisk) Term(id multiraft.GroupID, index uint64) (uint64, error) {
 	}
 	return g.entries[index-g.state.First()].GetTerm(), nil
 }
+
+// Bytes implements multiraft.Log.
+func (d *logDisk) Bytes(id multiraft.GroupID, lo, hi uint64) (bytes uint64) {
+	g := d.visible[id]
+	for _, e := range g.entries[lo-g.state.First() : hi-g.state.First()] {
+		bytes += uint64(len(e.GetData()))
+	}
+	return bytes
+}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // pebbleDisk is a node's real log store on a file system in memory whose power can be cut. What was
@@ -29,10 +31,22 @@ func newPebbleDisk() (*pebbleDisk, error) {
 
 func (d *pebbleDisk) open() (err error) {
 	d.Store, err = raftlog.Open(raftlog.Options{
-		Dir: "/log", FS: d.fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10,
+		Dir: "/log", FS: d.fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10, Features: cluster.LogBlobs.Level(),
 		Fatal: func(err error) { panic(err) },
 	})
 	return err
+}
+
+// Bytes implements multiraft.Log. The store's own estimate would make a run differ from one over the model.
+func (d *pebbleDisk) Bytes(id multiraft.GroupID, lo, hi uint64) (bytes uint64) {
+	entries, err := d.Entries(id, lo, hi, math.MaxUint64)
+	if err != nil {
+		panic(err)
+	}
+	for _, e := range entries {
+		bytes += uint64(len(e.GetData()))
+	}
+	return bytes
 }
 
 // begin implements disk.

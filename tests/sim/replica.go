@@ -97,6 +97,7 @@ func (r *replica) start() {
 	}
 	r.core, err = multiraft.NewReplica(multiraft.ReplicaConfig{
 		Group: r.group, Log: r.log, Recovery: rec, ReadNonce: r.rng.Uint64(), Limits: r.swarm.replica,
+		RetentionBudget: func() uint64 { return r.swarm.retainedBytes },
 	})
 	if err != nil {
 		r.must(err, "start replica")

@@ -232,6 +232,9 @@ func runOn(seed uint64, mutant Mutant, newDisk func(n *node) disk) (result Resul
 		w.swarm.spares = 2
 	}
 	w.swarm.tails = w.swarm.nodes > 1 && rand.New(rand.NewPCG(seed, 0x7a115)).IntN(3) == 0
+	if retention := rand.New(rand.NewPCG(seed, 0x2e7a1)); retention.IntN(2) == 0 {
+		w.swarm.retainedBytes = retention.Uint64N(16 << 10)
+	}
 	if err := w.build(); err != nil {
 		w.failf("build: %w", err)
 		return result
@@ -265,6 +268,7 @@ type swarm struct {
 	storage                memory.Options
 	machine                apply.Limits
 	replica                multiraft.Limits
+	retainedBytes          uint64 // of each log, for replicas that are absent
 }
 
 func drawSwarm(rng *rand.Rand) swarm {

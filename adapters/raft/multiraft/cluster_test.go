@@ -36,6 +36,10 @@ type member struct {
 	readAt       map[Ticket]int // commands applied when the read completed
 	memberships  [][]byte
 	installed    int
+	slowMake     bool // the test passes making to the core
+	making       *SnapshotMade
+	slowFetch    bool // the test reports that fetching has arrived
+	fetching     *raftpb.Message
 	damaged      bool // its log lost its tail, so it may retire
 	retired      bool
 	diverged     bool
@@ -51,7 +55,9 @@ type testCluster struct {
 
 	quorumLostEntries bool // the quorum lost committed entries
 
-	snapshots map[string]snapshotOfMember
+	retentionBudget uint64
+	snapshotBytes   uint64
+	snapshots       map[string]snapshotOfMember
 }
 
 type snapshotOfMember struct {
@@ -100,6 +106,7 @@ func (c *testCluster) start(m *member) {
 	}
 	m.core, err = NewReplica(ReplicaConfig{
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
+		RetentionBudget: func() uint64 { return c.retentionBudget },
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -161,16 +168,31 @@ func (c *testCluster) do(m *member, out *Effects) (events []Event) {
 		}
 		m.diverged, m.down = true, true
 	}
-	if out.WantSnapshot {
+	if out.WantSnapshot && m.making == nil {
 		m.checkpoint()
 		name := fmt.Sprintf("%d at %d", m.id, m.durable.Index)
 		c.snapshots[name] = snapshotOfMember{state: m.durable, applied: m.durableState}
-		events = append(events, SnapshotMade{Snapshot{
+		made := SnapshotMade{Snapshot{
 			Index: m.durable.Index, Term: m.durable.Term, Membership: m.durable.Membership, Manifest: []byte(name),
-		}})
+			Bytes: c.snapshotBytes,
+		}}
+		if m.slowMake {
+			m.making = &made
+		} else {
+			events = append(events, made)
+		}
 	}
-	if out.Fetch != nil {
+	if s := out.Offered; s != nil {
+		if _, kept := c.snapshots[string(s.Manifest)]; !kept {
+			events = append(events, SnapshotGone{Index: s.Index})
+		}
+	}
+	switch {
+	case out.Fetch == nil:
+	case !m.slowFetch:
 		events = append(events, SnapshotFetched{Message: out.Fetch.Message})
+	case m.fetching == nil:
+		m.fetching = out.Fetch.Message
 	}
 	if i := out.Install; i != nil {
 		from, ok := c.snapshots[string(i.Snapshot.Manifest)]

@@ -29,6 +29,8 @@ type Transport interface {
 type SnapshotStore interface {
 	// Make returns a snapshot of the Raft group's state at its newest applied index or close to it.
 	Make(ctx context.Context, id GroupID) (Snapshot, error)
+	// Renew postpones the expiry of a snapshot that Make returned. It reports whether the data still exists.
+	Renew(ctx context.Context, id GroupID, s Snapshot) bool
 	// Fetch copies the data of a snapshot from the node of replica from, and returns once it is durable here.
 	Fetch(ctx context.Context, id GroupID, from uint64, s Snapshot) error
 	// Install replaces the state by the fetched snapshot, and returns the new state once it is durable.
@@ -83,6 +85,10 @@ type Config struct {
 	Observer Observer
 	Logger   zerolog.Logger
 	Limits   Limits
+	// RetainedBytesMax bounds the entries that stay in the logs of all shards, once storage has them on disk, for
+	// replicas that are absent or catching up. Each shard gets an equal part. For a replica that catches up by a
+	// snapshot, the bound is at least the size of that snapshot.
+	RetainedBytesMax uint64
 	// Workers is the number of goroutines that step Raft groups, and also the number that apply entries. The default is
 	// one per CPU, and at least 2.
 	Workers int

@@ -28,6 +28,9 @@ type Effects struct {
 	// WantSnapshot requests a snapshot from the state machine, because a follower needs one that is newer than the last
 	// SnapshotMade. The request is repeated until there is one.
 	WantSnapshot bool
+	// Offered, when not nil, is a snapshot that was offered to a follower, as it is every few seconds until the follower
+	// has it. Keep its data, or report SnapshotGone.
+	Offered *Snapshot
 	// LogLost is true when the log has lost entries that this replica acknowledged. It is the replica's last effect,
 	// and pending requests get no result. Remove the replica and replace it under a new id.
 	LogLost bool
@@ -89,6 +92,7 @@ type Snapshot struct {
 	Term       uint64
 	Membership []byte // marshalled ConfState as of Index
 	Manifest   []byte // opaque; what a SnapshotStore needs to fetch and check the data
+	Bytes      uint64 // size of the data; known only on the replica that made it
 }
 
 // FetchSnapshot requests the data of the snapshot that a MsgSnap message describes. Acknowledge it with

@@ -65,6 +65,9 @@ type ChangeMembership struct {
 // SnapshotMade reports that there is a snapshot that the core may offer to followers.
 type SnapshotMade struct{ Snapshot Snapshot }
 
+// SnapshotGone reports that the data of the snapshot at Index was deleted, so it must not be offered again.
+type SnapshotGone struct{ Index uint64 }
+
 // SnapshotFetched reports that the data of a FetchSnapshot effect is complete and durable, next to the current state.
 type SnapshotFetched struct{ Message *raftpb.Message }
 
@@ -95,6 +98,7 @@ func (Durable) event()           {}
 func (TransferLeader) event()    {}
 func (ChangeMembership) event()  {}
 func (SnapshotMade) event()      {}
+func (SnapshotGone) event()      {}
 func (SnapshotFetched) event()   {}
 func (SnapshotInstalled) event() {}
 func (SnapshotSent) event()      {}

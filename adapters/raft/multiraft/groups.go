@@ -177,7 +177,8 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 		}
 		core, err := NewReplica(ReplicaConfig{
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),
-			Limits: n.cfg.Limits, Logger: raftLogger{n.cfg.Logger.With().Stringer("raft_group", r.group).Logger()},
+			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
+			Limits:          n.cfg.Limits, Logger: raftLogger{n.cfg.Logger.With().Stringer("raft_group", r.group).Logger()},
 		})
 		if err != nil {
 			return nil, err
@@ -185,6 +186,19 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 		groups[i] = newGroup(n, r, core)
 	}
 	return groups, nil
+}
+
+// retentionBudget returns a Raft group's part of RetainedBytesMax. The meta group gets none: its snapshot is tiny.
+func (n *Node) retentionBudget(id GroupID) uint64 {
+	if id == MetaGroup {
+		return 0
+	}
+	set := n.groups.Load()
+	shards := len(set.list)
+	if set.byID[MetaGroup] != nil {
+		shards--
+	}
+	return n.cfg.RetainedBytesMax / uint64(max(1, shards))
 }
 
 // shardOf returns the shard of a Raft group, which must not be the meta group.

@@ -33,7 +33,8 @@ type Limits struct {
 	// CacheBytesMax bounds the applied entries that are cached in memory. Unapplied entries may take 32 times as much;
 	// raft itself holds most of them in memory anyway.
 	CacheBytesMax int
-	// TrailingEntriesMax bounds the entries that stay in the log for slow followers, once storage has them on disk.
+	// TrailingEntriesMax is how many entries stay in the log for an active follower once storage has them on disk,
+	// whatever their size.
 	TrailingEntriesMax uint64
 	// LeaderWaitMax is how long reads wait for a leader. After that long without one, reads are rejected immediately.
 	LeaderWaitMax time.Duration

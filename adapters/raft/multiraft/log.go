@@ -2,7 +2,7 @@ package multiraft
 
 import "go.etcd.io/raft/v3/raftpb"
 
-// Log stores the logs of all Raft groups of one node. Load, Entries and Term may be called concurrently with each other
+// Log stores the logs of all Raft groups of one node. Its reading methods may be called concurrently with each other
 // and with Write; Write is called by one goroutine at a time. The core never reads an entry before the Write that adds
 // it has returned, nor after the start of a Write that truncates or replaces it.
 type Log interface {
@@ -15,6 +15,8 @@ type Log interface {
 	Entries(g GroupID, lo, hi, bytesMax uint64) ([]*raftpb.Entry, error)
 	// Term returns the term of the entry at index, or the truncated point's term for its index.
 	Term(g GroupID, index uint64) (uint64, error)
+	// Bytes estimates the size of the entries [lo, hi) of a loaded Raft group, without I/O.
+	Bytes(g GroupID, lo, hi uint64) uint64
 	// Write stores all writes in one atomic batch, in order; a Raft group may occur more than once. The batch is
 	// durable when Write returns. A power loss before that leaves all of it or nothing. Write must not retain or modify
 	// the slices and entries. An error is fatal for the process: the content of the disk is unknown, and no write is

@@ -3,6 +3,7 @@ package multiraft
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -62,6 +63,17 @@ func (l *memLog) Term(g GroupID, index uint64) (uint64, error) {
 		return have.state.Truncated.Term, nil
 	}
 	return have.entries[index-have.state.First()].GetTerm(), nil
+}
+
+func (l *memLog) Bytes(g GroupID, lo, hi uint64) (bytes uint64) {
+	entries, err := l.Entries(g, lo, hi, math.MaxUint64)
+	if err != nil {
+		panic(err)
+	}
+	for _, e := range entries {
+		bytes += uint64(len(e.GetData()))
+	}
+	return bytes
 }
 
 func (l *memLog) Write(writes []LogWrite) error {

@@ -19,12 +19,13 @@ type Node struct {
 	changing sync.Mutex // held while a replica is added or removed
 	groups   atomic.Pointer[groupSet]
 
-	ready   chan *group // Raft groups with events, each at most once
-	out     outgoing
-	toApply chan *group // Raft groups with entries to apply, each at most once
-	log     logWriter
-	makes   chan *group   // Raft groups that need a new snapshot, each at most once
-	fetches chan fetchJob // snapshots to fetch, at most one of each Raft group
+	ready    chan *group // Raft groups with events, each at most once
+	out      outgoing
+	toApply  chan *group // Raft groups with entries to apply, each at most once
+	log      logWriter
+	makes    chan *group // Raft groups that need a new snapshot, each at most once
+	renewals chan *group // Raft groups that offered a snapshot, each at most once
+	fetches  chan *group // Raft groups that were offered a snapshot, each at most once
 
 	fail context.CancelCauseFunc // ends the run with an error
 
@@ -58,7 +59,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg:   cfg,
 		ready: make(chan *group, groupsMax), toApply: make(chan *group, groupsMax),
-		makes: make(chan *group, groupsMax), fetches: make(chan fetchJob, groupsMax),
+		makes: make(chan *group, groupsMax), renewals: make(chan *group, groupsMax), fetches: make(chan *group, groupsMax),
 		idle: make(chan struct{}, 1),
 	}
 	n.log.init(n)
@@ -91,6 +92,7 @@ func (n *Node) Run(ctx context.Context) error {
 	workers.Go(func() { n.tickGroups(running) })
 	if n.cfg.Snapshots != nil {
 		workers.Go(func() { n.makeSnapshots(running) })
+		workers.Go(func() { n.renewSnapshots(running) })
 		workers.Go(func() { n.fetchSnapshots(running) })
 	}
 	select {

@@ -106,6 +106,8 @@ func (s *copyingSnapshots) Make(_ context.Context, g GroupID) (Snapshot, error) 
 	return Snapshot{Index: state.Index, Term: state.Term, Membership: state.Membership, Manifest: fmt.Append(nil, len(a.commands[id]))}, nil
 }
 
+func (*copyingSnapshots) Renew(context.Context, GroupID, Snapshot) bool { return true }
+
 func (s *copyingSnapshots) Fetch(_ context.Context, g GroupID, from uint64, snapshot Snapshot) error {
 	if s.fails > 0 {
 		s.fails--

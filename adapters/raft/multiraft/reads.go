@@ -14,6 +14,8 @@ const (
 	readAttemptsMax = 4
 	// readRetryTicks is how long a confirmation may take before it is requested again.
 	readRetryTicks = 5
+	// caughtUpWithin is how soon after its request a replica must have applied a confirmed index to be caught up.
+	caughtUpWithin = 2 * time.Second
 )
 
 var (
@@ -31,7 +33,10 @@ type reads struct {
 	count    int    // reads in all three stages
 	// check is set when the leader changes. The replica then requests a confirmation without a read, to verify that the
 	// new leader has everything that was committed here.
-	check     bool
+	check bool
+	// caughtUp is set once a confirmation was applied within caughtUpWithin. Until then the replica keeps requesting
+	// one, because heartbeats do not tell it how far the leader is ahead.
+	caughtUp  bool
 	waiting   []waitingRead
 	requested []readAttempt
 	indexed   []readAttempt
@@ -44,9 +49,10 @@ type waitingRead struct {
 
 type readAttempt struct {
 	id    uint64
-	age   int    // ticks since the request
-	index uint64 // from the confirmation
-	known uint64 // the commit index at the request
+	age   int           // ticks since the request
+	at    time.Duration // of the request
+	index uint64        // from the confirmation
+	known uint64        // the commit index at the request
 	reads []waitingRead
 }
 
@@ -71,7 +77,7 @@ func (r *Replica) requestReads() {
 		return // it may not know yet everything that was committed before its term
 	}
 	q.attempts++
-	q.requested = append(q.requested, readAttempt{id: q.attempts, known: r.commit, reads: q.waiting})
+	q.requested = append(q.requested, readAttempt{id: q.attempts, at: r.now, known: r.commit, reads: q.waiting})
 	q.waiting, q.check = nil, false
 	context := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), q.nonce)
 	r.node.ReadIndex(binary.LittleEndian.AppendUint64(context, q.attempts))
@@ -118,7 +124,10 @@ func (r *Replica) completeReads(out *Effects) {
 }
 
 func (r *Replica) completeRead(a readAttempt, out *Effects) {
-	r.reads.count -= len(a.reads)
+	q := &r.reads
+	q.count -= len(a.reads)
+	q.caughtUp = q.caughtUp || r.now-a.at <= caughtUpWithin
+	q.check = q.check || !q.caughtUp
 	for _, w := range a.reads {
 		out.Reads = append(out.Reads, ReadReady{Ticket: w.ticket, Index: a.index})
 	}
@@ -146,7 +155,7 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 		a.age += ticks
 		if a.age >= readRetryTicks {
 			q.waiting = append(q.waiting, a.reads...)
-			q.check = q.check || len(a.reads) == 0
+			q.check = q.check || len(a.reads) == 0 || !q.caughtUp
 			continue
 		}
 		pending = append(pending, a)

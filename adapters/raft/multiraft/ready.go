@@ -25,6 +25,9 @@ func (r *Replica) collect(out *Effects) error {
 				return err
 			}
 		default:
+			if m.GetType() == raftpb.MsgHeartbeat {
+				r.announceNeeded(m)
+			}
 			out.Send = append(out.Send, m)
 		}
 	}
@@ -53,6 +56,9 @@ func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 		r.requeueReads()
 		r.reads.check = role == raft.StateFollower && leader != raft.None
 	}
+	if role == raft.StateLeader {
+		r.startRetaining()
+	}
 	if lost {
 		r.settled = false
 		r.abandonProposals(out)
@@ -71,6 +77,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 	a := &Append{Write: LogWrite{Group: r.group, Entries: m.GetEntries()}, responses: m.GetResponses()}
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		r.resetToSnapshot(s, a)
+		out.Fetch = nil // a repeated offer that arrived in the same Step
 	}
 	if len(a.responses) == 0 && len(a.Write.Entries) == 0 && a.install == nil {
 		return
@@ -161,7 +168,7 @@ func (r *Replica) entriesApplied(e Applied, out *Effects) error {
 	r.deliver(e.Apply.responses, out)
 	if r.role == raft.StateLeader && !r.settled && last.Term == r.term {
 		// Everything that earlier leaders committed is applied, so all their log times are known.
-		r.settled = true
+		r.settled, r.reads.caughtUp = true, true
 		r.logTime.base, r.logTime.since = r.logTime.seen, r.now
 		if r.confKnown.Term != r.term {
 			// The membership was applied before the empty entry that started this leadership.

@@ -1,6 +1,7 @@
 package multiraft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,8 +32,11 @@ type ReplicaConfig struct {
 	// ReadNonce is a random number that distinguishes this run's read contexts from those of earlier runs of the
 	// replica, whose responses may still arrive.
 	ReadNonce uint64
-	Limits    Limits
-	Logger    raft.Logger // nil: none
+	// RetentionBudget returns how many bytes of entries that storage has on disk may stay in the log for replicas that
+	// are absent or catching up. Nil means none.
+	RetentionBudget func() uint64
+	Limits          Limits
+	Logger          raft.Logger // nil: none
 }
 
 // AppliedPoint is the position of a state machine in the log.
@@ -50,9 +54,13 @@ type Status struct {
 	Solo    bool   // Settled, and the only voter
 	Alone   bool   // Solo, and there are no learners
 	Voter   bool   // this replica votes, in the configuration that it has applied
-	Term    uint64
-	Commit  uint64
-	Applied uint64
+	// CaughtUp is true once this replica can stand in for any other in a quorum: it votes, outside a joint
+	// configuration, and has applied what the leader had committed a moment earlier. It turns false again when the
+	// replica needs a snapshot.
+	CaughtUp bool
+	Term     uint64
+	Commit   uint64
+	Applied  uint64
 }
 
 // Replica is the core of one replica: a raft.RawNode and everything that the library leaves to its user, as a
@@ -93,6 +101,7 @@ type Replica struct {
 	reads     reads
 	change    change
 	snapshots snapshots
+	retention retention
 	loss      loss
 	retired   *Append // set once the log is known to have lost its tail; see retire
 	diverged  bool    // see markDiverged
@@ -112,6 +121,9 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.Logger == nil {
 		c.Logger = quietLogger{}
 	}
+	if c.RetentionBudget == nil {
+		c.RetentionBudget = func() uint64 { return 0 }
+	}
 	confState, err := unmarshalConfState(rec.Applied.Membership)
 	if err != nil {
 		return nil, err
@@ -125,6 +137,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
 	r.reads.nonce = c.ReadNonce
+	r.retention = retention{budget: c.RetentionBudget, durable: rec.Applied.Index}
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
 		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax, snapshot: r.offerSnapshot,
@@ -156,9 +169,12 @@ func (r *Replica) ID() uint64 { return r.id }
 
 // Status returns the status at the end of the last Step.
 func (r *Replica) Status() Status {
+	voter := r.retired == nil && !r.diverged && slices.Contains(r.confState.GetVoters(), r.id)
 	return Status{
-		Leader: r.leader, Leads: r.role == raft.StateLeader, Settled: r.settled, Solo: r.settled && r.isSoleVoter(), Alone: r.settled && r.isAlone(), Voter: r.retired == nil && !r.diverged && slices.Contains(r.confState.GetVoters(), r.id),
-		Term: r.term, Commit: r.commit, Applied: r.applied,
+		Leader: r.leader, Leads: r.role == raft.StateLeader, Settled: r.settled,
+		Solo: r.settled && r.isSoleVoter(), Alone: r.settled && r.isAlone(), Voter: voter,
+		CaughtUp: r.reads.caughtUp && voter && len(r.confState.GetVotersOutgoing()) == 0,
+		Term:     r.term, Commit: r.commit, Applied: r.applied,
 	}
 }
 
@@ -202,7 +218,8 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		r.requestReads()
 		if !r.node.HasReady() {
 			out.WantSnapshot = out.WantSnapshot || r.snapshots.wanted
-			r.snapshots.wanted = false
+			out.Offered = cmp.Or(r.snapshots.offered, out.Offered)
+			r.snapshots.wanted, r.snapshots.offered = false, nil
 			return nil
 		}
 		if err := r.collect(out); err != nil {
@@ -226,17 +243,18 @@ func (r *Replica) process(event Event, out *Effects) error {
 	case Applied:
 		return r.entriesApplied(e, out)
 	case Durable:
-		r.truncate(e.Index, out)
+		r.retention.durable = max(r.retention.durable, e.Index)
+		r.truncate(out)
 	case TransferLeader:
 		r.transfer(e.To)
 	case ChangeMembership:
 		r.changeMembership(e, out)
 	case SnapshotMade:
 		r.snapshotMade(e.Snapshot)
+	case SnapshotGone:
+		r.snapshotGone(e.Index)
 	case SnapshotFetched:
-		if r.snapshots.installing == nil {
-			r.step(e.Message)
-		}
+		r.snapshotFetched(e.Message)
 	case SnapshotInstalled:
 		r.snapshotInstalled(e, out)
 	case SnapshotSent:
@@ -256,6 +274,7 @@ func (r *Replica) tick(count int, out *Effects) {
 	r.expireProposals(out)
 	r.tickReads(count, out)
 	r.retrySnapshots(count)
+	r.tickRetention(count, out)
 }
 
 // receive processes a message of another replica. It drops messages for an earlier replica of this node.
@@ -286,6 +305,9 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		}
 	case raftpb.MsgSnap:
 		r.receiveSnapshot(m, out)
+	case raftpb.MsgHeartbeat:
+		r.learnNeeded(m)
+		r.step(m)
 	default:
 		r.step(m)
 	}

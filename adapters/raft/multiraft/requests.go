@@ -292,7 +292,7 @@ func (g *group) shardStatus(id shard.ID) outbound.ShardStatus {
 	s := g.status()
 	return outbound.ShardStatus{
 		Shard: id, Learner: !s.Voter, Leader: s.Leads, Serving: s.Leader != 0 && (s.Settled || !s.Leads),
-		LeaderReplica: s.Leader, Term: s.Term, Commit: s.Commit, Applied: s.Applied,
+		CaughtUp: s.CaughtUp, LeaderReplica: s.Leader, Term: s.Term, Commit: s.Commit, Applied: s.Applied,
 	}
 }
 

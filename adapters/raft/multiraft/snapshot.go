@@ -9,14 +9,11 @@ import (
 // snapshotRetryTicks is how often a leader repeats the offer of a snapshot to a follower that still needs it.
 const snapshotRetryTicks = 50
 
-// inactiveAfter is how long a follower may be unreachable before the log drops entries that it still needs. (Raft's own
-// record of active followers is reset at every quorum check.)
-const inactiveAfter = 2 * electionTicks * TickInterval
-
 // snapshots is the state of a replica's snapshots.
 type snapshots struct {
 	made       Snapshot         // the newest to offer; Index 0: none
 	wanted     bool             // raft requested one since the last Step
+	offered    *Snapshot        // to a follower since the last Step
 	age        int              // ticks since the last offers were repeated
 	installing *InstallSnapshot // from the reset of the log until the state is replaced
 }
@@ -33,6 +30,7 @@ func (r *Replica) offerSnapshot() (*raftpb.Snapshot, error) {
 	if err != nil {
 		panic(logFailure{err})
 	}
+	r.snapshots.offered = new(*made)
 	return &raftpb.Snapshot{
 		Data:     made.Manifest,
 		Metadata: &raftpb.SnapshotMetadata{ConfState: confState, Index: new(made.Index), Term: new(made.Term)},
@@ -42,6 +40,13 @@ func (r *Replica) offerSnapshot() (*raftpb.Snapshot, error) {
 func (r *Replica) snapshotMade(s Snapshot) {
 	if s.Index > r.snapshots.made.Index {
 		r.snapshots.made = s
+	}
+}
+
+// snapshotGone makes the next offer request a new snapshot. The size remains the best estimate for that one.
+func (r *Replica) snapshotGone(index uint64) {
+	if made := &r.snapshots.made; made.Index == index {
+		*made = Snapshot{Bytes: made.Bytes}
 	}
 }
 
@@ -57,6 +62,22 @@ func (r *Replica) receiveSnapshot(m *raftpb.Message, out *Effects) {
 		return
 	}
 	out.Fetch = &FetchSnapshot{Message: m}
+	if r.reads.caughtUp {
+		r.reads.caughtUp, r.reads.check = false, true
+	}
+}
+
+// snapshotFetched passes the message that waited for its data to raft. If the leader has changed meanwhile, raft would
+// drop it. A snapshot holds only committed entries, which every later leader has, so it is passed as the new leader's.
+func (r *Replica) snapshotFetched(m *raftpb.Message) {
+	if r.snapshots.installing != nil {
+		return
+	}
+	now := r.node.BasicStatus()
+	if m.GetTerm() < now.GetTerm() && now.RaftState == raft.StateFollower && now.Lead != raft.None {
+		m = &raftpb.Message{Type: m.Type, To: m.To, From: new(now.Lead), Term: new(now.GetTerm()), Snapshot: m.Snapshot}
+	}
+	r.step(m)
 }
 
 // resetToSnapshot turns a into the write that resets the log to a snapshot.
@@ -118,52 +139,6 @@ func (r *Replica) retrySnapshots(ticks int) {
 	for _, id := range waiting {
 		r.node.ReportSnapshot(id, raft.SnapshotFailure)
 	}
-}
-
-// truncate drops the log up to the durable index, except for a bounded number of entries that followers may still need.
-func (r *Replica) truncate(durable uint64, out *Effects) {
-	to := min(durable, r.applied)
-	if !r.isAlone() {
-		floor := to - min(to, r.limits.TrailingEntriesMax)
-		to = max(floor, min(to, r.replicatedIndex(to)))
-	}
-	if to <= r.view.truncated.Index || to > r.view.last {
-		return
-	}
-	term, err := r.view.Term(to)
-	if err != nil {
-		panic(logFailure{err})
-	}
-	at := LogPoint{Index: to, Term: term}
-	r.view.truncate(at)
-	a := &Append{Write: LogWrite{Group: r.group, Truncate: &at}}
-	r.takeHardState(a)
-	out.Appends = append(out.Appends, a)
-}
-
-// followerTrailingDivisor divides TrailingEntriesMax to give the entries that a follower keeps for its peers, in case
-// it becomes leader. Replicas are rarely further apart unless one is down, and no leader keeps entries for a replica
-// that is down.
-const followerTrailingDivisor = 32
-
-// replicatedIndex returns the index up to which all active followers have the log. A follower estimates it from
-// durable.
-func (r *Replica) replicatedIndex(durable uint64) uint64 {
-	if r.role != raft.StateLeader {
-		return durable - min(durable, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
-	}
-	least := r.applied
-	r.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if heard, ever := r.lastContact[id]; id == r.id || !ever || r.now-heard > inactiveAfter {
-			return
-		}
-		has := p.Match
-		if p.State == tracker.StateSnapshot {
-			has = p.PendingSnapshot
-		}
-		least = min(least, has)
-	})
-	return least
 }
 
 // isAlone reports whether the Raft group has no other replica.

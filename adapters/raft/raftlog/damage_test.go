@@ -140,7 +140,7 @@ func TestDamage(t *testing.T) {
 	counts := map[string]int{}
 	for _, name := range files(t, image) {
 		trials := 60
-		if strings.HasSuffix(name, ".sst") {
+		if strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob") {
 			trials = 3 // Pebble takes a second to look for the bit that flipped in a block
 		}
 		for range trials {
@@ -170,7 +170,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestTableSizeMismatchIsCorruption truncates and extends tables, which Pebble detects before it reads them.
+// TestTableSizeMismatchIsCorruption truncates and extends tables and blob files.
 func TestTableSizeMismatchIsCorruption(t *testing.T) {
 	t.Parallel()
 	image, history := damageImage(t, rand.New(rand.NewPCG(1, 2)))
@@ -180,7 +180,8 @@ func TestTableSizeMismatchIsCorruption(t *testing.T) {
 		if err := without.Remove("/node/log/" + name); err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasSuffix(name, ".sst") || verdict(t, without, history) == "whole" {
+		isData := strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
+		if !isData || verdict(t, without, history) == "whole" {
 			continue // no table, or one that a compaction has replaced
 		}
 		tables++

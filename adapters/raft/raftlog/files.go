@@ -150,7 +150,7 @@ func (o orderedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 		return nil, err
 	}
 	f, err := o.FS.Create(name, category)
-	if err == nil && strings.HasSuffix(name, tableSuffix) {
+	if err == nil && (strings.HasSuffix(name, tableSuffix) || strings.HasSuffix(name, blobSuffix)) {
 		return newTableFile(f), nil
 	}
 	return o.created(name, f, err)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // modelGroup is the simple log of one Raft group: a slice.
@@ -156,7 +158,15 @@ type fataler interface {
 // open opens the store in /node/log of fs; the memtable is small, so that tables are written too.
 func open(t fataler, fs vfs.FS) *raftlog.Store {
 	t.Helper()
-	store, err := raftlog.Open(options(t, fs))
+	return openAt(t, fs, cluster.LogBlobs.Level())
+}
+
+// openAt is open at a format level.
+func openAt(t fataler, fs vfs.FS, level outbound.Features) *raftlog.Store {
+	t.Helper()
+	o := options(t, fs)
+	o.Features = level
+	store, err := raftlog.Open(o)
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -165,7 +175,7 @@ func open(t fataler, fs vfs.FS) *raftlog.Store {
 
 func options(t fataler, fs vfs.FS) raftlog.Options {
 	return raftlog.Options{
-		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10,
+		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10, Features: cluster.LogBlobs.Level(),
 		Fatal: func(err error) { t.Fatalf("fatal: %v", err) },
 	}
 }
@@ -191,12 +201,12 @@ func newFS(t fataler) *vfs.MemFS {
 	return fs
 }
 
-// TestModel writes at random, reopens and cuts the power at random, and compares with the model.
+// TestModel writes, reopens, cuts the power and raises the format level at random, and compares with the model.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		fs := newFS(rt)
-		store := open(rt, fs)
+		fs, level := newFS(rt), cluster.LogBlobs.Level()-1
+		store := openAt(rt, fs, &level)
 		defer func() { _ = store.Close() }() // whichever is open at the end
 		m := model{}
 		for range rapid.IntRange(1, 20).Draw(rt, "steps") {
@@ -208,7 +218,7 @@ func TestModel(t *testing.T) {
 				if err := store.Close(); err != nil {
 					rt.Fatalf("close: %v", err)
 				}
-				store = open(rt, fs)
+				store = openAt(rt, fs, &level)
 			case 1:
 				crashed := fs.CrashClone(vfs.CrashCloneCfg{
 					UnsyncedDataPercent: rapid.IntRange(0, 100).Draw(rt, "unsynced"),
@@ -217,7 +227,9 @@ func TestModel(t *testing.T) {
 				if err := store.Close(); err != nil {
 					rt.Fatalf("close: %v", err)
 				}
-				fs, store = crashed, open(rt, crashed)
+				fs, store = crashed, openAt(rt, crashed, &level)
+			case 2:
+				level = cluster.LogBlobs.Level()
 			}
 		}
 		if d := differ(store, m); d != "" {
@@ -233,12 +245,12 @@ func TestCrashWhileWriting(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		fs := newFS(rt)
 		cut := &powerCut{FS: fs, mem: fs}
-		cut.in.Store(rapid.Int64Range(1, 60).Draw(rt, "operations"))
+		cut.in.Store(rapid.Int64Range(1, 90).Draw(rt, "operations"))
 		cut.cfg = vfs.CrashCloneCfg{
 			UnsyncedDataPercent: rapid.IntRange(0, 100).Draw(rt, "unsynced"),
 			RNG:                 rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)),
 		}
-		store := open(rt, cut)
+		store := openAt(rt, cut, cluster.LogBlobs.Level()-cluster.FormatLevel(rapid.IntRange(0, 1).Draw(rt, "levels below")))
 		before, after := model{}, model{}
 		for cut.image() == nil {
 			before = after.clone()

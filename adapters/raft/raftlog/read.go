@@ -32,7 +32,8 @@ func (s *Store) state(group multiraft.GroupID) (multiraft.LogState, error) {
 	if ok {
 		return state, nil
 	}
-	state, err := s.readState(group)
+	var sizes sizeIndex
+	state, err := s.readState(group, &sizes)
 	if err != nil {
 		return state, fmt.Errorf("load the log of %s: %w", group, err)
 	}
@@ -41,11 +42,13 @@ func (s *Store) state(group multiraft.GroupID) (multiraft.LogState, error) {
 	if newer, ok := s.mu.groups[group]; ok { // a Write was faster
 		return newer, nil
 	}
-	s.mu.groups[group] = state
+	s.mu.groups[group], s.mu.sizes[group] = state, sizes
 	return state, nil
 }
 
-func (s *Store) readState(group multiraft.GroupID) (state multiraft.LogState, err error) {
+// readState reads all records of a Raft group, and adds its entries to sizes.
+func (s *Store) readState(group multiraft.GroupID, sizes *sizeIndex) (state multiraft.LogState, err error) {
+	defer recoverBlobCorruption(&err)
 	start, end := groupBounds(group)
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
@@ -68,6 +71,7 @@ func (s *Store) readState(group multiraft.GroupID) (state multiraft.LogState, er
 				first = index
 			}
 			last = index
+			sizes.add(index, len(value))
 			continue
 		}
 		if err := readRecord(&state, key, value); err != nil {
@@ -134,6 +138,7 @@ func (s *Store) Entries(group multiraft.GroupID, lo, hi, bytesMax uint64) (entri
 	if lo < state.First() || hi <= lo || hi > state.Last+1 {
 		return nil, fmt.Errorf("read entries [%d, %d) of %s: the log holds [%d, %d]", lo, hi, group, state.First(), state.Last)
 	}
+	defer recoverBlobCorruption(&err)
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound: appendEntryKey(nil, group, lo),
 		UpperBound: appendEntryKey(nil, group, hi),

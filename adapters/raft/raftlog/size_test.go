@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,6 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // TestSmallNodeKeepsLogSmall writes half an hour of a small node's load after an import of 200 MB: repeatedly two
@@ -26,7 +28,9 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	const groups = 8
 	dir := filepath.Join(t.TempDir(), "log")
 	files := removals{FS: PrivateFS(), seen: make(chan struct{}, 1)}
-	s, err := Open(Options{Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
+	s, err := Open(Options{
+		Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }, Features: cluster.LogBlobs.Level(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,14 +44,16 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	for id := range multiraft.GroupID(groups) {
 		write(multiraft.LogWrite{Group: id, Create: &multiraft.LogIdentity{ReplicaID: 1}})
 	}
-	last := uint64(0)
+	last, random := uint64(0), rand.NewChaCha8([32]byte{})
 	round := func(entries, bytes int) {
 		t.Helper()
 		for range entries {
 			last++
 			var writes []multiraft.LogWrite
 			for id := range multiraft.GroupID(groups) {
-				writes = append(writes, multiraft.LogWrite{Group: id, Entries: []*raftpb.Entry{{Index: new(last), Term: new(uint64(1)), Data: make([]byte, bytes)}}})
+				entry := &raftpb.Entry{Index: new(last), Term: new(uint64(1)), Data: make([]byte, bytes)}
+				_, _ = random.Read(entry.Data)
+				writes = append(writes, multiraft.LogWrite{Group: id, Entries: []*raftpb.Entry{entry}})
 			}
 			write(writes...)
 		}

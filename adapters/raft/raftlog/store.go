@@ -22,10 +22,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Pebble tuning. A log is written once, rarely read and truncated from its start, so memory goes to memtables rather
-// than caches, and only data that lives long enough to be compacted is compressed.
+// than caches.
 const (
 	memtableBytesDefault     = 2 << 20
 	memtableCountMax         = 32
@@ -57,20 +58,25 @@ type Options struct {
 	// DiskFull, when not nil, is called when the disk is full. It may delete a ballast file: the operation that failed
 	// is retried once after it returns. It must be quick.
 	DiskFull func()
+	// Features decides the format: with cluster.LogBlobs, the next write upgrades the store. Nil: it stays as it is.
+	Features outbound.Features
 	// MemtableBytes is the size of a memtable; 0 means the default.
 	MemtableBytes uint64
 }
 
 // Store implements multiraft.Log. It is safe for concurrent use.
 type Store struct {
-	db     *pebble.DB
-	lock   *pebble.Lock
-	fatal  func(error)
-	failed atomic.Pointer[error]
-	write  sync.Mutex // held while a batch is built and committed
-	mu     struct {
+	db       *pebble.DB
+	lock     *pebble.Lock
+	fatal    func(error)
+	features outbound.Features
+	failed   atomic.Pointer[error]
+	written  atomic.Bool // since Open
+	write    sync.Mutex  // held while a batch is built and committed
+	mu       struct {
 		sync.RWMutex
 		groups map[multiraft.GroupID]multiraft.LogState // of the Raft groups that were loaded or written
+		sizes  map[multiraft.GroupID]sizeIndex          // of the same
 	}
 }
 
@@ -95,8 +101,9 @@ func Open(opts Options) (*Store, error) {
 	if err != nil {
 		return nil, fault.Wrap(err, fault.Conflict, "log_in_use", "the log in "+opts.Dir+" is in use by another process")
 	}
-	s := &Store{fatal: opts.Fatal, lock: lock}
+	s := &Store{fatal: opts.Fatal, features: opts.Features, lock: lock}
 	s.mu.groups = make(map[multiraft.GroupID]multiraft.LogState)
+	s.mu.sizes = make(map[multiraft.GroupID]sizeIndex)
 	if err := s.open(opts); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the log: %w", err), lock.Close())
 	}
@@ -193,12 +200,12 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 	// Pebble's default scheduler polls for compactions ten times a second. Without polling, a waiting compaction starts
 	// at the latest when another one ends.
 	options.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+	options.Experimental.ValueSeparationPolicy = s.blobPolicy
 	options.Levels[0].BlockSize = blockBytes
 	options.TargetFileSizes[0] = tableBytes
 	for i := range options.Levels {
 		options.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	}
-	options.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
 	return options
 }
 
@@ -235,6 +242,7 @@ func (s *Store) get(key []byte) (value []byte, found bool, err error) {
 	if err := s.failure(); err != nil {
 		return nil, false, err
 	}
+	defer recoverBlobCorruption(&err)
 	stored, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
@@ -247,6 +255,12 @@ func (s *Store) get(key []byte) (value []byte, found bool, err error) {
 		return nil, false, fmt.Errorf("read the log: %w", asFault(err))
 	}
 	return value, true, nil
+}
+
+// fail makes the store reject every later call, and reports err to Options.Fatal.
+func (s *Store) fail(err error) {
+	s.failed.CompareAndSwap(nil, &err)
+	s.fatal(err)
 }
 
 // failure returns the first failure of a write or fsync, nil when there was none.
@@ -286,7 +300,5 @@ func (l logger) Errorf(format string, args ...any) { l.log.Error().Msgf(format, 
 // Fatalf is called when Pebble cannot continue. Pebble expects it not to return. Here it does, but the store rejects
 // every later call until the process exits.
 func (l logger) Fatalf(format string, args ...any) {
-	err := fmt.Errorf("raft log: "+format, args...)
-	l.store.failed.CompareAndSwap(nil, &err)
-	l.store.fatal(err)
+	l.store.fail(fmt.Errorf("raft log: "+format, args...))
 }

@@ -10,11 +10,13 @@ import (
 const (
 	// tableSuffix ends the names of Pebble's tables.
 	tableSuffix = ".sst"
+	// blobSuffix ends the names of the files with values that tables refer to.
+	blobSuffix = ".blob"
 	// tableWriteBytes is how much of a table is written at once. Pebble would make a system call for each block.
 	tableWriteBytes = 128 << 10
 )
 
-// tableFile buffers the writes to a table. It must wrap vfs.OnDiskFull, which retries writes but not syncs.
+// tableFile buffers the writes to a table or blob file. It must wrap vfs.OnDiskFull, which retries writes but not syncs.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer

@@ -23,6 +23,9 @@ func (s *Store) Write(writes []multiraft.LogWrite) (err error) {
 	if err := s.failure(); err != nil {
 		return err
 	}
+	if err := s.upgradeFormat(); err != nil {
+		return err
+	}
 	batch := s.db.NewBatchWithSize(sizeOf(writes))
 	defer func() { err = errors.Join(err, batch.Close()) }()
 	staged := make(map[multiraft.GroupID]multiraft.LogState, len(writes))
@@ -48,9 +51,15 @@ func (s *Store) Write(writes []multiraft.LogWrite) (err error) {
 	if err := s.failure(); err != nil { // Pebble reports a failed fsync only to its logger
 		return err
 	}
+	s.written.Store(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.Copy(s.mu.groups, staged)
+	for i := range writes {
+		sizes := s.mu.sizes[writes[i].Group]
+		sizes.apply(&writes[i])
+		s.mu.sizes[writes[i].Group] = sizes
+	}
 	return nil
 }
 

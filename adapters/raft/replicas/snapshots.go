@@ -40,7 +40,19 @@ func (s snapshots) Make(ctx context.Context, group multiraft.GroupID) (multiraft
 	if err != nil {
 		return multiraft.Snapshot{}, err
 	}
-	return s.describe(group, made.State, made.Manifest)
+	described, err := s.describe(group, made.State, made.Manifest)
+	described.Bytes = uint64(made.Bytes)
+	return described, err
+}
+
+// Renew implements multiraft.SnapshotStore. Opening a snapshot restarts its idle timer.
+func (s snapshots) Renew(ctx context.Context, group multiraft.GroupID, made multiraft.Snapshot) bool {
+	id, isShard := group.Shard()
+	if !isShard {
+		return true
+	}
+	data, err := s.m.c.Storage.OpenSnapshot(ctx, id, made.Manifest)
+	return err == nil && data.Close() == nil
 }
 
 // snapshot makes a snapshot of everything that the shard has applied.

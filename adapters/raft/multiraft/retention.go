@@ -1,0 +1,162 @@
+package multiraft
+
+import (
+	"math"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+const (
+	// inactiveAfter is how long after its last message a follower counts as active. (Raft's own record of active
+	// followers is reset at every quorum check.)
+	inactiveAfter = 2 * electionTicks * TickInterval
+	// absentAfter is how long after its last message a follower counts as catching up rather than absent.
+	absentAfter = 30 * time.Second
+	// absenceMax is how long the log is retained for an absent follower.
+	absenceMax = time.Hour
+	// truncateTicks is how often a replica checks whether the entries that it retains are still needed.
+	truncateTicks = 50
+	// followerTrailingDivisor divides TrailingEntriesMax to give the entries that a follower always keeps for its
+	// peers, in case it becomes leader.
+	followerTrailingDivisor = 32
+)
+
+// retention is the state that decides how far the log is truncated.
+type retention struct {
+	budget  func() uint64 // see ReplicaConfig.RetentionBudget
+	durable uint64        // storage has everything up to here on disk
+	age     int           // ticks since the last check
+	// needed is the index after which some replica needs the log. A leader computes it and sends it with its
+	// heartbeats, so that its successor has those entries too. It is 0 until the first heartbeat.
+	needed uint64
+	// A new leader does not know the logs of its followers until they respond. It assumes that they need all of its
+	// own, which started after electedIndex.
+	electedIndex uint64
+	electedAt    time.Duration
+}
+
+// hold is a reason to retain the entries after an index. They are retained only if all of them fit in one of the
+// bounds, since a part of them would not spare a snapshot.
+type hold struct {
+	after      uint64
+	entriesMax uint64
+	bytesMax   uint64
+}
+
+// startRetaining is called when the replica becomes leader.
+func (r *Replica) startRetaining() {
+	t := &r.retention
+	t.electedIndex, t.electedAt, t.needed = r.view.truncated.Index, r.now, r.view.truncated.Index
+}
+
+// announceNeeded adds retention.needed to a heartbeat, in a field that raft does not use there.
+func (r *Replica) announceNeeded(heartbeat *raftpb.Message) {
+	heartbeat.Index = new(r.retention.needed)
+}
+
+// learnNeeded reads what announceNeeded added. Leaders of earlier releases add nothing.
+func (r *Replica) learnNeeded(heartbeat *raftpb.Message) {
+	switch {
+	case heartbeat.GetTerm() < r.term:
+	case heartbeat.Index == nil:
+		r.retention.needed = math.MaxUint64
+	default:
+		r.retention.needed = heartbeat.GetIndex()
+	}
+}
+
+// tickRetention updates what a leader announces, and drops the entries that are no longer needed.
+func (r *Replica) tickRetention(ticks int, out *Effects) {
+	t := &r.retention
+	if r.role == raft.StateLeader {
+		t.needed = r.applied
+		r.visitLeaderHolds(func(h hold) {
+			if h.after >= r.view.truncated.Index {
+				t.needed = min(t.needed, h.after)
+			}
+		})
+	}
+	t.age += ticks
+	if t.age >= truncateTicks {
+		t.age = 0
+		r.truncate(out)
+	}
+}
+
+// truncate drops the log up to the durable index, except for the entries that are retained for other replicas.
+func (r *Replica) truncate(out *Effects) {
+	to := min(r.retention.durable, r.applied)
+	if to <= r.view.truncated.Index || to > r.view.last {
+		return
+	}
+	if !r.isAlone() {
+		to = r.retainedAfter(to)
+	}
+	if to == r.view.truncated.Index {
+		return
+	}
+	term, err := r.view.Term(to)
+	if err != nil {
+		panic(logFailure{err})
+	}
+	at := LogPoint{Index: to, Term: term}
+	r.view.truncate(at)
+	a := &Append{Write: LogWrite{Group: r.group, Truncate: &at}}
+	r.takeHardState(a)
+	out.Appends = append(out.Appends, a)
+}
+
+// retainedAfter returns the lowest index up to durable whose hold is within its bounds.
+func (r *Replica) retainedAfter(durable uint64) uint64 {
+	start, lowest := r.view.truncated.Index, durable
+	consider := func(h hold) {
+		if h.after < start || h.after >= lowest {
+			return
+		}
+		if durable-h.after <= h.entriesMax || r.view.log.Bytes(r.group, h.after+1, durable+1) < h.bytesMax {
+			lowest = h.after
+		}
+	}
+	if r.role == raft.StateLeader {
+		r.visitLeaderHolds(consider)
+		return lowest
+	}
+	trailing := min(durable-start, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
+	consider(hold{after: durable - trailing, entriesMax: trailing})
+	consider(hold{after: max(start, r.retention.needed), bytesMax: r.retention.budget()})
+	return lowest
+}
+
+// visitLeaderHolds visits the holds of a leader's followers. Some may be before the start of the log.
+func (r *Replica) visitLeaderHolds(visit func(hold)) {
+	start, made := r.view.truncated.Index, &r.snapshots.made
+	r.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		silence := r.now - max(r.lastContact[id], r.retention.electedAt)
+		if id == r.id || silence > absenceMax {
+			return
+		}
+		h := hold{after: p.Match, bytesMax: r.retention.budget()}
+		if p.Match == 0 {
+			h.after = r.retention.electedIndex
+		}
+		if silence > absentAfter {
+			visit(h)
+			return
+		}
+		// A larger shard takes longer to copy. If the log outgrows the snapshot meanwhile, the link is slower than the
+		// writes, and no bound would help.
+		h.bytesMax = max(h.bytesMax, made.Bytes)
+		if p.State == tracker.StateSnapshot || p.Next <= start {
+			// The snapshot is still being made, or the follower is fetching an older one than the newest.
+			visit(hold{after: start, bytesMax: h.bytesMax})
+			h.after = made.Index
+		}
+		if silence <= inactiveAfter {
+			h.entriesMax = r.limits.TrailingEntriesMax
+		}
+		visit(h)
+	})
+}
