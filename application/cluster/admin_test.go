@@ -354,7 +354,7 @@ func TestASingleNodeStaysOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 1}, []cluster.Node{node})
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 1}, []cluster.Node{node}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

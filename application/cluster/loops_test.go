@@ -300,7 +300,7 @@ func TestWishNotGrantedIsNotRepeatedSoon(t *testing.T) {
 	w := trio(t)
 	group := cluster.ShardGroup(0)
 	c := w.groups[group]
-	preferred, ok := w.nodes[control].view.State().PreferredLeader(group.Shard, func(cluster.NodeID) bool { return true })
+	preferred, ok := w.nodes[control].view.State().PlanLeaders().Preferred(group.Shard, func(cluster.NodeID) bool { return true })
 	if !ok {
 		t.Fatal("nobody is preferred")
 	}

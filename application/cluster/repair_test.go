@@ -155,7 +155,7 @@ func draining(t *testing.T) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 3}, nodes)
+	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 3}, nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

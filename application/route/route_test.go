@@ -55,7 +55,7 @@ func newTown(t *testing.T, shards, factor int, names ...string) *town {
 		}
 		nodes = append(nodes, n)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: factor}, nodes)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: factor}, nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,6 +64,26 @@ func (s *State) loads() map[NodeID]int {
 	return load
 }
 
+// equalRolesControlsMin is the number of control nodes from which on they are taken to be machines that hold data.
+const equalRolesControlsMin = 3
+
+// hasEqualRoles reports whether replicas and leaders are balanced over all nodes, whatever their role. That is so when
+// the workers are too few to hold all replicas: otherwise a single worker among many control nodes would get every
+// shard. It depends on the members and not on their liveness, so that an outage does not reshuffle the cluster.
+func (s *State) hasEqualRoles() bool {
+	controls, workers := 0, 0
+	for _, n := range s.nodes {
+		switch {
+		case n.draining:
+		case n.role == Control:
+			controls++
+		default:
+			workers++
+		}
+	}
+	return s.Enabled(EqualRoles) && controls >= equalRolesControlsMin && workers < s.blueprint.ReplicationFactor
+}
+
 // isUsable reports whether a node may keep its replicas.
 func (s *State) isUsable(n Node, liveness Liveness) bool { return !n.draining && !liveness.Lost(n.id) }
 
@@ -125,7 +145,7 @@ func (s *State) planMissing(id shard.ID, liveness Liveness, load map[NodeID]int)
 func (s *State) planRole(id shard.ID, liveness Liveness, load map[NodeID]int) (Move, bool) {
 	p := s.shards[id]
 	target, found := s.bestTarget(id, liveness, load)
-	if t, _ := s.Node(target); !p.Settled || !found || t.role == Control {
+	if t, _ := s.Node(target); !p.Settled || !found || t.role == Control || s.hasEqualRoles() {
 		return Move{}, false
 	}
 	for _, r := range p.Replicas {
@@ -136,7 +156,7 @@ func (s *State) planRole(id shard.ID, liveness Liveness, load map[NodeID]int) (M
 	return Move{}, false
 }
 
-// planBalance moves a replica to a node of the same role that holds at least two fewer.
+// planBalance moves a replica to a node that holds at least two fewer, and has the same role unless roles are equal.
 func (s *State) planBalance(id shard.ID, liveness Liveness, load map[NodeID]int) (Move, bool) {
 	p := s.shards[id]
 	target, found := s.bestTarget(id, liveness, load)
@@ -144,10 +164,12 @@ func (s *State) planBalance(id shard.ID, liveness Liveness, load map[NodeID]int)
 		return Move{}, false
 	}
 	t, _ := s.Node(target)
+	equalRoles := s.hasEqualRoles()
 	var from NodeID
 	for _, r := range p.Replicas {
 		n, ok := s.Node(r.Node)
-		if ok && n.role == t.role && load[r.Node] >= load[target]+2 && (from.IsZero() || load[r.Node] > load[from]) {
+		alike := ok && (equalRoles || n.role == t.role)
+		if alike && load[r.Node] >= load[target]+2 && (from.IsZero() || load[r.Node] > load[from]) {
 			from = r.Node
 		}
 	}
@@ -158,6 +180,7 @@ func (s *State) planBalance(id shard.ID, liveness Liveness, load map[NodeID]int)
 // best one, because it has the data.
 func (s *State) bestTarget(id shard.ID, liveness Liveness, load map[NodeID]int) (NodeID, bool) {
 	p := s.shards[id]
+	order := targetOrder{shard: id, load: load, equalRoles: s.hasEqualRoles()}
 	var best Node
 	for _, n := range s.nodes {
 		if _, holds := p.On(n.id); holds || !s.acceptsReplicas(n, liveness) {
@@ -166,31 +189,38 @@ func (s *State) bestTarget(id shard.ID, liveness Liveness, load map[NodeID]int) 
 		if slices.ContainsFunc(p.Departing, func(r Replica) bool { return r.Node == n.id }) {
 			return n.id, true
 		}
-		if best.id.IsZero() || better(n, best, id, load) {
+		if best.id.IsZero() || order.better(n, best) {
 			best = n
 		}
 	}
 	return best.id, !best.id.IsZero()
 }
 
-// better reports whether a should get a replica of the shard rather than b: workers before control nodes, then the lower
-// load, then the greater rendezvous weight.
-func better(a, b Node, id shard.ID, load map[NodeID]int) bool {
-	if ca, cb := a.role == Control, b.role == Control; ca != cb {
+// targetOrder ranks the nodes that may get a replica of a shard.
+type targetOrder struct {
+	shard      shard.ID
+	load       map[NodeID]int
+	equalRoles bool
+}
+
+// better reports whether a should get the replica rather than b: workers before control nodes unless roles are equal,
+// then the lower load, then the greater rendezvous weight.
+func (o targetOrder) better(a, b Node) bool {
+	if ca, cb := a.role == Control, b.role == Control; ca != cb && !o.equalRoles {
 		return cb
 	}
-	if load[a.id] != load[b.id] {
-		return load[a.id] < load[b.id]
+	if o.load[a.id] != o.load[b.id] {
+		return o.load[a.id] < o.load[b.id]
 	}
-	return rendezvous(a.id, id) > rendezvous(b.id, id)
+	return rendezvous(a.id, o.shard) > rendezvous(b.id, o.shard)
 }
 
 // firstNodes returns the nodes of a shard in a new cluster. The shards with lower ids must be placed already.
 func (s *State) firstNodes(id shard.ID) []NodeID {
 	nodes := slices.Clone(s.nodes)
-	load := s.loads()
+	order := targetOrder{shard: id, load: s.loads(), equalRoles: s.hasEqualRoles()}
 	slices.SortFunc(nodes, func(a, b Node) int {
-		if better(a, b, id, load) {
+		if order.better(a, b) {
 			return -1
 		}
 		return 1

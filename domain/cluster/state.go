@@ -94,8 +94,9 @@ type State struct {
 	objects     []ConfigObject // ascending by kind and name
 }
 
-// NewState returns the state of a new cluster with its first placements. The nodes must have different ids.
-func NewState(b Blueprint, nodes []Node) (*State, error) {
+// NewState returns the state of a new cluster of a format level, with its first placements. The nodes must have
+// different ids.
+func NewState(b Blueprint, nodes []Node, level FormatLevel) (*State, error) {
 	if b.ReplicationFactor < 1 || b.ReplicationFactor > ReplicationFactorMax {
 		return nil, fault.Field("replication factor", "is "+strconv.Itoa(b.ReplicationFactor), "1 to "+strconv.Itoa(ReplicationFactorMax))
 	}
@@ -111,6 +112,9 @@ func NewState(b Blueprint, nodes []Node) (*State, error) {
 		if s.nodes[i].id == s.nodes[i-1].id {
 			return nil, errDuplicateNode(s.nodes[i].id)
 		}
+	}
+	if err := s.SetFormatLevel(level); err != nil {
+		return nil, err
 	}
 	everyoneAlive := func(NodeID) bool { return true }
 	s.meta = s.place(s.wantedMeta(everyoneAlive))

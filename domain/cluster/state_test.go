@@ -36,7 +36,7 @@ func mustFound(t *testing.T, shards, factor int, nodes ...cluster.Node) *cluster
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: factor}, nodes)
+	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: factor}, nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestPreferredLeadersAreWorkersAndSpread(t *testing.T) {
 	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2), mustNode(t, "w2", cluster.Worker, 3))
 	count := map[string]int{}
 	for i := range 8 {
-		r, ok := s.PreferredLeader(shard.ID(i), func(cluster.NodeID) bool { return true })
+		r, ok := s.PlanLeaders().Preferred(shard.ID(i), func(cluster.NodeID) bool { return true })
 		if !ok {
 			t.Fatal("no leader")
 		}
@@ -199,7 +199,7 @@ func TestPreferredLeadersAreWorkersAndSpread(t *testing.T) {
 	if count["w1"] != 4 || count["w2"] != 4 {
 		t.Fatalf("leaders %v, want 4 on each worker", count)
 	}
-	r, ok := s.PreferredLeader(0, func(id cluster.NodeID) bool { return id.String() == "control" })
+	r, ok := s.PlanLeaders().Preferred(0, func(id cluster.NodeID) bool { return id.String() == "control" })
 	if !ok || r.Node.String() != "control" {
 		t.Fatalf("with the workers dead %v leads, want control", r)
 	}

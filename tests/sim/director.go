@@ -37,7 +37,7 @@ func (w *world) place() error {
 	}
 	founders := members[:w.swarm.nodes]
 	var err error
-	w.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "sim", Shards: w.shards, ReplicationFactor: replicasWanted}, founders)
+	w.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "sim", Shards: w.shards, ReplicationFactor: replicasWanted}, founders, 1)
 	if err != nil {
 		return err
 	}

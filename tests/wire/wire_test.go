@@ -100,7 +100,7 @@ func stateOf(t *testing.T, hosts []*host) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1}, nodes)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1}, nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func fuzzRing(tb testing.TB, id string) *Keyring {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 1}, []cluster.Node{n})
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 1}, []cluster.Node{n}, 1)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -137,7 +137,7 @@ func follow(tb testing.TB, nodes []cluster.Node, rings ...*link.Keyring) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: clusterID, Shards: shards, ReplicationFactor: 1}, nodes)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: clusterID, Shards: shards, ReplicationFactor: 1}, nodes, 1)
 	if err != nil {
 		tb.Fatal(err)
 	}

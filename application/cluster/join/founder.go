@@ -128,11 +128,7 @@ func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Se
 			return nil, err
 		}
 	}
-	state, err := cluster.NewState(plan, nodes)
-	if err != nil {
-		return nil, err
-	}
-	return state, state.SetFormatLevel(level)
+	return cluster.NewState(plan, nodes, level)
 }
 
 // rejectRepeated refuses node if another one in nodes has the same NODE_ID. It returns nil if none has.

@@ -97,7 +97,7 @@ func plan(t *testing.T, id string) cluster.Blueprint {
 // offer returns the membership and the state of a cluster of these nodes.
 func offer(t *testing.T, id string, nodes ...cluster.Node) (outbound.Membership, []byte) {
 	t.Helper()
-	state, err := cluster.NewState(plan(t, id), nodes)
+	state, err := cluster.NewState(plan(t, id), nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestAControlNodeFoundsACluster(t *testing.T) {
 func TestAdoptionWhileFounding(t *testing.T) {
 	control := node(t, "control", cluster.Control, 1)
 	n, r, _, _ := newNewcomer(t, control)
-	own, err := cluster.NewState(plan(t, "b"), []cluster.Node{control})
+	own, err := cluster.NewState(plan(t, "b"), []cluster.Node{control}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func newArchive(t *testing.T, shards int) (*archive, *lead.Verifier) {
 		nodes = append(nodes, n)
 	}
 	a := &archive{asked: map[string]int{}}
-	if a.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 3}, nodes); err != nil {
+	if a.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 3}, nodes, 1); err != nil {
 		t.Fatal(err)
 	}
 	a.propose = func(shard.ID) error { return nil }

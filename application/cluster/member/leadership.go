@@ -40,7 +40,7 @@ type Links interface {
 
 // Leadership changes the configuration of the Raft groups that this node leads, step by step, until it matches their
 // placement. Then it transfers leadership to the preferred replica. The decisions are cluster.NextStep,
-// PreferredLeader and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
+// LeaderPlan and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
 // better connected, so that every node can write again.
 type Leadership struct {
 	view     *meta.View
@@ -50,7 +50,9 @@ type Leadership struct {
 	observer outbound.TaskObserver
 	rounds   map[cluster.RaftGroup]int // consecutive rounds in which this node led the settled Raft group; only Round uses it
 	backoff  map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
-	stopping chan struct{}             // closed when TransferAll has ended
+	leaders  cluster.LeaderPlan        // of planned; only Round uses both
+	planned  *cluster.State
+	stopping chan struct{} // closed when TransferAll has ended
 	mu       struct {
 		sync.Mutex
 		settled map[cluster.RaftGroup]uint64 // the epoch of the placement that a Raft group led here has reached
@@ -120,6 +122,9 @@ func (l *Leadership) Round(ctx context.Context) {
 	state := l.view.State()
 	if state == nil {
 		return
+	}
+	if state != l.planned {
+		l.planned, l.leaders = state, state.PlanLeaders()
 	}
 	l.step(ctx, state, cluster.MetaGroup())
 	for i := range state.Blueprint().Shards.Count() {
@@ -191,7 +196,7 @@ func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup,
 			return cluster.Step{}
 		}
 	} else {
-		preferred, ok = state.PreferredLeader(group.Shard, eligible)
+		preferred, ok = l.leaders.Preferred(group.Shard, eligible)
 	}
 	if !ok || preferred.ID == c.Leader {
 		return cluster.Step{}

@@ -45,7 +45,7 @@ func state(t *testing.T) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: 3}, []cluster.Node{node(t, "node-1", cluster.Embedded)})
+	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: 3}, []cluster.Node{node(t, "node-1", cluster.Embedded)}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

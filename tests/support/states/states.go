@@ -33,7 +33,7 @@ func New(t *testing.T, names ...string) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: shards, ReplicationFactor: 3}, nodes)
+	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: shards, ReplicationFactor: 3}, nodes, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,109 @@
+package cluster_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// foundRoles founds a cluster of the control nodes c0, c1, … and the workers w0, w1, ….
+func foundRoles(t *testing.T, level cluster.FormatLevel, shards, factor, controls, workers int) *cluster.State {
+	t.Helper()
+	var nodes []cluster.Node
+	for i := range controls {
+		nodes = append(nodes, mustNode(t, fmt.Sprint("c", i), cluster.Control, 1))
+	}
+	for i := range workers {
+		nodes = append(nodes, mustNode(t, fmt.Sprint("w", i), cluster.Worker, 1))
+	}
+	s, err := cluster.NewState(mustFound(t, shards, factor, nodes...).Blueprint(), nodes, level)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// loadsOf counts the replicas and the preferred leaders on each node.
+func loadsOf(s *cluster.State) (replicas, leaders map[string]int) {
+	replicas, leaders = map[string]int{}, map[string]int{}
+	for _, n := range s.Nodes() {
+		replicas[n.ID().String()], leaders[n.ID().String()] = 0, 0
+	}
+	plan := s.PlanLeaders()
+	for _, id := range s.Blueprint().Shards.All() {
+		for _, r := range s.Shard(id).Replicas {
+			replicas[r.Node.String()]++
+		}
+		leader, _ := plan.Preferred(id, func(cluster.NodeID) bool { return true })
+		leaders[leader.Node.String()]++
+	}
+	return replicas, leaders
+}
+
+func isBalanced(loads map[string]int) bool {
+	counts := slices.Collect(maps.Values(loads))
+	return slices.Max(counts)-slices.Min(counts) <= 1
+}
+
+// TestFewWorkersAmongControlNodesGetAnEqualPart founds a cluster with some of the workers, and adds the others.
+func TestFewWorkersAmongControlNodesGetAnEqualPart(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		factor := rapid.IntRange(2, 5).Draw(rt, "factor")
+		workers := rapid.IntRange(0, factor-1).Draw(rt, "workers")
+		founders := rapid.IntRange(0, workers).Draw(rt, "founders")
+		shards, controls := rapid.IntRange(1, 40).Draw(rt, "shards"), rapid.IntRange(3, 9).Draw(rt, "controls")
+		s := foundRoles(t, cluster.EqualRoles.Level(), shards, factor, controls, founders)
+		r := newRaft(s)
+		if r.begin(rt) {
+			rt.Fatal("a new cluster has moves")
+		}
+		for i := founders; i < workers; i++ {
+			if err := s.AddNode(mustNode(t, fmt.Sprint("w", i), cluster.Worker, 1)); err != nil {
+				rt.Fatal(err)
+			}
+			r.quiesce(rt)
+		}
+		if replicas, leaders := loadsOf(s); !isBalanced(replicas) || !isBalanced(leaders) {
+			rt.Fatalf("replicas %v and leaders %v, want both within one", replicas, leaders)
+		}
+	})
+}
+
+func TestOtherClustersPreferWorkers(t *testing.T) {
+	f := func(level cluster.FormatLevel, controls, workers int) {
+		t.Helper()
+		s := foundRoles(t, level, 12, 3, controls, workers)
+		replicas, leaders := loadsOf(s)
+		if replicas["w0"] != 12 || leaders["w0"] != 12/workers || len(s.Plan(lostNodes(), 2)) > 0 {
+			t.Errorf("level %d, %d control nodes, %d workers: replicas %v, leaders %v, want all shards on each worker",
+				level, controls, workers, replicas, leaders)
+		}
+	}
+	level := cluster.EqualRoles.Level()
+	f(level, 2, 1)
+	f(level, 1, 2)
+	f(level, 3, 3)
+	f(level-1, 3, 1)
+}
+
+func TestUpgradeBalancesOverAllNodes(t *testing.T) {
+	s := foundRoles(t, cluster.EqualRoles.Level()-1, 8, 3, 3, 1)
+	if err := s.SetFormatLevel(cluster.EqualRoles.Level()); err != nil {
+		t.Fatal(err)
+	}
+	moves := converge(t, s, lostNodes())
+	if replicas, leaders := loadsOf(s); moves > 3 || !isBalanced(replicas) || !isBalanced(leaders) {
+		t.Errorf("replicas %v and leaders %v after %d moves, want 6 and 2 on each node after at most 3", replicas, leaders, moves)
+	}
+	planned, _ := s.PlanLeaders().Preferred(shard.ID(0), func(cluster.NodeID) bool { return true })
+	other, ok := s.PlanLeaders().Preferred(shard.ID(0), func(id cluster.NodeID) bool { return id != planned.Node })
+	if !ok || other == planned {
+		t.Errorf("without %v the leader is %v, %v, want another one", planned, other, ok)
+	}
+}
