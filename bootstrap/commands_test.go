@@ -33,7 +33,7 @@ func TestCommandTrustsGivenCA(t *testing.T) {
 		}
 		c := client.New(to)
 		defer c.Close()
-		response, err := c.Ask(t.Context(), client.Request{Path: "/"})
+		response, err := c.Fetch(t.Context(), client.Request{Path: "/"})
 		return string(response), err
 	}
 	if _, err := doRequest(""); err == nil || !strings.Contains(err.Error(), "--ca") {

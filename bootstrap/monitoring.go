@@ -57,7 +57,7 @@ func (n *Node) watchPrometheus() {
 			return err
 		}
 		setup := n.setup.Current()
-		for _, part := range setup.LeftOut {
+		for _, part := range setup.Skipped {
 			logger.Warn().Msg(part)
 		}
 		previous, _ := n.registry.Groups()
@@ -131,7 +131,7 @@ func (m *member) newScraper(setup *promconfig.Source, memory config.MonitoringMe
 			Embedded: n.config.Role() == cluster.Embedded,
 		},
 		SeriesBytesMax: memory.Series, Logger: n.slogger(),
-		Room: func(cut func()) (scrape.Share, bool) { return bodies.Admit(0, cut) },
+		ReserveBody: func(cut func()) (scrape.BodyReservation, bool) { return bodies.Admit(0, cut) },
 	}), nil
 }
 

@@ -31,7 +31,7 @@ func (n *Node) findIgnoredConfig() string {
 	if n.setup == nil {
 		return ""
 	}
-	return health.ConfigIgnored(n.setup.Current().LeftOut)
+	return health.ConfigIgnored(n.setup.Current().Skipped)
 }
 
 // showMonitoring adds the metrics of rules, targets and ownership. Call it once.

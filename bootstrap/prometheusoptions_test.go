@@ -325,7 +325,7 @@ func checkOption(t *testing.T, scope optionScope, name string, file func(value s
 	missing, _ := use("")
 	valid, got := use(option.valid)
 	if got != option.effect || valid.Digest == missing.Digest {
-		t.Errorf("valid: effect %q (%q), want %q and another digest than without it", got, valid.LeftOut, option.effect)
+		t.Errorf("valid: effect %q (%q), want %q and another digest than without it", got, valid.Skipped, option.effect)
 	}
 	want := scope.wrong
 	switch {
@@ -338,7 +338,7 @@ func checkOption(t *testing.T, scope optionScope, name string, file func(value s
 	}
 	wrong, got := use("[[wrong]]")
 	if got != want {
-		t.Errorf("wrong: effect %q (%q), want %q", got, wrong.LeftOut, want)
+		t.Errorf("wrong: effect %q (%q), want %q", got, wrong.Skipped, want)
 	}
 	identified := name != "job_name" // Without its name, a job has no previous version.
 	if want != leftOut && identified && wrong.Config.String() != valid.Config.String() {
@@ -350,7 +350,7 @@ func effectOf(failures []target.Failure, s *promconfig.Setup) effect {
 	switch {
 	case len(failures) > 0:
 		return effect(failures[len(failures)-1].Part)
-	case len(s.LeftOut) > 0:
+	case len(s.Skipped) > 0:
 		return leftOut
 	}
 	return works

@@ -67,7 +67,7 @@ func TestHTTPS(t *testing.T) {
 		for deadline := time.Now().Add(10 * time.Second); ; { // the node starts
 			var out, complaints bytes.Buffer
 			code := Run(context.Background(), []string{"health"}, func(name string) string { return environment[name] }, nil, &out, &complaints)
-			if code == cli.ExitStopped {
+			if code == cli.ExitOK {
 				break
 			}
 			if !strings.Contains(out.String(), "starting") || time.Now().After(deadline) {

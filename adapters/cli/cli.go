@@ -19,10 +19,10 @@ import (
 
 // Exit codes of the program.
 const (
-	ExitStopped = 0 // success
-	ExitFailed  = 1 // the command failed
-	ExitUsage   = 2 // invalid arguments or configuration
-	ExitFound   = 3 // the command succeeded and found a problem, such as a firing alert
+	ExitOK     = 0 // success
+	ExitFailed = 1 // the command failed
+	ExitUsage  = 2 // invalid arguments or configuration
+	ExitFound  = 3 // the command succeeded and found a problem, such as a firing alert
 )
 
 // FoundError is returned by a command that succeeded and found a problem that needs attention.
@@ -69,9 +69,9 @@ func (v optionValue) Set(value string) error {
 
 // Limit describes a request limit of the server.
 type Limit struct {
-	What string
-	Most string
-	Over string // status and error code of a request that exceeds it
+	Name  string
+	Max   string
+	Error string // status and error code of a request that exceeds it
 }
 
 // Program describes the executable. Serve receives the flags that were set, by option name. Serve and the commands
@@ -100,7 +100,7 @@ func Run(ctx context.Context, args []string, program Program, stdout, stderr io.
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return ExitStopped
+		return ExitOK
 	}
 	_, _ = fmt.Fprintln(stderr, "raftmetrics:", show.Escape(err.Error()))
 	if _, found := errors.AsType[FoundError](err); found {
@@ -172,7 +172,7 @@ func (p Program) printLimits(out io.Writer) {
 	_, _ = fmt.Fprintln(out, "\nLimits, with the status and error code of a request that exceeds them:")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, l := range p.Limits {
-		_, _ = fmt.Fprintf(table, "  %s\t%s\t%s\n", l.What, l.Most, l.Over)
+		_, _ = fmt.Fprintf(table, "  %s\t%s\t%s\n", l.Name, l.Max, l.Error)
 	}
 	_ = table.Flush() // fails only when the reader has closed the pipe
 }

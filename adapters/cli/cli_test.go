@@ -19,7 +19,7 @@ func run(err error, args ...string) (code int, flags map[string]string, stdout, 
 	var out, complaints bytes.Buffer
 	code = Run(context.Background(), args, Program{
 		Options: []Option{{Name: "DATA_DIR", Default: "./data", Help: "where data lives"}, {Name: "PORT", Help: "the port"}},
-		Limits:  []Limit{{What: "samples of one write", Most: "100000", Over: "413 too_many_samples"}},
+		Limits:  []Limit{{Name: "samples of one write", Max: "100000", Error: "413 too_many_samples"}},
 		Version: "v1.2.3",
 		Serve: func(_ context.Context, got map[string]string) error {
 			flags = got
@@ -36,11 +36,11 @@ func TestCommands(t *testing.T) {
 		flags  map[string]string // nil: nothing ran
 		stdout string
 	}{
-		{"", ExitStopped, map[string]string{}, ""},
-		{"serve", ExitStopped, map[string]string{}, ""},
-		{"--data-dir x", ExitStopped, map[string]string{"DATA_DIR": "x"}, ""},
-		{"serve --data-dir=x --port 1", ExitStopped, map[string]string{"DATA_DIR": "x", "PORT": "1"}, ""},
-		{"version", ExitStopped, nil, "v1.2.3\n"},
+		{"", ExitOK, map[string]string{}, ""},
+		{"serve", ExitOK, map[string]string{}, ""},
+		{"--data-dir x", ExitOK, map[string]string{"DATA_DIR": "x"}, ""},
+		{"serve --data-dir=x --port 1", ExitOK, map[string]string{"DATA_DIR": "x", "PORT": "1"}, ""},
+		{"version", ExitOK, nil, "v1.2.3\n"},
 		{"serve again", ExitUsage, nil, ""},
 		{"wash", ExitUsage, nil, ""},
 		{"--colour red", ExitUsage, nil, ""},
@@ -51,7 +51,7 @@ func TestCommands(t *testing.T) {
 		if code != c.code || stdout != c.stdout || (flags == nil) != (c.flags == nil) || !maps.Equal(flags, c.flags) {
 			t.Errorf("%q: code=%d flags=%v stdout=%q stderr=%q, want %d %v %q", c.args, code, flags, stdout, stderr, c.code, c.flags, c.stdout)
 		}
-		if (stderr != "") != (code != ExitStopped) {
+		if (stderr != "") != (code != ExitOK) {
 			t.Errorf("%q: stderr=%q with code %d", c.args, stderr, code)
 		}
 	}
@@ -76,7 +76,7 @@ func TestHelpListsOptions(t *testing.T) {
 	for _, args := range [][]string{{"serve", "--help"}, {"serve", "-h"}} {
 		code, _, stdout, _ := run(nil, args...)
 		for _, want := range []string{"--data-dir", "DATA_DIR: where data lives (default ./data)", "--port"} {
-			if code != ExitStopped || !strings.Contains(stdout, want) {
+			if code != ExitOK || !strings.Contains(stdout, want) {
 				t.Errorf("%v: code=%d, no %q in\n%s", args, code, want, stdout)
 			}
 		}
@@ -120,7 +120,7 @@ func TestOtherCommands(t *testing.T) {
 			t.Errorf("%q: %d %s %s; want %d %s", args, got, out.String(), complaints.String(), code, want)
 		}
 	}
-	f("tool make x --from a --from b --data-dir d", ExitStopped, "made")
+	f("tool make x --from a --from b --data-dir d", ExitOK, "made")
 	if files[0] != "x" || strings.Join(from, " ") != "a b" || !maps.Equal(options, map[string]string{"DATA_DIR": "d"}) {
 		t.Errorf("arguments %v, --from %v, options %v", files, from, options)
 	}
@@ -131,5 +131,5 @@ func TestOtherCommands(t *testing.T) {
 	f("tool break", ExitUsage, `unknown command "break"`)
 	f("tol", ExitUsage, `unknown command "tol"; did you mean tool?`)
 	f("tool make", ExitUsage, "raftmetrics tool make --help shows how it is used")
-	f("tool make --help", ExitStopped, "makes a file")
+	f("tool make --help", ExitOK, "makes a file")
 }

@@ -87,7 +87,7 @@ func (r *reader) job(of subject, dir string, n *node) (*config.ScrapeConfig, err
 		return nil, errors.New("it is empty")
 	}
 	var job *config.ScrapeConfig
-	skipped, failures := len(r.setup.LeftOut), len(r.setup.Failures)
+	skipped, failures := len(r.setup.Skipped), len(r.setup.Failures)
 	err := r.decode(of, n, func(text []byte) error {
 		job = &config.ScrapeConfig{}
 		return yaml.UnmarshalStrict(text, job)
@@ -98,7 +98,7 @@ func (r *reader) job(of subject, dir string, n *node) (*config.ScrapeConfig, err
 	if err := job.Validate(r.setup.Config.GlobalConfig); err != nil {
 		return nil, err
 	}
-	if len(job.ServiceDiscoveryConfigs) == 0 && len(r.setup.LeftOut) > skipped && len(r.setup.Failures) == failures {
+	if len(job.ServiceDiscoveryConfigs) == 0 && len(r.setup.Skipped) > skipped && len(r.setup.Failures) == failures {
 		return nil, errors.New("it has no discovery") // the unsupported field was probably its discovery
 	}
 	job.SetDirectory(dir)

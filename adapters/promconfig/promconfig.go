@@ -30,7 +30,7 @@ type Setup struct {
 	// RuleFiles are the files that match rule_files, sorted by name and without duplicates.
 	RuleFiles []File
 	// Skipped has one line, with its location, for each unsupported part, invalid job and missing file.
-	LeftOut []string
+	Skipped []string
 	// Failures are the configured jobs, Alertmanagers and files that cannot work as written.
 	Failures []target.Failure
 	// Err reports the invalid files of scrape_config_files and the invalid parts of alerting. Config keeps what they
@@ -109,7 +109,7 @@ type reader struct {
 }
 
 func (r *reader) skipf(format string, args ...any) {
-	r.setup.LeftOut = append(r.setup.LeftOut, target.ErrorText(fmt.Sprintf(format, args...)))
+	r.setup.Skipped = append(r.setup.Skipped, target.ErrorText(fmt.Sprintf(format, args...)))
 }
 
 // subject is the part of a configuration that is being read.
@@ -122,7 +122,7 @@ type subject struct {
 // fail skips a part whose absence loses samples or alerts, and records a failure.
 func (r *reader) fail(of subject, format string, args ...any) {
 	failure := target.NewFailure(of.part, of.job, "%s%s", of.where, fmt.Sprintf(format, args...))
-	r.setup.LeftOut, r.setup.Failures = append(r.setup.LeftOut, failure.Reason), append(r.setup.Failures, failure)
+	r.setup.Skipped, r.setup.Failures = append(r.setup.Skipped, failure.Reason), append(r.setup.Failures, failure)
 }
 
 // addRuleFile adds a file of rule_files. One that cannot be read keeps its previous content.

@@ -121,10 +121,10 @@ func TestUnsupportedPartsAreSkipped(t *testing.T) {
 		`jobs/more.yml: job "like-node", line 4: the job is skipped: another one has its name`,
 		"there is no file gone.yml",
 	}
-	if len(got.LeftOut) != len(want) {
-		t.Errorf("skipped %q, want %q", got.LeftOut, want)
+	if len(got.Skipped) != len(want) {
+		t.Errorf("skipped %q, want %q", got.Skipped, want)
 	}
-	for i, text := range got.LeftOut[:min(len(want), len(got.LeftOut))] {
+	for i, text := range got.Skipped[:min(len(want), len(got.Skipped))] {
 		if !strings.HasPrefix(text, want[i]) {
 			t.Errorf("skipped %q, want %q", text, want[i])
 		}

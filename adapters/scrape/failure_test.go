@@ -51,7 +51,7 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *fixture 
 	c := scrape.Config{
 		Setup: source, Storage: appenders(r.to.inSlot), History: history{}, Logger: logger,
 		Clock: states.Clock{}, Cluster: testCluster{},
-		Room: func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
+		ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
 	}
 	for _, change := range changes {
 		change(&c)

@@ -21,7 +21,7 @@ import (
 )
 
 // BodyReservation is the memory that one response body reserves.
-type Share interface {
+type BodyReservation interface {
 	// Reach reserves memory for size bytes in total, and returns how many it reserved, or false if there is not enough.
 	Reach(size int64) (int64, bool)
 	// End marks the body as complete. It returns false if the memory was revoked because the body arrived too slowly.
@@ -40,7 +40,7 @@ type fetcher struct {
 	client     *http.Client
 	request    *http.Request
 	bytesMax   int64 // 0: no limit
-	reserve    func(abort func()) (Share, bool)
+	reserve    func(abort func()) (BodyReservation, bool)
 	compressed *gzip.Reader
 	last       int // size of the last body
 }
@@ -82,7 +82,7 @@ func newFetcher(ctx context.Context, f *activeTarget, c *Config) (*fetcher, erro
 	}
 	request.Header.Set("User-Agent", scrape.UserAgent)
 	request.Header.Set("X-Prometheus-Scrape-Timeout-Seconds", strconv.FormatFloat(f.timeout.Seconds(), 'f', -1, 64))
-	return &fetcher{client: client, request: request, bytesMax: int64(job.BodySizeLimit), reserve: c.Room}, nil
+	return &fetcher{client: client, request: request, bytesMax: int64(job.BodySizeLimit), reserve: c.ReserveBody}, nil
 }
 
 // node returns the name of the node whose /metrics the target is, if it is one.
@@ -120,7 +120,7 @@ func acceptHeader(protocols []config.ScrapeProtocol, escaping model.EscapingSche
 
 // fetch reads the response body into into, and returns the reservation of its memory. The caller closes the reservation
 // unless it is nil.
-func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, reservation Share, err error) {
+func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, reservation BodyReservation, err error) {
 	ctx, abort := context.WithCancel(ctx)
 	defer abort()
 	response, err := f.client.Do(f.request.WithContext(ctx))
@@ -163,7 +163,7 @@ var chunks = sync.Pool{New: func() any { return new(chunk) }}
 
 // read reads the whole body, reserving memory as it arrives. Data beyond the expected length is collected in chunks and
 // copied once the body is complete, because a growing buffer would take several times the reserved memory.
-func (f *fetcher) read(from io.Reader, into *bytes.Buffer, reservation Share) error {
+func (f *fetcher) read(from io.Reader, into *bytes.Buffer, reservation BodyReservation) error {
 	reserved, ok := reservation.Reach(int64(f.last))
 	if !ok {
 		return errMemory

@@ -156,7 +156,7 @@ func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appen
 }
 
 // fetch reads the target's response into l.body.
-func (l *loop) fetch(ctx context.Context) (contentType string, bodyMemory Share, err error) {
+func (l *loop) fetch(ctx context.Context) (contentType string, bodyMemory BodyReservation, err error) {
 	if l.failure != nil {
 		return "", nil, l.failure
 	}

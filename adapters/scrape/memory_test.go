@@ -48,7 +48,7 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	s := New(Config{
 		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: meta.NewView(states.New(t, "a", "b")),
-		Room: func(func()) (Share, bool) { return share, true },
+		ReserveBody: func(func()) (BodyReservation, bool) { return share, true },
 	})
 	l := newLoop(s, f)
 	l.scrape(t.Context(), t.Context())

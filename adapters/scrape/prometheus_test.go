@@ -223,7 +223,7 @@ func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context
 	if err := source.Use([]byte(text), nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	if left := source.Current().LeftOut; len(left) > 0 {
+	if left := source.Current().Skipped; len(left) > 0 {
 		t.Fatal(left)
 	}
 	to := newRecordingStorage()
@@ -278,8 +278,8 @@ func runOurs(ctx context.Context, t *testing.T, source *promconfig.Source, to *r
 	s := scrape.New(scrape.Config{
 		Node: "one", Setup: source, Storage: appenders(to.inSlot), Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: testCluster{},
-		History: history{},
-		Room:    func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
+		History:     history{},
+		ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
 	})
 	if err := s.Run(ctx); err != nil {
 		t.Error(err)

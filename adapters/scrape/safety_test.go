@@ -33,8 +33,8 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 	s := scrape.New(scrape.Config{
 		Node: "one", Setup: source, Storage: appenders(newRecordingStorage().inSlot), Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: testCluster{},
-		History: history{},
-		Room:    func(func()) (scrape.Share, bool) { return limitedMemory{}, true },
+		History:     history{},
+		ReserveBody: func(func()) (scrape.BodyReservation, bool) { return limitedMemory{}, true },
 	})
 	return scrapeUntil(t, s, targets)
 }

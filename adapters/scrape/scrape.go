@@ -58,8 +58,8 @@ type Config struct {
 	SeriesBytesMax int64
 	// ReserveBody reserves memory for one body, or returns false if there is none. abort cancels the reading of that
 	// body.
-	Room   func(abort func()) (Share, bool)
-	Logger *slog.Logger
+	ReserveBody func(abort func()) (BodyReservation, bool)
+	Logger      *slog.Logger
 }
 
 // Cluster is what the scraper needs to know of the cluster state.
@@ -177,7 +177,7 @@ func (s *Scraper) Run(ctx context.Context) error {
 				return nil
 			case <-changed:
 				again = false
-			case <-targets.News():
+			case <-targets.Updates():
 				groups = targets.Groups()
 				retry = s.updateTargets(groups, targets.Failures())
 			case <-retry:

@@ -76,7 +76,7 @@ func TestTakeover(t *testing.T) {
 			}
 			to, slots := newRecordingStorage(), make(chan target.Slot, 10)
 			s := scrape.New(scrape.Config{
-				Setup: source, Logger: slog.New(slog.DiscardHandler), Room: func(func()) (scrape.Share, bool) { return unlimitedMemory{}, true },
+				Setup: source, Logger: slog.New(slog.DiscardHandler), ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
 				Clock: fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
 				Storage: appenders(func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot

@@ -53,7 +53,7 @@ func optionTable() string {
 func limitTable() string {
 	table := []string{"## Limits", "", "| Limit | Value | Response beyond it |", "|---|---|---|"}
 	for _, l := range Limits() {
-		table = append(table, "| "+l.What+" | "+l.Most+" | "+l.Over+" |")
+		table = append(table, "| "+l.Name+" | "+l.Max+" | "+l.Error+" |")
 	}
 	return strings.Join(table, "\n") + "\n"
 }

@@ -100,8 +100,8 @@ var queryLimits = []limit{
 func Limits() (list []cli.Limit) {
 	for _, l := range slices.Concat(writeLimits, queryLimits) {
 		list = append(list, cli.Limit{
-			What: l.what, Most: fmt.Sprint(l.value),
-			Over: strconv.Itoa(response.StatusOf(l.fault)) + " " + l.fault.Code(),
+			Name: l.what, Max: fmt.Sprint(l.value),
+			Error: strconv.Itoa(response.StatusOf(l.fault)) + " " + l.fault.Code(),
 		})
 	}
 	return list

@@ -46,7 +46,7 @@ var unlisted = map[string]string{
 func TestEveryLimitIsListed(t *testing.T) {
 	listed := map[string]bool{}
 	for _, l := range Limits() {
-		_, code, _ := strings.Cut(l.Over, " ")
+		_, code, _ := strings.Cut(l.Error, " ")
 		listed[code] = true
 	}
 	found := 0

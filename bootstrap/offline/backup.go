@@ -81,7 +81,7 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 }
 
 func countShards(ctx context.Context, server *client.Client) (int, error) {
-	response, err := server.Ask(ctx, client.Request{Path: "/cluster"})
+	response, err := server.Fetch(ctx, client.Request{Path: "/cluster"})
 	if err != nil {
 		return 0, err
 	}

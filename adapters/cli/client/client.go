@@ -81,7 +81,7 @@ func (c *Client) Get(ctx context.Context, path string, use func(io.Reader) error
 }
 
 // Fetch is like Do, but returns the whole response body.
-func (c *Client) Ask(ctx context.Context, r Request) (response []byte, err error) {
+func (c *Client) Fetch(ctx context.Context, r Request) (response []byte, err error) {
 	_, err = c.Do(ctx, r, func(body io.Reader) (err error) {
 		response, err = io.ReadAll(body)
 		return err

@@ -307,7 +307,7 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body}); err != nil {
+	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: path, Body: body}); err != nil {
 		return err
 	}
 	return s.outf("Retention follows the clocks again.")
@@ -320,7 +320,7 @@ func (c *factory) flush() *cobra.Command {
 }
 
 func runFlush(ctx context.Context, s *session) error {
-	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
+	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
 		return err
 	}
 	return s.outf("all samples are in the files of every node")

@@ -155,7 +155,7 @@ func fetchAndPrint[T any](ctx context.Context, s *session, r client.Request, row
 	if _, err := s.outputFormat(); err != nil {
 		return response, err
 	}
-	text, err := s.Ask(ctx, r)
+	text, err := s.Fetch(ctx, r)
 	if err != nil {
 		return response, err
 	}

@@ -141,7 +141,7 @@ func (s *session) store(ctx context.Context, samples []sample) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body})
+	_, err = s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body})
 	return err
 }
 

@@ -259,7 +259,7 @@ type encoding struct {
 // sendBatch retries a request while the server is busy. Its idempotency key makes that safe.
 func (s *session) sendBatch(ctx context.Context, r client.Request) error {
 	for attempt := 1; ; attempt++ {
-		_, err := s.Ask(ctx, r)
+		_, err := s.Fetch(ctx, r)
 		kind := fault.KindOf(err)
 		if err == nil || attempt == attemptsMax || kind != fault.Exhausted && kind != fault.Unavailable && kind != fault.Timeout {
 			return err

@@ -34,7 +34,7 @@ func (c *factory) monitor() *cobra.Command {
 }
 
 func stopMonitoring(ctx context.Context, s *session) error {
-	_, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(OwnRules)})
+	_, err := s.Fetch(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(OwnRules)})
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return err
 	}

@@ -157,7 +157,7 @@ func (o *promQLOptions) run(ctx context.Context, s *session) error {
 	if span > 0 {
 		path = "/api/v1/query_range"
 	}
-	text, err := s.Ask(ctx, client.Request{
+	text, err := s.Fetch(ctx, client.Request{
 		Method: http.MethodPost, Path: path, Body: []byte(query.Encode()), ContentType: "application/x-www-form-urlencoded",
 	})
 	if err != nil {

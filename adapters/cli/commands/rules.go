@@ -170,7 +170,7 @@ func runShowRules(ctx context.Context, s *session) error {
 		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/rules"}, ruleFileTable)
 		return err
 	}
-	text, err := s.Ask(ctx, client.Request{Path: rulesPath(s.args[0])})
+	text, err := s.Fetch(ctx, client.Request{Path: rulesPath(s.args[0])})
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func runRemoveRules(ctx context.Context, s *session) error {
 	if err := s.confirmIfTerminal(ctx, "Remove the rule file "+name+"?"); err != nil {
 		return err
 	}
-	if _, err := s.Ask(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(name)}); err != nil {
+	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(name)}); err != nil {
 		return err
 	}
 	return s.outf("removed %s; its recorded samples are kept", name)

@@ -56,7 +56,7 @@ func runStatus(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	health, err := s.Ask(ctx, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	health, err := s.Fetch(ctx, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
 	if err != nil {
 		return err
 	}

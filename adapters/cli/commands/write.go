@@ -62,7 +62,7 @@ func runWrite(ctx context.Context, s *session, timestamp string) error {
 	if err != nil {
 		return fault.Field("the value", "is "+strconv.Quote(value), "a finite number, as in cpu_usage=75.5")
 	}
-	if _, err := s.Ask(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}); err != nil {
+	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}); err != nil {
 		return err
 	}
 	return s.outf("stored %s", strings.Join(s.args, " "))
@@ -205,7 +205,7 @@ func (s *session) confirm(ctx context.Context, prompt string) error {
 // deleteMetric deletes samples of a metric, and describes how many if the server reports that.
 func (s *session) deleteMetric(ctx context.Context, name string, query url.Values) (deleted string, err error) {
 	deleted = "the samples"
-	_, err = s.Ask(ctx, client.Request{
+	_, err = s.Fetch(ctx, client.Request{
 		Method: http.MethodDelete, Path: "/metrics/" + url.PathEscape(name), Query: query,
 		Header: func(h http.Header) {
 			if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil {

@@ -75,7 +75,7 @@ func (w remoteWrite) values(ctx context.Context, c *client.Client, expression st
 	if !at.IsZero() {
 		query.Set("time", strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64))
 	}
-	text, err := c.Ask(ctx, client.Request{Path: "/api/v1/query", Query: query})
+	text, err := c.Fetch(ctx, client.Request{Path: "/api/v1/query", Query: query})
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (w keyedWrite) query(series int) url.Values {
 func (w keyedWrite) newest(ctx context.Context, c *client.Client, series int) (int, error) {
 	query := w.query(series)
 	query.Set("agg", "max")
-	text, err := c.Ask(ctx, client.Request{Path: "/aggregate", Query: query})
+	text, err := c.Fetch(ctx, client.Request{Path: "/aggregate", Query: query})
 	if err != nil {
 		return 0, err
 	}

@@ -88,7 +88,7 @@ func (s *Sender) applySetup(
 		case <-changed:
 			return
 		case <-retry:
-		case <-discoveries.News():
+		case <-discoveries.Updates():
 			groups = discoveries.Groups()
 		}
 	}

@@ -114,7 +114,7 @@ func (f *Finder) Failures() map[string]error {
 func (f *Finder) IsEmpty() bool { return len(f.sources) == 0 }
 
 // Updates receives a value when Groups or Failures may have changed. Call Groups then.
-func (f *Finder) News() <-chan time.Time { return f.timer.C }
+func (f *Finder) Updates() <-chan time.Time { return f.timer.C }
 
 // Groups returns the discovered target groups, by set.
 func (f *Finder) Groups() map[string][]*targetgroup.Group {

@@ -51,7 +51,7 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 		defer f.Close()
 		expect := func(want string) {
 			t.Helper()
-			<-f.News()
+			<-f.Updates()
 			var all []string
 			for set, groups := range f.Groups() {
 				for _, g := range groups {
@@ -62,7 +62,7 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 				t.Fatalf("found %v, want %s", all, want)
 			}
 			select {
-			case <-f.News():
+			case <-f.Updates():
 				t.Fatal("news without a change")
 			case <-time.After(time.Hour):
 			}
@@ -70,7 +70,7 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 		shared := scripted{groups: make(chan []*targetgroup.Group)}
 		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared}})
 		select {
-		case <-f.News():
+		case <-f.Updates():
 			t.Fatal("an update before a discovery has delivered")
 		case <-time.After(time.Hour):
 		}

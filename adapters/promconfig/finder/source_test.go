@@ -67,7 +67,7 @@ func TestFailingDiscoveryKeepsTargetsAndRecovers(t *testing.T) {
 			d.script.Store(script)
 			d.starts.Store(0)
 			time.Sleep(5 * time.Minute)
-			<-f.News()
+			<-f.Updates()
 			var found []string
 			for _, g := range f.Groups()["job"] {
 				found = append(found, g.Source)
