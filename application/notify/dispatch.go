@@ -62,14 +62,14 @@ func (q *queue) schedule() (jobs []job, wait time.Duration) {
 		jobs = q.scan(now)
 	}
 	for len(q.mu.ready) > 0 && q.mu.sends < pacer.window {
-		if at := pacer.nextStart(); at > now {
+		if at := pacer.nextDispatch(); at > now {
 			return jobs, min(at, q.mu.nextScan) - now
 		}
 		a := q.mu.ready[0]
 		q.mu.ready = q.mu.ready[1:]
 		a.busy = true
 		q.mu.sends++
-		pacer.start(now)
+		pacer.dispatch(now)
 		jobs = append(jobs, func(ctx context.Context) { q.send(ctx, a) })
 	}
 	return jobs, q.mu.nextScan - now

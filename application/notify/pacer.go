@@ -12,6 +12,8 @@ const (
 	// A receiver counts as down after downAfter consecutive failures, and then gets one request per probeInterval.
 	downAfter     = 8
 	probeInterval = time.Second
+	// leadMax is how long before its request a send may begin.
+	leadMax = 500 * time.Millisecond
 	// gapFirst is the first gap that is tried against a rate limit.
 	gapFirst = 125 * time.Millisecond
 	// streakProven is after how many accepted requests a gap counts as sufficient.
@@ -33,9 +35,10 @@ var pauseBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 // at full speed again would waste most of their capacity. The pacer therefore searches for the shortest gap between
 // requests that is not throttled: it doubles the gap until one suffices, and then bisects.
 type pacer struct {
-	window    int // how many requests may be in flight
-	failures  int // consecutive, without rejections
-	started   time.Duration
+	window    int           // how many requests may be in flight
+	failures  int           // consecutive, without rejections
+	reserved  time.Duration // for the request of the last send
+	started   time.Duration // the last request
 	resume    time.Duration // no request starts earlier
 	lastPause time.Duration
 
@@ -49,12 +52,23 @@ type pacer struct {
 
 func newPacer() pacer { return pacer{window: sendsMax} }
 
-func (p *pacer) nextStart() time.Duration        { return max(p.resume, p.started+p.gap) }
 func (p *pacer) isPaused(now time.Duration) bool { return now < p.resume }
 func (p *pacer) isDown() bool                    { return p.failures >= downAfter }
 
 // hold lets no request start before a time.
 func (p *pacer) hold(until time.Duration) { p.resume = max(p.resume, until) }
+
+// nextDispatch returns when the next send may begin. That is ahead of its request, so that its read of the ledger does
+// not add to the gap.
+func (p *pacer) nextDispatch() time.Duration {
+	return max(p.resume, max(p.reserved, p.started)+max(p.gap-leadMax, 0))
+}
+
+// dispatch records that a send begins.
+func (p *pacer) dispatch(now time.Duration) { p.reserved = max(now, max(p.reserved, p.started)+p.gap) }
+
+// untilStart returns how long a request has to wait for the gap to pass.
+func (p *pacer) untilStart(now time.Duration) time.Duration { return max(p.started+p.gap-now, 0) }
 
 // start records the start of a request.
 func (p *pacer) start(now time.Duration) {

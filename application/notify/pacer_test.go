@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,11 +17,12 @@ import (
 // indexedLedger is the ledger of one group, with constant-time access and the latency of a cluster.
 type indexedLedger struct {
 	outbound.NotificationLedger
-	entries sync.Map // by alert ID
+	entries sync.Map     // by alert ID
+	delay   atomic.Int64 // of reads, in addition to that latency
 }
 
 func (l *indexedLedger) Read(_ context.Context, key outbound.LedgerKey) (entries []outbound.LedgerEntry, _ error) {
-	time.Sleep(5 * time.Millisecond)
+	time.Sleep(5*time.Millisecond + time.Duration(l.delay.Load()))
 	add := func(_, value any) bool {
 		e, ok := value.(outbound.LedgerEntry)
 		entries = append(entries, e)
@@ -159,9 +161,11 @@ func TestRetryAfterPausesTheWholeQueue(t *testing.T) {
 	})
 }
 
-func TestLiftedLimitIsNoticed(t *testing.T) {
+// TestPaceFollowsChanges has a ledger that becomes slow, which must not add to the gap, and a limit that is lifted.
+func TestPaceFollowsChanges(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		w.ledger = &indexedLedger{NotificationLedger: w.ledger}
+		l := &indexedLedger{NotificationLedger: w.ledger}
+		w.ledger = l
 		w.failOver()
 		began, limit := time.Now(), tokenBucket(time.Second, 1, time.Second)
 		w.webhook.respondBy(func(notification.Notification) error { return limit(time.Since(began)) })
@@ -169,10 +173,17 @@ func TestLiftedLimitIsNoticed(t *testing.T) {
 			w.fire(strconv.Itoa(i))
 		}
 		w.evaluate(1)
-		wait(time.Minute)
+		wait(2 * time.Minute)
+		early := len(w.webhook.take())
+		l.delay.Store(int64(300 * time.Millisecond))
+		wait(100 * time.Second)
+		paced := len(w.webhook.take())
+		if paced < 94 {
+			t.Errorf("%d arrived in 100 seconds", paced)
+		}
 		w.webhook.respondWith(nil)
-		wait(11 * time.Minute)
-		if got := len(w.webhook.take()); got != 1000 {
+		wait(9 * time.Minute)
+		if got := early + paced + len(w.webhook.take()); got != 1000 {
 			t.Errorf("%d of 1000 arrived", got)
 		}
 	})

@@ -22,11 +22,19 @@ func (q *queue) send(ctx context.Context, a *alert) {
 	defer q.release(a)
 	// Another node may have owned the group for a while without this one noticing.
 	entries, err := q.c.Ledger.Read(ctx, a.entry.LedgerKey)
-	n, ok := q.prepare(a, entries, err)
-	if !ok {
+	n, wait := q.prepare(a, entries, err)
+	for wait > 0 {
+		select {
+		case <-ctx.Done():
+			return
+		case <-q.c.Timer.After(wait):
+		}
+		n, wait = q.prepare(a, entries, err)
+	}
+	if n == nil {
 		return
 	}
-	err = q.c.Webhook.Post(ctx, n)
+	err = q.c.Webhook.Post(ctx, *n)
 	if entry, done := q.finish(a, err); done {
 		q.commit(ctx, a, entry)
 	}
@@ -44,8 +52,11 @@ func (q *queue) release(a *alert) {
 	q.signal()
 }
 
-// prepare returns the notification to send, given the result of reading the alert's entry, or false to send none now.
-func (q *queue) prepare(a *alert, entries []outbound.LedgerEntry, readErr error) (notification.Notification, bool) {
+// prepare returns the notification to send, given the result of reading the alert's entry, or how long to wait before
+// calling it again. It returns neither if the attempt is called off.
+func (q *queue) prepare(
+	a *alert, entries []outbound.LedgerEntry, readErr error,
+) (_ *notification.Notification, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := q.c.Clock.Monotonic()
@@ -58,12 +69,14 @@ func (q *queue) prepare(a *alert, entries []outbound.LedgerEntry, readErr error)
 	case !q.c.Groups.Owns(a.group.key):
 	case q.mu.pacer.isPaused(now) || a.backlog.Next() == nil || q.c.Silencer.Mute(a.latest.Labels):
 		// During the read, the receiver asked for a pause, or the notification was superseded or silenced.
+	case q.mu.pacer.untilStart(now) > 0:
+		return nil, q.mu.pacer.untilStart(now)
 	default:
 		q.mu.pacer.start(now)
-		return a.next(), true
+		return new(a.next()), 0
 	}
 	q.rescan()
-	return notification.Notification{}, false
+	return nil, 0
 }
 
 // next returns the alert's next notification. All attempts have the same text, as they have the same key, unless the
