@@ -49,7 +49,7 @@ func inModule(importPath string) bool {
 	return importPath == modulePath || strings.HasPrefix(importPath, modulePath+"/")
 }
 
-// listPackages asks the go command for every package of the module.
+// listPackages returns every package of the module, as listed by the go command.
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
@@ -113,7 +113,7 @@ func adapterFamily(rel string) string {
 // configuration file.
 var sharedAdapters = []string{"adapters/format", "adapters/promql", "adapters/promconfig"}
 
-// impureForDomain are packages of the standard library that reach outside: domain has no clock and no I/O.
+// impureForDomain lists the standard library packages with side effects. The domain has no clock and no I/O.
 var impureForDomain = []string{"os", "io/fs", "net", "syscall", "database", "log", "crypto/rand", "math/rand", "context", "sync"}
 
 // forbidden explains why package from may not import to; empty when it may. ok is false when no rule
@@ -176,7 +176,7 @@ func TestDependencyRule(t *testing.T) {
 	}
 }
 
-// TestRuleRejects shows that each rule bites.
+// TestRuleRejects checks that each rule rejects a violation.
 func TestRuleRejects(t *testing.T) {
 	m := func(rel string) string { return path.Join(modulePath, rel) }
 	for _, c := range []struct {
@@ -210,7 +210,7 @@ func TestRuleRejects(t *testing.T) {
 	} {
 		reason, ok := forbidden(c.from, c.to)
 		if !ok || (reason != "") != c.rejected {
-			t.Errorf("%s imports %s: reason=%q covered=%v, want refused=%v", c.from, c.to, reason, ok, c.rejected)
+			t.Errorf("%s imports %s: reason=%q covered=%v, want rejected=%v", c.from, c.to, reason, ok, c.rejected)
 		}
 	}
 	if _, ok := forbidden("util", "fmt"); ok {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestLinksOfDocumentsLead follows the links from one document to another file or heading.
-func TestLinksOfDocumentsLead(t *testing.T) {
+// TestDocumentLinksResolve checks the links from each document to other files and headings.
+func TestDocumentLinksResolve(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s]*)\)`)
 	followed := 0
 	for _, name := range trackedFiles(t) {
@@ -82,7 +82,7 @@ func TestPromisesHaveQuickTests(t *testing.T) {
 			for _, name := range regexp.MustCompile(`Test\w+`).FindAllString(m[1], -1) {
 				found++
 				if !runsQuickly(t, m[2], name) {
-					t.Errorf("%s in %s is not there, or make test leaves it out", name, m[2])
+					t.Errorf("%s in %s is not there, or make test skips it", name, m[2])
 				}
 			}
 		}
@@ -92,7 +92,7 @@ func TestPromisesHaveQuickTests(t *testing.T) {
 	}
 }
 
-// runsQuickly reports whether a folder has a test that does not begin by asking for -short.
+// runsQuickly reports whether a folder has a test of this name that does not start by skipping under -short.
 func runsQuickly(t *testing.T, folder, name string) bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root(t), folder, "*_test.go"))

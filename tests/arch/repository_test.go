@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// foreign are patterns for what must not be in a tracked file: it ties the repository to a machine or
-// to a place that serves packages.
+// foreign lists the patterns that no tracked file may contain, because they tie the repository to a machine or a
+// package mirror.
 var foreign = []struct {
 	pattern *regexp.Regexp
 	reason  string
@@ -60,7 +60,7 @@ func foreignTo(line string) string {
 	return ""
 }
 
-func TestForeignPatternsBite(t *testing.T) {
+func TestForeignPatternsMatch(t *testing.T) {
 	for line, want := range map[string]bool{
 		"see https://registry.example.org/x":         true,
 		`GOPROXY=https://proxy.example.com`:          true,
@@ -76,9 +76,9 @@ func TestForeignPatternsBite(t *testing.T) {
 	}
 }
 
-// TestWhatShortLeavesOutRunsElsewhere looks for packages whose tests do less with -short: make test-long or make cover must run them
-// without it.
-func TestWhatShortLeavesOutRunsElsewhere(t *testing.T) {
+// TestLongTestsHaveATarget finds the packages whose tests do less with -short. make test-long or make cover must run
+// them without it.
+func TestLongTestsHaveATarget(t *testing.T) {
 	list := regexp.MustCompile(`(?m)^LONG = (.*)$`).FindStringSubmatch(read(t, "Makefile"))
 	if list == nil {
 		t.Fatal("the Makefile has no LONG")
@@ -95,7 +95,7 @@ func TestWhatShortLeavesOutRunsElsewhere(t *testing.T) {
 		}
 		shorter := bytes.Contains(content, []byte("testing.Short()")) || bytes.Contains(content, []byte("nodetest.Long(")) || bytes.Contains(content, []byte("contract.Run("))
 		if shorter && !slices.Contains(long, "./"+folder) {
-			t.Errorf("%s asks for -short, but LONG in the Makefile does not name ./%s", name, folder)
+			t.Errorf("%s checks -short, but LONG in the Makefile does not name ./%s", name, folder)
 		}
 	}
 }

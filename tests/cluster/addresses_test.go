@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// hostsOf sets WORKER_HOSTS of the control node to where the workers are.
+// hostsOf sets the control node's WORKER_HOSTS to the workers' addresses.
 func hostsOf(f *fleet.Fleet, control *fleet.Node) {
 	var hosts []string
 	for _, n := range f.Others(control) {
@@ -62,8 +62,8 @@ func expectAddresses(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	}))
 }
 
-// TestAllNodesMove gives every node of a cluster another host. They say what they need, and only the control node learns where
-// the others are.
+// TestAllNodesMove moves every node of a cluster to another host. The nodes report what they need, and only the control
+// node is given the new addresses.
 func TestAllNodesMove(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -87,7 +87,7 @@ func TestAllNodesMove(t *testing.T) {
 	expectCount(t, f.Node("w2"), "m", 1)
 }
 
-// TestAnAddressThatOthersCannotReach has a worker name an address where nobody listens.
+// TestAnAddressThatOthersCannotReach has a worker advertise an address on which nothing listens.
 func TestAnAddressThatOthersCannotReach(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -109,7 +109,7 @@ func TestAnAddressThatOthersCannotReach(t *testing.T) {
 	awaitWhole(t, f)
 }
 
-// addNode reports to the cluster through node where another one answers.
+// addNode sends a request to add the node at address, and expects the status.
 func addNode(t *testing.T, through *fleet.Node, address string, status int) {
 	t.Helper()
 	a, err := through.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, address))
@@ -125,20 +125,20 @@ func write(t *testing.T, n *fleet.Node, sample string) {
 	}
 }
 
-// expectCount waits until the node answers that the metric has so many samples.
+// expectCount waits until the node returns this sample count for the metric.
 func expectCount(t *testing.T, n *fleet.Node, metric string, count int) {
 	t.Helper()
 	must(t, fleet.Await(t.Context(), startMax, func(ctx context.Context) error {
 		a, err := n.Client.Do(ctx, http.MethodGet, "/aggregate?agg=count&metric="+metric, "")
 		if err == nil && !strings.Contains(a.Body, fmt.Sprintf(`"count":%d}`, count)) {
-			err = fmt.Errorf("%s answers %d %s, want %d samples", n.Name, a.Status, a.Body, count)
+			err = fmt.Errorf("%s returns %d %s, want %d samples", n.Name, a.Status, a.Body, count)
 		}
 		return err
 	}))
 }
 
-// TestARemovedNodeEnds removes a worker that runs, and one that does not run until it is gone. Whatever starts them again
-// has them end again.
+// TestARemovedNodeEnds removes a running worker, and one that is down during its removal. Both exit again whenever they
+// are restarted.
 func TestARemovedNodeEnds(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()

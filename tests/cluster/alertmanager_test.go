@@ -14,12 +14,13 @@ import (
 	"time"
 )
 
-// alertmanager counts what a real one would notify people of: each alert that begins to fire, and each that ends.
+// alertmanager counts the notifications that a real Alertmanager would send: one when an alert fires, and one when it
+// resolves.
 type alertmanager struct {
 	address  string
 	requests atomic.Int64
-	// outage is when one began in which nobody could send anything; zero: there was none. The Alertmanager may take an alert for ended
-	// then, and never hears of one that began and ended before all was made up for.
+	// outage is the start of a period in which no node could send, or zero. During it the Alertmanager may consider an
+	// alert resolved, and it never receives one that fired and resolved before the rules caught up.
 	outage time.Time
 	mu     struct {
 		sync.Mutex
@@ -27,15 +28,15 @@ type alertmanager struct {
 	}
 }
 
-// notified is an alert of which people were notified.
+// notified is an alert for which a notification was sent.
 type notified struct {
-	starts  time.Time // as its first message says
-	first   time.Time // when that came
-	until   time.Time // as the newest message says
+	starts  time.Time // from its first message
+	first   time.Time // when that arrived
+	until   time.Time // from the latest message
 	resends int
-	moved   int // messages with another beginning
+	moved   int // messages with another start time
 	ended   bool
-	lapsed  int // how often it was out of date, and came again
+	lapsed  int // how often it expired and fired again
 }
 
 func newAlertmanager(t *testing.T) *alertmanager {
@@ -61,7 +62,7 @@ func newAlertmanager(t *testing.T) *alertmanager {
 	return am
 }
 
-// take takes a message about the alert of a group, as an Alertmanager that notifies at once.
+// take handles a message about a group's alert, like an Alertmanager that notifies immediately.
 func (am *alertmanager) take(group string, starts, ends, now time.Time) {
 	am.mu.Lock()
 	defer am.mu.Unlock()
@@ -85,7 +86,7 @@ func (am *alertmanager) take(group string, starts, ends, now time.Time) {
 	}
 }
 
-// check compares what people were notified of with the alerts that fired, as they are stored. It returns how many those are.
+// check compares the notifications with the stored alerts, and returns the number of those alerts.
 func (am *alertmanager) check(group string, shown []points, interval time.Duration) (alerts int, summary string, err error) {
 	type span struct{ from, to time.Time }
 	var fired []span
@@ -104,7 +105,7 @@ func (am *alertmanager) check(group string, shown []points, interval time.Durati
 	defer am.mu.Unlock()
 	list := am.mu.groups[group]
 	inOutage := func(at time.Time) bool { return !am.outage.IsZero() && at.After(am.outage) }
-	is := func(n *notified, f span) bool { // in an outage it may have been noticed late
+	is := func(n *notified, f span) bool { // an outage may delay it
 		return n.starts.Equal(f.from) || inOutage(n.starts) && !n.starts.Before(f.from) && !n.starts.After(f.to)
 	}
 	fired = slices.DeleteFunc(fired, func(f span) bool {
@@ -120,13 +121,13 @@ func (am *alertmanager) check(group string, shown []points, interval time.Durati
 			errs = append(errs, fmt.Errorf("alert %d was out of date %d times", i+1, n.lapsed))
 		}
 		if i < len(fired) && !is(n, fired[i]) {
-			errs = append(errs, fmt.Errorf("a notice of an alert since %v, want %v", n.starts, fired[i].from))
+			errs = append(errs, fmt.Errorf("a notification of an alert since %v, want %v", n.starts, fired[i].from))
 		}
 		delay = max(delay, n.first.Sub(n.starts))
 	}
 	if len(list) != len(fired) {
-		errs = append(errs, fmt.Errorf("%d notices of %d alerts", len(list), len(fired)))
+		errs = append(errs, fmt.Errorf("%d notifications of %d alerts", len(list), len(fired)))
 	}
-	summary = fmt.Sprintf("%d alerts fired, %d notices, repeated %d times, the latest one after %v", len(fired), len(list), resends, delay.Round(time.Millisecond))
+	summary = fmt.Sprintf("%d alerts fired, %d notifications, repeated %d times, the latest one after %v", len(fired), len(list), resends, delay.Round(time.Millisecond))
 	return len(fired), summary, errors.Join(errs...)
 }

@@ -39,22 +39,22 @@ func succeed(t *testing.T, args ...string) (out string) {
 	return out
 }
 
-// single starts a single node with restored data, asks ask, and stops it.
-func single(t *testing.T, dir string, ask func(*node.Client)) {
+// single starts a single node on restored data, calls check, and stops the node.
+func single(t *testing.T, dir string, check func(*node.Client)) {
 	t.Helper()
 	p, err := node.Start(t.Context(), nodetest.Binary(), dir, "DUCKDB_THREADS=1", "DUCKDB_MEMORY_LIMIT=256MiB")
 	must(t, err)
 	defer p.Kill()
 	client := p.NewClient(1)
 	defer client.Close()
-	ask(client)
+	check(client)
 	if _, err := p.Stop(); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestBackupUnderLoad copies a cluster while it is written to. The copy is restored as a single node, into another number
-// of shards, and into a directory that then grows into a cluster. With -long there are 3 million samples more.
+// TestBackupUnderLoad backs up a cluster during writes. The backup is restored as a single node, with another number of
+// shards, and into a directory that then grows into a cluster. -long adds 3 million samples.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	f := form(t, 2, "RETENTION=0,debug_*=7d")
@@ -83,7 +83,7 @@ func TestBackupUnderLoad(t *testing.T) {
 		}
 		t.Logf("%d samples of the load in the copy, %d in the end", samples, l.Acked())
 		if got, want := filled(ctx, t, copied), filled(ctx, t, original); got != want {
-			t.Errorf("the copy answers %s, the original %s", got, want)
+			t.Errorf("the copy returns %s, the original %s", got, want)
 		}
 	}
 
@@ -142,12 +142,12 @@ func filled(ctx context.Context, t *testing.T, c *node.Client) string {
 	t.Helper()
 	a, err := c.Do(ctx, http.MethodGet, "/aggregate?metric=filled&group_by=host,core&agg=count,sum,min,max,first,last,p95", "")
 	if err != nil || a.Status != http.StatusOK {
-		t.Fatalf("ask for what was filled: %d %s %v", a.Status, a.Body, err)
+		t.Fatalf("query the filled series: %d %s %v", a.Status, a.Body, err)
 	}
 	return a.Body
 }
 
-// damageFound changes one byte of a backup, and cuts it short.
+// damageFound checks that a backup with a changed byte, and a truncated one, are detected.
 func damageFound(t *testing.T, file string) {
 	t.Helper()
 	whole, err := os.ReadFile(file)

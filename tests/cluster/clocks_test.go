@@ -28,7 +28,7 @@ type wrongClocks struct {
 	changes int // of the policy
 }
 
-// set sets the clocks of nodes wrong. Each file is replaced at once, because the node may be reading it.
+// set applies a clock offset to nodes. Each file is replaced atomically, because the node may be reading it.
 func (w *wrongClocks) set(offset time.Duration, nodes ...*fleet.Node) {
 	w.t.Helper()
 	for _, n := range nodes {
@@ -63,7 +63,7 @@ func (w *wrongClocks) write() {
 	}
 }
 
-// check writes true samples, has all shards get new cut-offs at once, and counts.
+// check writes correctly timestamped samples, forces new cut-offs on all shards, and counts the samples.
 func (w *wrongClocks) check(when string) {
 	w.t.Helper()
 	w.write()
@@ -73,7 +73,7 @@ func (w *wrongClocks) check(when string) {
 		}
 		w.changes++
 		policy := fmt.Sprintf(`{"default":"%dd"}`, 30+w.changes%2)
-		must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error { // while a shard has no leader it is answered with 503
+		must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error { // 503 while a shard has no leader
 			a, err := n.Client.Do(ctx, http.MethodPut, "/cluster/retention", policy)
 			if err == nil && a.Status != http.StatusOK {
 				err = fmt.Errorf("%s: PUT /cluster/retention through %s: %d %s", when, n.Name, a.Status, a.Body)
@@ -107,8 +107,8 @@ func (w *wrongClocks) await(n *fleet.Node, offset time.Duration) {
 	}))
 }
 
-// TestWrongClocksDeleteNothing sets the clocks of one node, of half and of all wrong, ahead and back, and starts the nodes with
-// wrong clocks. All true samples are taken and kept.
+// TestWrongClocksDeleteNothing sets the clocks of one, half and all of the nodes forward and back, and restarts nodes
+// with wrong clocks. All correctly timestamped samples are accepted and kept.
 func TestWrongClocksDeleteNothing(t *testing.T) {
 	t.Parallel()
 	f := prepare(t, 2, "RETENTION=30d")

@@ -147,7 +147,7 @@ func overwriteLog(t *testing.T, n *fleet.Node, random *rand.Rand) {
 	t.Logf("wrote %d bytes of noise into %d of %s", len(middle), len(content), filepath.Base(path))
 }
 
-// cutLogEnd takes the last writes from the Raft log, as a disk does that did not keep what it promised.
+// cutLogEnd removes the last writes from the Raft log, like a disk that loses synced data.
 func cutLogEnd(t *testing.T, n *fleet.Node, _ *rand.Rand) {
 	t.Helper()
 	path := slices.Max(files(t, n, "raftlog/*.log")) // the newest
@@ -206,8 +206,8 @@ const (
 	diskBlockBytes = 1 << 20
 )
 
-// TestDiskFull fills the small disk of a node: it refuses writes with 507 and answers reads, the others
-// go on, and it comes back when there is room.
+// TestDiskFull fills a node's small disk. The node rejects writes with 507 and serves reads, the others keep working,
+// and it recovers when space is freed.
 func TestDiskFull(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -247,13 +247,13 @@ func TestDiskFull(t *testing.T) {
 		}
 		return err
 	}))
-	t.Logf("it takes writes %v after there was room again", time.Since(began).Round(time.Millisecond))
+	t.Logf("it takes writes %v after space was freed", time.Since(began).Round(time.Millisecond))
 	n.Release()
 	settle(t, f, l)
 }
 
-// TestStartOnFullDisk starts a node on a disk without a free byte: it answers /livez, reports what it waits for, ends when
-// it is asked to, and becomes ready once there is space.
+// TestStartOnFullDisk starts a node on a full disk. It serves /livez, reports what it waits for, shuts down on request,
+// and becomes ready once there is space.
 func TestStartOnFullDisk(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()

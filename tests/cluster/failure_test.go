@@ -47,7 +47,7 @@ func TestFailures(t *testing.T) {
 	settle(t, f, l)
 }
 
-// kill ends the node and starts it again when the others have gone on without it.
+// kill kills the node and restarts it after the others have failed over.
 func kill(t *testing.T, _ *fleet.Fleet, n *fleet.Node) {
 	t.Helper()
 	n.Kill()
@@ -65,7 +65,7 @@ func freezeProcess(t *testing.T, _ *fleet.Fleet, n *fleet.Node) {
 	n.Release()
 }
 
-// isolate loses every byte between the node and the others, in silence.
+// isolate silently drops all traffic between the node and the others.
 func isolate(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	t.Helper()
 	f.Isolate(n)
@@ -75,7 +75,7 @@ func isolate(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	n.Release()
 }
 
-// cutOff ends the node's connections and refuses new ones.
+// cutOff closes the node's connections and rejects new ones.
 func cutOff(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	t.Helper()
 	f.CutOff(n)
@@ -85,7 +85,7 @@ func cutOff(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	n.Release()
 }
 
-// mute lets the node hear the others, who do not hear it.
+// mute drops the node's outgoing traffic only.
 func mute(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	t.Helper()
 	for _, o := range f.Others(n) {
@@ -97,7 +97,7 @@ func mute(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	n.Release()
 }
 
-// TestKills kills nodes again and again and measures how long shards take no writes.
+// TestKills kills nodes repeatedly and measures how long shards are unavailable for writes.
 func TestKills(t *testing.T) {
 	t.Parallel()
 	kills := 6
@@ -138,8 +138,7 @@ func TestKills(t *testing.T) {
 	settle(t, f, l)
 }
 
-// TestRollingRestart stops and starts every node in order: clients that use nodes which say that they are
-// ready see no failure and hardly a pause.
+// TestRollingRestart restarts every node gracefully. Clients that use ready nodes see no failure and hardly a pause.
 func TestRollingRestart(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()

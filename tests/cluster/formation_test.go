@@ -63,7 +63,7 @@ func TestWaiting(t *testing.T) {
 	expectHealth(t, control, http.StatusOK, `"healthy"`)
 }
 
-// expectHealth waits until the node's health answers with the status, or any if that is 0, and all parts.
+// expectHealth waits until /health responds with the status (any, if 0) and contains all parts.
 func expectHealth(t *testing.T, n *fleet.Node, status int, parts ...string) {
 	t.Helper()
 	if err := fleet.Await(t.Context(), startMax, func(ctx context.Context) error {
@@ -82,7 +82,7 @@ func expectHealth(t *testing.T, n *fleet.Node, status int, parts ...string) {
 	}
 }
 
-// expectLog waits until the node's log holds one of the texts.
+// expectLog waits until the node's log contains one of the strings.
 func expectLog(t *testing.T, n *fleet.Node, texts ...string) {
 	t.Helper()
 	if err := fleet.Await(t.Context(), startMax, func(context.Context) error {
@@ -97,7 +97,7 @@ func expectLog(t *testing.T, n *fleet.Node, texts ...string) {
 	}
 }
 
-// TestRejections has nodes that must not come together say so on both sides.
+// TestRejections checks that incompatible nodes report the rejection on both sides.
 //
 //nolint:tparallel // they share a cluster
 func TestRejections(t *testing.T) {
@@ -105,7 +105,7 @@ func TestRejections(t *testing.T) {
 	t.Parallel()
 	f := form(t, 2)
 	t.Run("a worker of another cluster", func(t *testing.T) {
-		// A control node without a cluster waits to be taken into that of its hosts, and founds none.
+		// A control node without a cluster waits to join the cluster of its hosts, and does not found one.
 		stranger, err := f.AddControl(t.Context(), "c9", f.Node("w1").Peers)
 		must(t, err)
 		must(t, stranger.Launch(t.Context()))
@@ -130,7 +130,7 @@ func TestRejections(t *testing.T) {
 		control := f.Node("c1")
 		a, err := control.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, worker.Peers))
 		if err != nil || a.Status < 400 || !strings.Contains(a.Body, "AUTH_TOKEN or CLUSTER_SECRET differs") {
-			t.Errorf("adding a worker with a wrong secret: %d %s %v, want a refusal that says why", a.Status, a.Body, err)
+			t.Errorf("adding a worker with a wrong secret: %d %s %v, want a rejection that says why", a.Status, a.Body, err)
 		}
 		expectLog(t, worker, "AUTH_TOKEN or CLUSTER_SECRET differs")
 		worker.Kill()
@@ -144,7 +144,7 @@ func TestRejections(t *testing.T) {
 		a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, twin.Peers))
 		expectLog(t, twin, "this node was rejected")
 		if err != nil || a.Status < 400 || !strings.Contains(a.Body, "w1") {
-			t.Errorf("adding a second w1: %d %s %v, want a refusal that says why", a.Status, a.Body, err)
+			t.Errorf("adding a second w1: %d %s %v, want a rejection that says why", a.Status, a.Body, err)
 		}
 		expectHealth(t, twin, http.StatusServiceUnavailable, `"starting"`)
 		twin.Kill()
@@ -203,7 +203,7 @@ func TestThirdWorker(t *testing.T) {
 	settle(t, f, l)
 }
 
-// awaitHolders waits until each node holds as many replicas as wanted, and the cluster is whole.
+// awaitHolders waits until each node holds the wanted number of replicas and the cluster is fully replicated.
 func awaitHolders(t *testing.T, f *fleet.Fleet, want map[string]int) {
 	t.Helper()
 	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {

@@ -1,5 +1,5 @@
-// Package cluster runs real processes as a cluster, breaks them in every way that machines break, and
-// checks that what was acknowledged is there, once.
+// Package cluster runs a cluster of real processes, injects machine and network faults, and checks that every
+// acknowledged write is stored exactly once.
 package cluster
 
 import (
@@ -26,21 +26,21 @@ const (
 	spread = 8
 
 	startMax = 60 * time.Second
-	healMax  = 3 * time.Minute // on a machine with much else to do
+	healMax  = 3 * time.Minute // on a busy machine
 	lagMax   = 1000            // entries; writes go on while replicas are compared
 	pace     = 10 * time.Millisecond
 )
 
-// The times that the cluster is to keep. They hold with -long, on a machine that does nothing else; by
-// default the same code has busySlack times as long, for it is to find what is wrong, not what is slow.
+// The cluster's latency bounds. They apply with -long, on an idle machine. By default they are multiplied by busySlack,
+// because the tests then look for incorrect behaviour, not for slowness.
 var (
 	gapMedianMax   = 2500 * time.Millisecond
 	gapWorstMax    = 5 * time.Second
-	gracefulGapMax = 500 * time.Millisecond // while a node stops in order
+	gracefulGapMax = 500 * time.Millisecond // during a graceful shutdown
 	recoveryMax    = 15 * time.Second
 	rejectionMax   = 5 * time.Second
 	returnMax      = 5 * time.Second
-	silenceMax     = 7 * time.Second // a link that loses everything in silence is noticed later than a closed one
+	silenceMax     = 7 * time.Second // a link that drops packets is detected later than a closed one
 )
 
 const busySlack = 4
@@ -57,7 +57,7 @@ func TestMain(m *testing.M) {
 	os.Exit(nodetest.Run(m))
 }
 
-// prepare returns a fleet of which nothing runs, with small bounds on memory.
+// prepare returns a stopped fleet with small memory limits.
 func prepare(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	t.Helper()
 	f, err := fleet.New(t.Context(), fleet.Options{
@@ -80,7 +80,7 @@ func prepare(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	return f
 }
 
-// form returns a fleet that is a whole cluster.
+// form returns a running, fully replicated cluster.
 func form(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	t.Helper()
 	f := prepare(t, workers, environment...)
@@ -91,8 +91,8 @@ func form(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	return f
 }
 
-// awaitWhole waits until the cluster is whole as the nodes see it that know, and returns how long that
-// took. Only the meta group's leader knows at once.
+// awaitWhole waits until the nodes report a fully replicated cluster, and returns how long that took. Only the meta
+// group's leader knows immediately.
 func awaitWhole(t *testing.T, f *fleet.Fleet) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -154,8 +154,7 @@ func settle(t *testing.T, f *fleet.Fleet, l *fleet.Load) {
 	t.Logf("%d samples acknowledged, each stored once, all replicas equal", l.Acked())
 }
 
-// verify has a node compare all replicas, again while some do not answer: nodes may have come back just
-// now.
+// verify has a node compare all replicas. It retries while some do not respond, since nodes may have just restarted.
 func verify(t *testing.T, n *fleet.Node) {
 	t.Helper()
 	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {

@@ -220,7 +220,7 @@ func (m *monitored) check(since time.Time, repeatsMax int) {
 // fired between two times.
 func (m *monitored) notificationsDue(group string, since, until time.Time) (due []notification) {
 	m.t.Helper()
-	stored, err := readings(m.t.Context(), m.Nodes[0], `ALERTS{alertstate="firing",group="`+group+`"}`)
+	stored, err := lastHour(m.t.Context(), m.Nodes[0], `ALERTS{alertstate="firing",group="`+group+`"}`)
 	must(m.t, err)
 	step := int64(scrapeEvery.Seconds())
 	for _, series := range stored {

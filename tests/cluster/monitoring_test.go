@@ -16,7 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// TestAnyNodeShowsAllRulesAndTargets asks each node of three for what all of them evaluate and scrape, also after one was killed.
+// TestAnyNodeShowsAllRulesAndTargets queries each of three nodes for the rules and targets of the whole cluster, also
+// after one was killed.
 func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	nodetest.Long(t)
 	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "load 7\n") }))

@@ -21,7 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// scrapes has Prometheus ask itself, an exporter, and the nodes, whose series end and begin again with them.
+// scrapes has Prometheus scrape itself, an exporter, and the nodes, whose series go stale and resume as they restart.
 const scrapes = `
 global: {scrape_interval: %s}
 scrape_configs:
@@ -48,7 +48,7 @@ func exporter(t *testing.T) string {
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// balance returns the URL of a load balancer that knows nothing of how the nodes are: each request goes to the next one.
+// balance returns the URL of a round-robin load balancer without health checks.
 func balance(t *testing.T, nodes []*fleet.Node) string {
 	t.Helper()
 	var turn atomic.Int64

@@ -66,9 +66,9 @@ func readYourWrite(ctx context.Context, f *fleet.Fleet, reader, i int) string {
 	return ""
 }
 
-// TestMajorityGone kills two of three nodes: the third refuses and names the shards, reads that ask for
-// less are answered, and all goes on when one comes back.
-func TestMajorityGone(t *testing.T) {
+// TestQuorumLoss kills two of three nodes. The third rejects requests and names the shards, still serves reads with
+// weaker consistency, and recovers when one node returns.
+func TestQuorumLoss(t *testing.T) {
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)
@@ -76,14 +76,14 @@ func TestMajorityGone(t *testing.T) {
 	for _, o := range others {
 		o.Kill()
 	}
-	for range 2 { // at once, and when the loss is noticed
+	for range 2 { // before and after the loss is detected
 		var wg sync.WaitGroup
-		for _, ask := range [][]string{
+		for _, request := range [][]string{
 			{http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`},
 			{http.MethodGet, "/aggregate?metric=" + fleet.LoadMetric, ""},
 			{http.MethodGet, "/metrics/" + fleet.LoadMetric, ""},
 		} {
-			wg.Go(func() { expectRejection(t, last, ask[0], ask[1], ask[2]) })
+			wg.Go(func() { expectRejection(t, last, request[0], request[1], request[2]) })
 		}
 		wg.Wait()
 	}
@@ -110,7 +110,7 @@ func TestMajorityGone(t *testing.T) {
 	settle(t, f, l)
 }
 
-// expectGone waits until a node that is left alone says which others are gone: in its health, its metrics and GET /cluster.
+// expectGone waits until the last node reports the others as down in its health, its metrics and GET /cluster.
 func expectGone(t *testing.T, n *fleet.Node, gone []*fleet.Node) {
 	t.Helper()
 	for _, g := range gone {
@@ -135,7 +135,7 @@ func expectGone(t *testing.T, n *fleet.Node, gone []*fleet.Node) {
 	}
 }
 
-// expectRejection asks for what needs a majority.
+// expectRejection sends a request that needs a quorum, and expects it to be rejected.
 func expectRejection(t *testing.T, n *fleet.Node, method, path, body string) {
 	t.Helper()
 	began := time.Now()
@@ -150,23 +150,23 @@ func expectRejection(t *testing.T, n *fleet.Node, method, path, body string) {
 	}
 }
 
-// TestLevels asks for less than the newest, which any node answers, and says so.
+// TestLevels reads with weaker consistency levels, which any node serves and reports.
 func TestLevels(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)
 	for _, n := range f.Nodes {
-		for _, ask := range []struct{ query, want string }{
+		for _, request := range []struct{ query, want string }{
 			{"", "linearizable"}, {"&level=linearizable", "linearizable"}, {"&level=none", "none"}, {"&freshness=2s", "none"},
 		} {
-			a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric+ask.query, "")
-			if err != nil || a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("X-RaftMetrics-Level"), ask.want) {
-				t.Errorf("%q through %s: %v %v, want 200 at level %s", ask.query, n.Name, a, err, ask.want)
+			a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric+request.query, "")
+			if err != nil || a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("X-RaftMetrics-Level"), request.want) {
+				t.Errorf("%q through %s: %v %v, want 200 at level %s", request.query, n.Name, a, err, request.want)
 			}
 		}
 	}
-	// A node that hears nothing any more still answers what it has, but not as fresh.
+	// An isolated node still serves its data, but not as fresh.
 	n := f.Node("w2")
 	f.Isolate(n)
 	n.Avoid()

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// add asks the control node to take a worker in.
+// add requests that the control node add a worker.
 func add(t *testing.T, f *fleet.Fleet, worker *fleet.Node) (status int, body string) {
 	t.Helper()
 	a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, worker.Peers))
@@ -20,8 +20,8 @@ func add(t *testing.T, f *fleet.Fleet, worker *fleet.Node) (status int, body str
 	return a.Status, a.Body
 }
 
-// TestDeathWhileFilled kills a worker as copies are on their way to it, removes it, and wants everything
-// whole again where it was. Before that, a worker that could not start in this cluster is refused.
+// TestDeathWhileFilled kills a worker while replicas move to it, removes it, and expects full replication on the
+// original nodes. Before that, a worker that could not start in this cluster is rejected.
 func TestDeathWhileFilled(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()

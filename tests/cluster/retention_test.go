@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// TestRetentionHoldsOnAllNodes changes how long samples are kept through one node, to shorter and back, and at once
-// writes old samples through every node: all are refused, then all are stored. A node that lost its disk gets the same
+// TestRetentionHoldsOnAllNodes shortens and restores the retention through one node, and immediately writes old samples
+// through every node: first all are rejected, then all are stored. A node that lost its disk recovers the same data
 // from the others.
 func TestRetentionHoldsOnAllNodes(t *testing.T) {
 	nodetest.Long(t)

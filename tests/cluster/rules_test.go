@@ -20,7 +20,7 @@ import (
 // an alert that is active every other period. These overlap: at any time one of the alerts is active, whenever the test runs.
 var ruleGroups = []string{"a", "b", "c"}
 
-// notificationMax is how long a notice may take on a machine with much else to do.
+// notificationMax bounds the delay of a notification on a busy machine.
 const notificationMax = 30 * time.Second
 
 // ruled returns a fleet that evaluates rules, whose clocks the test may set.
@@ -62,8 +62,8 @@ type points struct {
 	Values [][2]any          `json:"values"`
 }
 
-// readings returns the samples of the selected series in the last hour.
-func readings(ctx context.Context, n *fleet.Node, selector string) ([]points, error) {
+// lastHour returns the samples of the selected series in the last hour.
+func lastHour(ctx context.Context, n *fleet.Node, selector string) ([]points, error) {
 	var response struct {
 		Data struct {
 			Result []points `json:"result"`
@@ -82,11 +82,11 @@ func (p points) at(i int) (at, value float64) {
 
 // checkEvaluations checks that a group was evaluated whenever it was due, once, until at least a time. It returns how often that was.
 func checkEvaluations(ctx context.Context, n *fleet.Node, group string, interval time.Duration, until time.Time) (int, error) {
-	journal, err := readings(ctx, n, `__rules__{__group__="`+group+`"}`)
+	journal, err := lastHour(ctx, n, `__rules__{__group__="`+group+`"}`)
 	if err != nil {
 		return 0, err
 	}
-	steps, err := readings(ctx, n, "steps:"+group)
+	steps, err := lastHour(ctx, n, "steps:"+group)
 	if err != nil {
 		return 0, err
 	}
@@ -109,9 +109,10 @@ func checkEvaluations(ctx context.Context, n *fleet.Node, group string, interval
 	return len(journal[0].Values), nil
 }
 
-// TestRulesGoOn breaks nodes in all ways while they evaluate rules. No evaluation is missing and none is done twice. An Alertmanager hears
-// of each alert once, and that it has ended. The alerts last longer than a takeover, for nobody hears of one that ended before.
-func TestRulesGoOn(t *testing.T) {
+// TestRulesSurviveFailover injects all faults while the nodes evaluate rules. No evaluation is missed or repeated. An
+// Alertmanager is notified once when each alert fires and resolves. The alerts outlast a failover, because one that
+// resolves during it is never sent.
+func TestRulesSurviveFailover(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	interval, period, rounds, rest := time.Second, 20*time.Second, 3, time.Second
@@ -138,7 +139,8 @@ func TestRulesGoOn(t *testing.T) {
 	w.check(interval, am)
 }
 
-// TestRulesAfterAnOutage ends the majority for a while. The one node that is left sends nothing, and afterwards all is made up for.
+// TestRulesAfterAnOutage takes the quorum down for a while. The remaining node sends nothing, and the rules catch up
+// afterwards.
 func TestRulesAfterAnOutage(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -155,7 +157,7 @@ func TestRulesAfterAnOutage(t *testing.T) {
 			return err
 		}))
 	}
-	am.outage = time.Now().Add(-5 * interval) // who began to fire just before it was perhaps not announced yet
+	am.outage = time.Now().Add(-5 * interval) // an alert that fired just before may not have been sent yet
 	for _, n := range w.Nodes[1:] {
 		n.Kill()
 	}
@@ -188,7 +190,7 @@ func (w *ruledFleet) check(interval time.Duration, am *alertmanager) {
 		w.t.Logf("group %s: %d evaluations were due and done, none of them twice", g, done)
 		alerts, summary := 0, ""
 		err = fleet.Await(w.t.Context(), notificationMax, func(ctx context.Context) error { // an alert is stored before people are notified
-			shown, err := readings(ctx, w.Nodes[0], `ALERTS{alertstate="firing",group="`+g+`"}`)
+			shown, err := lastHour(ctx, w.Nodes[0], `ALERTS{alertstate="firing",group="`+g+`"}`)
 			if err != nil {
 				return err
 			}

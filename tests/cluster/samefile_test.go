@@ -27,7 +27,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// sameFile is a configuration for both. Names in braces are addresses. No two jobs ask for the same, see stills.
+// sameFile is the configuration of both systems. Names in braces are addresses. No two jobs scrape the same URL; see
+// stills.
 const sameFile = `
 global: {scrape_native_histograms: true, scrape_interval: 1s, external_labels: {region: here}}
 scrape_configs:
@@ -79,7 +80,7 @@ scrape_configs:
       - {target_label: __address__, replacement: '{blackbox}'}
 `
 
-// program returns the address of a program with all kinds of metrics. After each scrape they are others.
+// program returns the address of an exporter with all metric types. Its values change with each scrape.
 func program(t *testing.T) string {
 	t.Helper()
 	registry := prometheus.NewRegistry()
@@ -89,10 +90,10 @@ func program(t *testing.T) string {
 	summary := prometheus.NewSummary(prometheus.SummaryOpts{Name: "wait_seconds", Help: "Summary.", Objectives: map[float64]float64{0.5: 0.05, 1: 0}})
 	registry.MustRegister(requests, native, classic, summary, collectors.NewGoCollector())
 	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
-	var asked atomic.Int64
+	var scrapeCount atomic.Int64
 	mux := http.NewServeMux()
 	mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) {
-		n := float64(asked.Add(1))
+		n := float64(scrapeCount.Add(1))
 		requests.WithLabelValues([]string{"200", "404", "500"}[int(n)%3], "own", "").Add(n)
 		native.Observe(n)
 		classic.Observe(n)
@@ -104,29 +105,30 @@ func program(t *testing.T) string {
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// stills is a proxy that gives both systems the same answers, until next is called.
+// stills is a proxy that serves both systems the same responses until next is called.
 type stills struct {
 	mu        sync.Mutex
 	responses map[string]*still
-	targets   int // that were ever asked for
+	targets   int // ever requested
 }
 
 type still struct {
-	once   sync.Once
-	asked  map[string]bool // by user agents
-	status int
-	header http.Header
-	body   []byte
+	once      sync.Once
+	requested map[string]bool // by user agents
+	status    int
+	header    http.Header
+	body      []byte
 }
 
-// next goes on to new answers, once both systems have all that one of them has. Else one would have series that the other never saw.
+// next switches to new responses once both systems have scraped the same ones. Otherwise one would have series that the
+// other never saw.
 func (s *stills) next() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.targets = max(s.targets, len(s.responses))
 	for key, a := range s.responses {
-		if len(a.asked) < 2 {
-			return fmt.Errorf("only %v asked for %s", slices.Collect(maps.Keys(a.asked)), key)
+		if len(a.requested) < 2 {
+			return fmt.Errorf("only %v requested %s", slices.Collect(maps.Keys(a.requested)), key)
 		}
 	}
 	if len(s.responses) < s.targets {
@@ -137,16 +139,16 @@ func (s *stills) next() error {
 }
 
 func (s *stills) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	key := r.URL.String() + r.Header.Get("Accept-Encoding") // the first to ask chooses the format
+	key := r.URL.String() + r.Header.Get("Accept-Encoding") // the first request chooses the format
 	s.mu.Lock()
 	a := s.responses[key]
 	if a == nil {
-		a = &still{asked: map[string]bool{}}
+		a = &still{requested: map[string]bool{}}
 		s.responses[key] = a
 	}
-	a.asked[r.UserAgent()] = true
+	a.requested[r.UserAgent()] = true
 	s.mu.Unlock()
-	a.once.Do(func() { //nolint:contextcheck // who asks next gets the same answer
+	a.once.Do(func() { //nolint:contextcheck // later requests get the same response
 		a.status = http.StatusBadGateway
 		r.RequestURI = ""
 		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r.Clone(context.WithoutCancel(r.Context())))
@@ -168,7 +170,7 @@ func startExporter(ctx context.Context, t *testing.T, command string, environmen
 	t.Helper()
 	path, err := exec.LookPath(command)
 	if err != nil {
-		t.Logf("LEFT OUT, for there is no %s", command)
+		t.Logf("SKIPPED: %s is not installed", command)
 		return ""
 	}
 	address, err := fleet.FreeAddress(ctx, fleet.Loopback)

@@ -29,11 +29,12 @@ const (
 	scrapeEvery = 5 * time.Second
 	// clockMax is by how much the time of a sample may differ from the exporter's clock.
 	clockMax = time.Second
-	// seriesOfTarget are those that each answer has.
+	// seriesOfTarget is the number of series in each response.
 	seriesOfTarget = 20
 )
 
-// clocks starts an exporter with many targets, which are its paths, and returns their configuration. Each answer has the exporter's clock.
+// clocks starts an exporter with one path per target, and returns their configuration. Each response contains the
+// exporter's clock.
 func clocks(t *testing.T, targets int) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -53,8 +54,9 @@ func clocks(t *testing.T, targets int) string {
 	return path
 }
 
-// TestScrapesWhileNodesFail scrapes targets over three nodes, of which one after the other is killed, stands still or is cut off. Each series
-// has one sample in each interval all the same. With -long there are 200 targets for an hour, or as long as -scrapes says.
+// TestScrapesWhileNodesFail scrapes targets from three nodes, which are killed, frozen or partitioned in turn. Each
+// series still has one sample per interval. With -long there are 200 targets for an hour, or for the duration of
+// -scrapes.
 func TestScrapesWhileNodesFail(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -117,8 +119,8 @@ func awaitTargets(ctx context.Context, t *testing.T, f *fleet.Fleet, targets int
 	}))
 }
 
-// TestScrapesWhileNodesStutter has all nodes stand still again and again, as on machines with too much to do. Leaders change while
-// scrapes are late and their writes on the way. A scrape may be missing then, but none is there twice.
+// TestScrapesWhileNodesStutter freezes all nodes repeatedly, as on overloaded machines. Leaders change while scrapes
+// are late and their writes are in flight. A scrape may then be missing, but none is duplicated.
 func TestScrapesWhileNodesStutter(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -190,7 +192,8 @@ func scraped() []string {
 	return names
 }
 
-// count asks a server for the samples of some series of each target, of which one was due in each interval. They may be early.
+// count queries a server for some series of each target, and tallies their samples, of which one was due per interval.
+// Samples may be early.
 func count(ctx context.Context, t *testing.T, c *node.Client, names []string, targets int, from, to time.Time, early time.Duration) *tally {
 	t.Helper()
 	sum := &tally{}

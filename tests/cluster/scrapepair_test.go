@@ -17,7 +17,7 @@ import (
 
 var pairFlag = flag.Bool("pair", false, "TestScrapesWhileNodesFail has a pair of Prometheus scrape the same targets, breaks one of them whenever it breaks a node, and counts what they lack")
 
-// pair is two Prometheus that scrape the same targets, so that one has what the other lacks.
+// pair is a high-availability pair of Prometheus servers that scrape the same targets.
 type pair [2]struct {
 	folder, address, config string
 	process                 *node.Process
@@ -44,7 +44,7 @@ func (p *pair) start(ctx context.Context, t *testing.T, i int) {
 	p[i].process = nodetest.RunPrometheus(ctx, t, p[i].folder, p[i].address, p[i].config)
 }
 
-// fail breaks one of them as a node is broken. It has no links that could be cut off, and stands still instead.
+// fail injects a fault into one of them. It has no links to cut, so it is frozen instead.
 func (p *pair) fail(ctx context.Context, t *testing.T, i int, kind string, d time.Duration) {
 	t.Helper()
 	if kind == "kill" {

@@ -31,7 +31,7 @@ const (
 	sqlMinutes = 240
 )
 
-// TestSQL asks each question through another node of a cluster, and compares the answer with what the export gives.
+// TestSQL sends each query to another node of a cluster, and compares the result with one computed from the export.
 func TestSQL(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestSQL(t *testing.T) {
 	cpu, mem, jobs := export(t, f.Nodes[1], "cpu"), export(t, f.Nodes[2], "mem"), export(t, f.Nodes[0], "jobs")
 	for i, q := range sqlQueries {
 		want := q.want(cpu, mem, jobs)
-		got := askSQL(t, f.Nodes[i%len(f.Nodes)], q.sql)
+		got := querySQL(t, f.Nodes[i%len(f.Nodes)], q.sql)
 		if len(want) == 0 || !slices.EqualFunc(got, want, sameRow) {
 			t.Errorf("%s:\n%s\n%v, want\n%v", q.name, q.sql, got, want)
 		}
@@ -52,7 +52,7 @@ func TestSQL(t *testing.T) {
 	endGreedy(t, f.Nodes[1])
 }
 
-// endGreedy sees that a statement that asks for too much ends, and harms nobody.
+// endGreedy checks that a statement that exceeds its limits is aborted without affecting others.
 func endGreedy(t *testing.T, n *fleet.Node) {
 	t.Helper()
 	for _, text := range []string{
@@ -65,7 +65,7 @@ func endGreedy(t *testing.T, n *fleet.Node) {
 			t.Errorf("%s\n%d %s %v, want it ended by its memory or its deadline", text, a.Status, a.Body, err)
 		}
 	}
-	if rows := askSQL(t, n, "SELECT count(*) > 0 FROM cpu"); len(rows) != 1 || rows[0][0] != "true" {
+	if rows := querySQL(t, n, "SELECT count(*) > 0 FROM cpu"); len(rows) != 1 || rows[0][0] != "true" {
 		t.Errorf("%v after greedy statements, want true", rows)
 	}
 }
@@ -123,8 +123,8 @@ func export(t *testing.T, n *fleet.Node, name string) sqlMetric {
 	}
 }
 
-// askSQL returns the rows of a result.
-func askSQL(t *testing.T, n *fleet.Node, text string) [][]string {
+// querySQL returns the rows of a result.
+func querySQL(t *testing.T, n *fleet.Node, text string) [][]string {
 	t.Helper()
 	a, err := n.Client.Do(t.Context(), http.MethodPost, "/sql?format=csv", text, "Content-Type", "application/sql")
 	if err != nil || a.Status != http.StatusOK {

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// sqlQueries are what PromQL cannot ask. Each is computed here from the exported samples as well: the values of its rows.
+// sqlQueries are queries that PromQL cannot express. The expected rows of each are computed from the exported samples.
 var sqlQueries = []struct {
 	name, sql string
 	want      func(cpu, mem, jobs sqlMetric) [][]any

@@ -82,12 +82,12 @@ type story struct {
 	details string // of what was there before
 }
 
-// detailsOf asks for what fillSeries wrote. Versions read it from each other's files: nodes write them when they stop.
+// detailsOf queries what fillSeries wrote. Versions read it from each other's files, which nodes write on shutdown.
 func detailsOf(t *testing.T, c *node.Client) string {
 	t.Helper()
 	a, err := c.Do(t.Context(), http.MethodGet, "/aggregate?metric=filled&group_by=host&window=1m&agg=count,min,max,first,last,p95", "")
 	if err != nil || a.Status != http.StatusOK {
-		t.Fatalf("ask %s for details: %d %s %v", c.URL(), a.Status, a.Body, err)
+		t.Fatalf("query %s for details: %d %s %v", c.URL(), a.Status, a.Body, err)
 	}
 	return a.Body
 }
@@ -132,7 +132,7 @@ func (s *story) check(t *testing.T, c *node.Client) {
 		t.Errorf("after %d steps %s has %v samples with the sum %v, want %d with %d", s.steps, c.URL(), count, sum, 2*s.steps, 11*s.steps)
 	}
 	if got := detailsOf(t, c); got != s.details {
-		t.Errorf("after %d steps %s answers %.2000s, want %.2000s", s.steps, c.URL(), got, s.details)
+		t.Errorf("after %d steps %s returns %.2000s, want %.2000s", s.steps, c.URL(), got, s.details)
 	}
 }
 
@@ -151,7 +151,7 @@ func (s *story) checkBackup(t *testing.T, file, binary string) {
 	s.check(t, c)
 }
 
-// replace stops a node in order and starts it with another version of the server.
+// replace stops a node gracefully and starts it with another version of the server.
 func replace(t *testing.T, f *fleet.Fleet, n *fleet.Node, binary string) {
 	t.Helper()
 	if log, err := n.Stop(t.Context()); err != nil {
@@ -169,7 +169,8 @@ func versionOf(t *testing.T, n *fleet.Node) string {
 	return health.Version
 }
 
-// expectUpgrade asks for the new formats until the answer is as wanted: a node may not have reported its version yet.
+// expectUpgrade retries the format upgrade until it gets the expected response, since a node may not have reported its
+// version yet.
 func expectUpgrade(t *testing.T, n *fleet.Node, status int, parts ...string) {
 	t.Helper()
 	must(t, fleet.Await(t.Context(), startMax, func(ctx context.Context) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// pale finds texts with a contrast below 4.5 to what is behind them.
+// pale finds text with a contrast ratio below 4.5.
 const pale = `(() => {
   const pen = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
   const over = (colours) => { // of the last on the first
@@ -39,8 +39,8 @@ const pale = `(() => {
   return [...new Set(found)].join("; ");
 })()`
 
-// allCanBeReadAndNamed looks at each page as a screen reader does, and for texts that are hard to see.
-func allCanBeReadAndNamed(t *testing.T, u *user) {
+// checkAccessibility checks each page for controls without an accessible name and for text with low contrast.
+func checkAccessibility(t *testing.T, u *user) {
 	t.Helper()
 	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+`/dashboards/team -d '{"revision": 0, "charts": [{"title": "Load", "questions": "metric=demo_cpu_utilization&by=instance&span=7d"}]}'`)
 	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: [{alert: High, expr: "vector(95) > 90"}]}]}'`)
@@ -61,7 +61,7 @@ func allCanBeReadAndNamed(t *testing.T, u *user) {
 			found, err := browser.Evaluate[string](u.page, pale)
 			u.must(err)
 			if found != "" {
-				t.Errorf("%s, dark %t, has texts of little contrast: %s", page, dark, found)
+				t.Errorf("%s, dark %t, has text with low contrast: %s", page, dark, found)
 			}
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// TestTheClusterHealsBeforeOnesEyes kills a node and starts it again.
-func TestTheClusterHealsBeforeOnesEyes(t *testing.T) {
+// TestClusterPageShowsFailover kills a node and restarts it.
+func TestClusterPageShowsFailover(t *testing.T) {
 	nodetest.Long(t)
 	f, err := fleet.New(t.Context(), fleet.Options{
 		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: 2, Direct: true,

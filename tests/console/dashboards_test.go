@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-func TestChartsAreKept(t *testing.T) {
+func TestChartsAreSaved(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	load(t, p, "load,host=a value=1", "load,host=b value=2", "memory_bytes value=1073741824")

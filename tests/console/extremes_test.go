@@ -42,7 +42,8 @@ func loadAt(t *testing.T, p *node.Process, at time.Time, lines ...string) {
 // marks are the lines of the legend, each with the looks of its line.
 const marks = `[...document.querySelectorAll('.legend tbody tr')].map((r) => r.querySelector('th').innerText + ' ' + r.querySelector('.mark').style.background).sort().join('; ')`
 
-// TestALineKeepsItsColour asks for the same lines in other spans, where their order differs, and in other languages.
+// TestALineKeepsItsColour queries the same series over other time ranges, where their order differs, and in other
+// languages.
 func TestALineKeepsItsColour(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
@@ -100,8 +101,8 @@ func axes(t *testing.T, u *user) {
 	}
 }
 
-// TestPagesStandExtremes looks for what leaves the page, at the widths of a phone, a tablet and a desktop.
-func TestPagesStandExtremes(t *testing.T) {
+// TestPagesDoNotOverflow looks for content that overflows the page at phone, tablet and desktop widths.
+func TestPagesDoNotOverflow(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	long := strings.Repeat("x", 200)

@@ -1,4 +1,4 @@
-// Package console uses the web console as people do: in Chromium, on the real server.
+// Package console tests the web console in Chromium against the real server.
 package console
 
 import (
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	os.Exit(nodetest.Run(m))
 }
 
-// user is somebody in front of a browser. What goes wrong there ends the test.
+// user drives a browser. Any error fails the test.
 type user struct {
 	t    *testing.T
 	page *browser.Page
@@ -28,7 +28,7 @@ type user struct {
 	expected []string // parts of messages in the browser's console that belong to the test
 }
 
-// open starts a browser at a node's console. At the end of the test nothing may stand in the browser's console.
+// open starts a browser on a node's console. The browser's own console must be empty at the end of the test.
 func open(t *testing.T, nodeURL string) *user {
 	t.Helper()
 	if _, err := exec.LookPath("chromium"); err != nil {
@@ -51,7 +51,7 @@ func open(t *testing.T, nodeURL string) *user {
 	return u
 }
 
-// run is t.Run for a test that goes on with the same browser and node: to start them takes longer than most tests.
+// run is t.Run for a subtest that reuses the browser and the node, which take longer to start than most tests run.
 func (u *user) run(name string, test func(t *testing.T, u *user)) {
 	outer := u.t
 	defer func() { u.t = outer }()

@@ -23,7 +23,7 @@ func TestTheDemo(t *testing.T) {
 	u.run("metrics and queries", metricsAndQueries)
 	u.run("explore with the keyboard", exploreWithTheKeyboard)
 	u.run("explore with the mouse", exploreWithTheMouse)
-	u.run("all can be read and named", allCanBeReadAndNamed)
+	u.run("all can be read and named", checkAccessibility)
 }
 
 // shell runs a command that the console shows, as somebody who pastes it.
@@ -100,7 +100,7 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 	command, err := browser.Evaluate[string](u.page, "[...document.querySelectorAll('pre')].at(-1).textContent")
 	u.must(err)
 	if response := shell(t, command); !strings.Contains(response, `"tags":{"instance":"5f5533"}`) {
-		t.Errorf("%s answers %.300s", command, response)
+		t.Errorf("%s returns %.300s", command, response)
 	}
 
 	u.click("1d")
@@ -146,7 +146,7 @@ func metricsAndQueries(t *testing.T, u *user) {
 	u.see("0 running on all nodes", "/aggregate metric=demo_network_in", "Most time in all")
 }
 
-func TestATokenIsAskedFor(t *testing.T) {
+func TestTokenPrompt(t *testing.T) {
 	p := serve(t, "AUTH_TOKEN=another-token-4711")
 	u := open(t, p.URL)
 	u.see("Which token?")

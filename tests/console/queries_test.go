@@ -26,7 +26,7 @@ func (u *user) module(name string) {
 	u.await("window." + name + " !== undefined")
 }
 
-// TestModules tries what the console computes by itself.
+// TestModules tests the console's client-side computations.
 func TestModules(t *testing.T) {
 	u := open(t, serve(t).URL)
 	u.run("typed times are those of the API", typedTimes)
@@ -153,8 +153,8 @@ func TestTimeAndZoneAreChosen(t *testing.T) {
 	u.await("document.querySelector('[name=from]').validationMessage.startsWith('Write 2026-12-22')")
 }
 
-// TestAllLanguagesAskTheSame compares what the form answers with PromQL and SQL that begin with it.
-func TestAllLanguagesAskTheSame(t *testing.T) {
+// TestQueryLanguagesAgree compares the form's result with those of the PromQL and SQL derived from it.
+func TestQueryLanguagesAgree(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	load(t, p, "load,host=a,http.method=GET value=1", "load,host=b value=2", "load value=4")

@@ -29,10 +29,10 @@ type script struct {
 	index uint64
 }
 
-// costly are ways of runScript that -short leaves out: others do the same, less often.
+// costly lists the modes of runScript that -short skips. Other modes cover the same, less often.
 var costly = []string{"merged and restarted", "flushed by threes"}
 
-// runScript runs operations several times: with their samples in memory, flushed, merged, and after restarts.
+// runScript runs operations several times: with their samples in memory, flushed, compacted, and after restarts.
 func runScript(t env, operations func(step func(operation))) {
 	for name, settle := range map[string]func(*script){
 		"in memory": func(*script) {},
@@ -125,7 +125,7 @@ func (s *script) checkAll() {
 		s.check(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}}, samples, 0)
 		s.check(aggregate.QuerySpec{Metric: of, Window: windowOf(s, "1h")}, samples, 0)
 		s.checkLatest(of, metric.Matchers{}, samples, 0)
-		s.ask(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}}, functionsOf(s, "first,last,increase,p50"), samples, 0)
+		s.checkResult(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}}, functionsOf(s, "first,last,increase,p50"), samples, 0)
 		s.checkList(metric.ListingSpec{Kind: metric.ListSeries, Metric: of}, samples, 0)
 	}
 }
@@ -369,8 +369,8 @@ func testListings(t env) {
 	check()
 }
 
-// testListingsBefore lists series that begin on different days, of a metric with an index and of others, as their
-// samples move from memory to runs and are merged.
+// testListingsBefore lists series that start on different days, of an indexed metric and of others, as their samples
+// are flushed to runs and compacted.
 func testListingsBefore(t env) {
 	const day = 24 * 3600_000_000
 	s := start(t, Options{}, 1)
@@ -429,7 +429,7 @@ func testQueries(t env) {
 				{Metric: m, Where: where},
 				{Metric: m, Where: where, Window: windowOf(t, "7s"), Range: rangeOf(t, 100*second, 500*second)},
 			} {
-				s.ask(spec, functionsOf(t, functions), samples, 0)
+				s.checkResult(spec, functionsOf(t, functions), samples, 0)
 			}
 		}
 	}

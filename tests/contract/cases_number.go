@@ -20,7 +20,7 @@ func testNumbers(t env) {
 		numbers := []uint32{7, 7, 7}
 		epoch := s.store.NumberSeries(0, keys, numbers)
 		if !slices.Equal(numbers, want) || epoch == 0 || epoch != s.store.SeriesEpoch(0) {
-			t.Fatalf("numbers %d of era %d (now %d), want %d", numbers, epoch, s.store.SeriesEpoch(0), want)
+			t.Fatalf("numbers %d of epoch %d (now %d), want %d", numbers, epoch, s.store.SeriesEpoch(0), want)
 		}
 		// Only b has a sample so late, and only once c is there.
 		newest := s.store.NewestSince(0, outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
@@ -41,18 +41,18 @@ func testNumbers(t env) {
 	s.check(rampSpec(t), stored, 0)
 	want = []uint32{3, 2, 1}
 	if again := check(); again != epoch {
-		t.Fatalf("era %d after %d", again, epoch)
+		t.Fatalf("epoch %d after %d", again, epoch)
 	}
 	s.cut(0, 1)
 	s.flush(0, 1)
 	s.crash()
 	s.begin(1)
 	if again := check(); again == epoch {
-		t.Fatal("an era outlived its shard")
+		t.Fatal("an epoch outlived its shard")
 	}
 	numbers := []uint32{7}
 	if epoch := s.store.NumberSeries(1, keys[:1], numbers); epoch != 0 || numbers[0] != 0 || s.store.SeriesEpoch(1) != 0 {
-		t.Fatalf("a shard that is not open gave the number %d in era %d", numbers[0], epoch)
+		t.Fatalf("a shard that is not open gave the number %d in epoch %d", numbers[0], epoch)
 	}
 	if n := s.store.CountSeries(0); n != (outbound.SeriesCount{Stored: 3}) {
 		t.Fatalf("%+v series, want 3", n)

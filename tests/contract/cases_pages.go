@@ -51,7 +51,7 @@ func numbersOf(pages []outbound.Page) (numbers []uint64) {
 	return numbers
 }
 
-// testPages writes each page of a state once and reads it after flushes, merges, crashes and snapshots.
+// testPages writes each page of a state once and reads it after flushes, compactions, crashes and snapshots.
 func testPages(t env) {
 	s, other := start(t, Options{}, 1), start(t, Options{}, 1)
 	if got := s.store.PagesStored(0); got != 0 {

@@ -64,7 +64,7 @@ func windowOf(t failer, text string) aggregate.Window {
 	return w
 }
 
-// everywhere runs check with the samples in memory, frozen, flushed, and after a restart. The answers must be equal.
+// everywhere runs check with the samples in memory, frozen, flushed, and after a restart. The results must be equal.
 func (s *subject) everywhere(samples []sample, check func()) {
 	s.Helper()
 	s.append(0, samples...)
@@ -313,20 +313,20 @@ func testPartsOfHours(t env) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 3 { // what is asked for again may come from a cache
+	for range 3 { // a repeated query may be served from a cache
 		for _, from := range []int64{0, 15, 25, 31} {
 			for _, to := range []int64{12, 25, 3600, 9000} {
 				spec := aggregate.QuerySpec{Metric: m.Name(), Range: rangeOf(t, from*second, max(from, to)*second)}
-				s.ask(spec, functionsOf(t, "p50,max"), samples, 0)
+				s.checkResult(spec, functionsOf(t, "p50,max"), samples, 0)
 				spec.Where = where
-				s.ask(spec, functionsOf(t, "count,max"), samples, 0)
+				s.checkResult(spec, functionsOf(t, "count,max"), samples, 0)
 			}
 		}
 	}
 }
 
-// testLeads asks for ranges that begin shortly and long after the sample before them, in memory and in files, with late
-// samples between them, a reset, a condition, a deletion and a cut-off.
+// testLeads queries ranges that start shortly and long after the preceding sample, in memory and in files, with late
+// samples in between, a counter reset, a condition, a deletion and a cut-off.
 func testLeads(t env) {
 	const day = 86400 * second
 	s := start(t, Options{}, 1)
@@ -348,7 +348,7 @@ func testLeads(t env) {
 		for _, from := range []int64{90*day + 1500*second, 91 * day, 95*day - 1} {
 			for _, spec := range []aggregate.QuerySpec{{GroupBy: []string{"h"}}, {Window: windowOf(t, "1d")}, {Where: where, GroupBy: []string{"h"}}} {
 				spec.Metric, spec.Range = often.Name(), rangeOf(t, from, 99*day)
-				s.ask(spec, functionsOf(t, "rate,increase,delta,first"), samples, 0)
+				s.checkResult(spec, functionsOf(t, "rate,increase,delta,first"), samples, 0)
 			}
 		}
 	}
@@ -356,7 +356,7 @@ func testLeads(t env) {
 	check()
 	s.cut(0, 1)
 	s.flush(0, 1)
-	for range 3 { // what is asked for again may come from a cache
+	for range 3 { // a repeated query may be served from a cache
 		check()
 	}
 	late := []sample{{monthly, 94 * day, 6}, {daily, 91*day - second, 5}}
@@ -393,7 +393,7 @@ func testPrevious(t env) {
 			{aggregate.QuerySpec{Range: rangeOf(t, -2*day, -1*day)}, ": null null 0, null null 0"},
 		} {
 			c.spec.Metric, c.spec.Window = a.Name(), windowOf(t, "1d")
-			response := s.answer(aggregate.Request{Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious}, 0)
+			response := s.exec(aggregate.Request{Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious}, 0)
 			var groups []string
 			for r := response.Read(); r.NextGroup(); {
 				name, windows := "", []string{}

@@ -42,7 +42,7 @@ func testRemoveEmpty(t env) {
 	})
 }
 
-// testRemovedNumbers appends to removed series by their numbers: these are refused, and never used again.
+// testRemovedNumbers appends to removed series by number. These numbers are rejected and never reused.
 func testRemovedNumbers(t env) {
 	s := start(t, Options{SeriesMax: 3}, 1)
 	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
@@ -80,7 +80,7 @@ func testRemovedNumbers(t env) {
 	}
 }
 
-// testRemovedSnapshot installs a snapshot of a shard with removed series: the copy continues the numbers.
+// testRemovedSnapshot installs a snapshot of a shard with removed series. The receiver continues the numbering.
 func testRemovedSnapshot(t env) {
 	from, to := &script{subject: start(t, Options{}, 1)}, &script{subject: start(t, Options{}, 1)}
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")

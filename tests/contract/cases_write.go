@@ -132,7 +132,7 @@ func testSeriesLimit(t env) {
 	s.crash()
 	s.begin(2)
 	reject()
-	third := sample{series[4], 3, 3} // The refused batch defined none of its series.
+	third := sample{series[4], 3, 3} // The rejected batch defined none of its series.
 	s.append(0, third)
 	stored = append(stored, third)
 	rejected = rejected[1:2]

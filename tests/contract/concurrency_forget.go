@@ -19,8 +19,8 @@ const (
 	forgetTimes  = 40
 )
 
-// testForgetConcurrency replaces the same samples again and again with new values, and sometimes deletes them, while
-// other goroutines flush, merge and query. Every query must see all samples of one round, or none, but never a mixture.
+// testForgetConcurrency repeatedly replaces the same samples with new values, and sometimes deletes them, while other
+// goroutines flush, compact and query. Every query must see all samples of one round or none, never a mixture.
 func testForgetConcurrency(t env) {
 	s := start(t, Options{}, 1)
 	l := &forgetLoad{subject: s, query: s.query(aggregate.QuerySpec{Metric: nameOf(t, "m")})}
@@ -83,7 +83,7 @@ func (l *forgetLoad) write(ctx context.Context, cuts chan<- struct{}) error {
 	return nil
 }
 
-// tidy flushes and merges.
+// tidy flushes and compacts.
 func (l *forgetLoad) tidy(ctx context.Context, cuts <-chan struct{}) error {
 	for range cuts {
 		if _, err := l.store.Flush(ctx, 0); err != nil {

@@ -1,8 +1,8 @@
 // Package contract is the test suite that every storage adapter must pass. Run runs it against the nodes of a Factory.
 //
-// The cases are in cases_*.go, by what they test. Most compare the adapter with a simple reference (model.go, reference.go);
-// differential.go does so with random samples and questions. Cases with goroutines are in concurrency*.go. A Factory returns
-// a Node, which is the storage with what surrounds it; see the tests of adapters/storage/memory for the shortest one.
+// The cases are in cases_*.go, by topic. Most compare the adapter with a simple reference (model.go, reference.go);
+// differential.go does so with random samples and queries. Concurrent cases are in concurrency*.go. A Factory returns a
+// Node, which is the storage with its disk; the tests of adapters/storage/memory have the shortest one.
 package contract
 
 import (
@@ -20,7 +20,7 @@ type Options struct {
 type Node interface {
 	// Start opens a store on the node's disk, which is empty at first. No shard is open.
 	Start() (outbound.Storage, error)
-	// Stop closes the store in order and waits for whatever it runs.
+	// Stop closes the store gracefully and waits for its goroutines.
 	Stop() error
 	// Crash ends the store as the end of its process or of the power would: what Flush had not
 	// returned for may be lost. It may be called while nothing else runs on the store.
@@ -79,7 +79,7 @@ func Run(t *testing.T, f Factory) {
 		{"Queries during deletions and replacements", testForgetConcurrency},
 		{"Listings", testListings},
 		{"Listings with an end", testListingsBefore},
-		{"Richer questions", testQueries},
+		{"Advanced queries", testQueries},
 		{"Steps that lead into a range", testLeads},
 		{"Windows before a range", testPrevious},
 		{"Gate admits small writes", testGate},
@@ -87,9 +87,9 @@ func Run(t *testing.T, f Factory) {
 		{"Queries during appends and flushes", testConcurrency},
 		{"Snapshots move a shard", testSnapshot},
 		{"Snapshots are kept while they are read", testSnapshotKept},
-		{"Damaged snapshots are refused", testSnapshotDamaged},
+		{"Damaged snapshots are rejected", testSnapshotDamaged},
 		{"Received snapshots outlive a crash", testSnapshotPending},
-		{"Snapshots during writes and queries", testSnapshotsBesideQueries},
+		{"Snapshots during writes and queries", testSnapshotsDuringQueries},
 		{"Removed shards are empty", testRemove},
 		{"Equal to a dumb reference", testDifferential},
 	} {

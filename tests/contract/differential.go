@@ -14,8 +14,8 @@ import (
 // differentialShards is how many shards the random test uses.
 const differentialShards = 2
 
-// testDifferential runs random appends, cuts, flushes, restarts and queries, and compares the answers with those of a
-// list. rapid prints the seed of a failure, and accepts it as a flag.
+// testDifferential runs random appends, cuts, flushes, restarts and queries, and compares the results with those of a
+// plain list. rapid prints the seed of a failure, and accepts it as a flag.
 func testDifferential(t env) {
 	placement, err := shard.NewMap(differentialShards, differentialShards)
 	if err != nil {
@@ -42,7 +42,7 @@ func testDifferential(t env) {
 			"restart":  d.restart,
 			"query":    d.queryAny,
 			"query2":   d.queryAny,
-			"ask":      d.askAny,
+			"exec":     d.execAny,
 			"read":     d.readAny,
 			"latest":   d.latestAny,
 			"list":     d.listAny,
@@ -323,8 +323,8 @@ func (d *differential) queryAny(r *rapid.T) {
 	d.check(anySpec(r), samples, ids...)
 }
 
-// askAny runs a query that needs more than plain partials.
-func (d *differential) askAny(r *rapid.T) {
+// execAny runs a query that needs more than plain partials.
+func (d *differential) execAny(r *rapid.T) {
 	ids, samples := d.scope(r)
 	spec := anySpec(r)
 	if op := rapid.Uint8Range(0, uint8(aggregate.NotEqual)).Draw(r, "where"); op > 0 {
@@ -336,7 +336,7 @@ func (d *differential) askAny(r *rapid.T) {
 	functions := rapid.SampledFrom([]string{
 		"first,last", "stddev,avg", "rate,increase,delta", "p50,p99", "last,rate,stddev,p10", "min,max,count,sum",
 	}).Draw(r, "functions")
-	d.ask(spec, functionsOf(r, functions), samples, ids...)
+	d.checkResult(spec, functionsOf(r, functions), samples, ids...)
 }
 
 func (d *differential) listAny(r *rapid.T) {

@@ -14,7 +14,7 @@ import (
 type operation struct {
 	samples []sample
 	replace bool // the samples replace
-	drop    bool // those behind a cut-off are left out
+	drop    bool // samples before a cut-off are dropped
 	delete  *outbound.Deletion
 	retain  *metric.Cutoffs
 	remove  bool // series without samples are removed
@@ -89,7 +89,7 @@ func (c *content) epoch() uint64 {
 	return c.cutoffs[0].Epoch
 }
 
-// rejects reports whether storage must refuse what o appends.
+// rejects reports whether storage must reject what o appends.
 func (c *content) rejects(o operation) bool {
 	return !o.drop && slices.ContainsFunc(o.samples, c.expired)
 }
@@ -127,7 +127,7 @@ func digestOf(samples []sample) [32]byte {
 	return digest.Sum()
 }
 
-// list answers l over samples.
+// list evaluates l over samples.
 func list(l metric.Listing, samples []sample) []string {
 	var all []string
 	newest, begun := map[string]int64{}, map[string]bool{}
@@ -159,7 +159,7 @@ func list(l metric.Listing, samples []sample) []string {
 			if value, ok := s.series.Tags().Get(l.Key()); ok {
 				all = append(all, value)
 			}
-		case metric.RankMetrics, metric.RankTags: // are no listings of texts
+		case metric.RankMetrics, metric.RankTags: // rankings are not lists of strings
 		}
 	}
 	slices.Sort(all)

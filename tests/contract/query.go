@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// answer runs all rounds of a question.
-func (s *subject) answer(query aggregate.Request, shards ...shard.ID) aggregate.Result {
+// exec runs all rounds of a query.
+func (s *subject) exec(query aggregate.Request, shards ...shard.ID) aggregate.Result {
 	s.Helper()
 	search := aggregate.NewSearch(query)
 	for {
@@ -27,20 +27,20 @@ func (s *subject) answer(query aggregate.Request, shards ...shard.ID) aggregate.
 			break
 		}
 	}
-	response, err := search.Result()
+	result, err := search.Result()
 	if err != nil {
-		s.Fatalf("Answer: %v", err)
+		s.Fatalf("Result: %v", err)
 	}
-	return response
+	return result
 }
 
-// ask compares the answer to a question with one computed from samples.
-func (s *subject) ask(spec aggregate.QuerySpec, functions []aggregate.Aggregation, samples []sample, shards ...shard.ID) {
+// checkResult compares the result of a query with one computed from samples.
+func (s *subject) checkResult(spec aggregate.QuerySpec, functions []aggregate.Aggregation, samples []sample, shards ...shard.ID) {
 	s.Helper()
 	q := s.query(spec)
-	response := s.answer(aggregate.Request{Query: q, Aggregations: functions}, shards...)
+	result := s.exec(aggregate.Request{Query: q, Aggregations: functions}, shards...)
 	cells := naive(q, samples)
-	for r := response.Read(); r.NextGroup(); {
+	for r := result.Read(); r.NextGroup(); {
 		values := make([]string, len(r.Tags))
 		for i, tag := range r.Tags {
 			values[i] = tag.Value

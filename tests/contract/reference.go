@@ -37,7 +37,7 @@ func columnsOf(samples []sample) outbound.Columns {
 	return c
 }
 
-// cellKey addresses a cell of the reference's answer.
+// cellKey addresses a cell of the reference's result.
 type cellKey struct {
 	group string
 	start metric.Timestamp
@@ -57,7 +57,7 @@ const bigBits = 2300
 
 func newBig(v float64) *big.Float { return new(big.Float).SetPrec(bigBits).SetFloat64(v) }
 
-// evaluate answers q from samples, in the simplest way.
+// evaluate computes q over samples in the simplest way.
 func evaluate(q aggregate.Query, samples []sample) (known bool, cells map[cellKey]*exact) {
 	cells = map[cellKey]*exact{}
 	for _, s := range samples {
@@ -84,7 +84,8 @@ func evaluate(q aggregate.Query, samples []sample) (known bool, cells map[cellKe
 	return known, cells
 }
 
-// compare fails unless got answers q over samples: count, min and max exactly, sums within promise 4.
+// compare fails unless got is the result of q over samples: count, min and max exactly, sums within 1e-15 of the sum of
+// the magnitudes.
 func compare(t failer, q aggregate.Query, got aggregate.Table, samples []sample) {
 	t.Helper()
 	known, cells := evaluate(q, samples)

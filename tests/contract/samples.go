@@ -52,7 +52,7 @@ func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, a
 	want, computeErr := rangefunc.Compute(q, samples, d.ctx.Err)
 	got, err := d.store.Pushdown(d.ctx, shards, q)
 	if err := errors.Join(readErr, computeErr, err); err != nil {
-		d.Fatalf("Sweep: %v", err)
+		d.Fatalf("Pushdown: %v", err)
 	}
 	for _, table := range slices.Concat(got, want) {
 		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int { return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags)) })
@@ -62,7 +62,7 @@ func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, a
 			continue // after any number of samples
 		}
 		if !reflect.DeepEqual(got[i], want[i]) {
-			d.Fatalf("part %d: Sweep has %d groups, want %d with the same values", i, len(got[i].Groups), len(want[i].Groups))
+			d.Fatalf("part %d: Pushdown has %d groups, want %d with the same values", i, len(got[i].Groups), len(want[i].Groups))
 		}
 	}
 }

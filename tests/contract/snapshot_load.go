@@ -22,9 +22,9 @@ const (
 	moveSamplesOwn = 7     // a round adds to the receiver, not part of any snapshot
 )
 
-// testSnapshotsBesideQueries installs one snapshot after the other on a store while it answers queries. The snapshots
-// are made while the source is written. Every answer must be of one snapshot, never of two.
-func testSnapshotsBesideQueries(t env) {
+// testSnapshotsDuringQueries installs successive snapshots on a store while it serves queries. The snapshots are taken
+// while the source is written to. Every result must come from a single snapshot.
+func testSnapshotsDuringQueries(t env) {
 	from, to := start(t, Options{}, 1), start(t, Options{}, 2)
 	q := from.query(aggregate.QuerySpec{Metric: nameOf(t, "m")})
 	var finished atomic.Bool
@@ -110,7 +110,7 @@ func takeMoves(ctx context.Context, from outbound.Storage, to *subject, made <-c
 	return nil
 }
 
-// readMoves queries two shards at once. The answer must have complete flushes and at most one round of the receiver's
+// readMoves queries two shards at once. The result must have complete flushes and at most one round of the receiver's
 // own samples. Retryable errors are allowed.
 func readMoves(ctx context.Context, store outbound.Storage, q aggregate.Query) error {
 	table, err := store.Partials(ctx, []shard.ID{0, 1}, q)

@@ -88,7 +88,7 @@ func (s *subject) append(id shard.ID, samples ...sample) {
 	s.write(id, operation{samples: samples}, false)
 }
 
-// write appends the samples of o. With refused the store must return an error for samples that are too old.
+// write appends the samples of o. If rejected is set, the store must reject them as too old.
 func (s *subject) write(id shard.ID, o operation, rejected bool) {
 	s.Helper()
 	c := columnsOf(o.samples)
@@ -155,7 +155,7 @@ func (s *subject) checkSeries(id shard.ID, c *content) {
 	}
 }
 
-// merge merges until there is no more to do.
+// merge runs compactions until none is left to do.
 func (s *subject) merge(id shard.ID, all bool) {
 	s.Helper()
 	for more, steps := true, 0; more; steps++ {
@@ -166,7 +166,7 @@ func (s *subject) merge(id shard.ID, all bool) {
 	}
 }
 
-// mergeStepsMax bounds the steps until everything is merged.
+// mergeStepsMax bounds the steps of a full compaction.
 const mergeStepsMax = 10_000
 
 // checkList compares a listing with the reference over samples.
@@ -218,7 +218,7 @@ func (s *subject) partials(q aggregate.Query, shards ...shard.ID) aggregate.Tabl
 	return table
 }
 
-// check compares the answer to spec over shards with the reference over samples.
+// check compares the result of spec over shards with the reference over samples.
 func (s *subject) check(spec aggregate.QuerySpec, samples []sample, shards ...shard.ID) {
 	s.Helper()
 	q := s.query(spec)

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	shards     = 8 // the default
-	writers    = 8
-	pace       = 20 * time.Millisecond
-	goOnMax    = 15 * time.Second // for every shard to take writes after something broke
-	breakTime  = 5 * time.Second
-	settleMax  = 30 * time.Second
-	crossReads = 100
+	shards      = 8 // the default
+	writers     = 8
+	pace        = 20 * time.Millisecond
+	failoverMax = 15 * time.Second // until every shard accepts writes after a fault
+	breakTime   = 5 * time.Second
+	settleMax   = 30 * time.Second
+	crossReads  = 100
 )
 
 // TestCompose starts the stack with the documented command alone, uses the documented API through all
@@ -42,14 +42,14 @@ func TestCompose(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.Abandon)
-	if _, err := l.AwaitEach(ctx, goOnMax); err != nil {
+	if _, err := l.AwaitEach(ctx, failoverMax); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range s.fleet.Nodes {
-		s.breakAndMend(ctx, t, l, n, killed)
+		s.breakAndRepair(ctx, t, l, n, killed)
 	}
 	for i, way := range []breakage{paused, disconnected, crashed, stopped} {
-		s.breakAndMend(ctx, t, l, s.fleet.Nodes[i%len(s.fleet.Nodes)], way)
+		s.breakAndRepair(ctx, t, l, s.fleet.Nodes[i%len(s.fleet.Nodes)], way)
 	}
 	settling, cancelSettling := context.WithTimeout(ctx, settleMax)
 	defer cancelSettling()
@@ -66,12 +66,12 @@ func TestCompose(t *testing.T) {
 	t.Logf("%d samples acknowledged, each stored once in every replica, also after down and up", l.Acked())
 }
 
-// breakage is a way to break a container and to mend it.
+// breakage is a way to break a container and to repair it.
 type breakage struct {
 	name string
 	do   func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node)
-	// mend is nil where the engine itself is to mend it.
-	mend func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node)
+	// repair is nil if the engine is expected to restart the container.
+	repair func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node)
 	// atLeast is how long it stays broken.
 	atLeast time.Duration
 }
@@ -82,10 +82,10 @@ var killed = breakage{
 		t.Helper()
 		s.do(ctx, t, "docker", "kill", "-s", "KILL", s.container(ctx, t, n))
 	},
-	mend: start,
+	repair: start,
 }
 
-// stopped is as an upgrade does it: SIGTERM, then an end in order with exit code 0.
+// stopped stops the container as an upgrade does: SIGTERM, then a graceful exit with code 0.
 var stopped = breakage{
 	name: "stopped in order",
 	do: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
@@ -95,7 +95,7 @@ var stopped = breakage{
 			t.Errorf("%s ended with exit code %s, want 0", n.Name, code)
 		}
 	},
-	mend: start,
+	repair: start,
 }
 
 func start(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
@@ -109,7 +109,7 @@ var paused = breakage{
 		t.Helper()
 		s.do(ctx, t, "docker", "pause", s.container(ctx, t, n))
 	},
-	mend: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
+	repair: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
 		t.Helper()
 		s.do(ctx, t, "docker", "unpause", s.container(ctx, t, n))
 	},
@@ -123,15 +123,15 @@ var disconnected = breakage{
 		t.Helper()
 		s.do(ctx, t, "docker", "network", "disconnect", s.project+"_default", s.container(ctx, t, n))
 	},
-	mend: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
+	repair: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
 		t.Helper()
 		s.do(ctx, t, "docker", "network", "connect", "--alias", n.Name, s.project+"_default", s.container(ctx, t, n))
 	},
 	atLeast: breakTime,
 }
 
-// crashed ends the process from inside, by the signal on which Go dumps and exits: `docker kill` counts
-// as a wish, after which the engine starts nothing again.
+// crashed ends the process from inside with SIGQUIT. The engine treats `docker kill` as intentional and would not
+// restart the container.
 var crashed = breakage{
 	name: "crashed inside",
 	do: func(ctx context.Context, t *testing.T, s *stack, n *fleet.Node) {
@@ -142,33 +142,33 @@ var crashed = breakage{
 	},
 }
 
-// breakAndMend breaks a container under load, sees every shard take writes through the other two, mends
-// it and waits until the cluster is whole.
-func (s *stack) breakAndMend(ctx context.Context, t *testing.T, l *fleet.Load, n *fleet.Node, way breakage) {
+// breakAndRepair breaks a container under load, checks that every shard accepts writes through the other two, repairs
+// it and waits for full replication.
+func (s *stack) breakAndRepair(ctx context.Context, t *testing.T, l *fleet.Load, n *fleet.Node, way breakage) {
 	t.Helper()
 	began := time.Now()
 	way.do(ctx, t, s, n)
 	n.Avoid() // its clients use the others
-	took, err := l.AwaitEach(ctx, goOnMax)
+	took, err := l.AwaitEach(ctx, failoverMax)
 	if err != nil {
 		t.Fatalf("%s %s: %v", n.Name, way.name, err)
 	}
 	if err := fleet.Pause(ctx, way.atLeast-time.Since(began)); err != nil {
 		t.Fatal(err)
 	}
-	if way.mend != nil {
-		way.mend(ctx, t, s, n)
+	if way.repair != nil {
+		way.repair(ctx, t, s, n)
 	}
-	mended := time.Now()
+	repaired := time.Now()
 	s.awaitHealthy(ctx, t, n)
 	n.Release()
 	s.awaitWhole(ctx, t)
 	t.Logf("%s %s: all shards acknowledged through the others within %v, longest gap %v, healthy and whole %v after the end", n.Name, way.name,
-		took.Round(time.Millisecond), fleet.Worst(l.Gaps(began, time.Now())).Length.Round(time.Millisecond), time.Since(mended).Round(time.Millisecond))
+		took.Round(time.Millisecond), fleet.Worst(l.Gaps(began, time.Now())).Length.Round(time.Millisecond), time.Since(repaired).Round(time.Millisecond))
 }
 
-// checkStored asks through each port for what is acknowledged, then each node for what its own replicas
-// hold, and last for a comparison of all replicas.
+// checkStored checks the acknowledged writes through each port, then on each node's own replicas, and finally compares
+// all replicas.
 func checkStored(ctx context.Context, t *testing.T, s *stack, l *fleet.Load) {
 	t.Helper()
 	if l.Acked() == 0 {
@@ -187,7 +187,7 @@ func checkStored(ctx context.Context, t *testing.T, s *stack, l *fleet.Load) {
 	}
 }
 
-// checkConfined sees that each container runs as nobody in particular, and can write only its volume.
+// checkConfined checks that each container runs as an unprivileged user and can write only to its volume.
 func checkConfined(ctx context.Context, t *testing.T, s *stack) {
 	t.Helper()
 	for _, n := range s.fleet.Nodes {
@@ -212,8 +212,8 @@ func checkCrossReads(ctx context.Context, t *testing.T, s *stack) {
 	t.Helper()
 	for i := range crossReads {
 		writer, reader := s.fleet.Nodes[i%len(s.fleet.Nodes)], s.fleet.Nodes[(i+1)%len(s.fleet.Nodes)]
-		ask(ctx, t, writer, 201, "POST", "/metrics", fmt.Sprintf(`{"metric_name":"turns","value":%d,"tags":{"turn":"%d"}}`, i, i%shards))
-		got := ask(ctx, t, reader, 200, "GET", fmt.Sprintf("/metrics/turns?tag.turn=%d", i%shards), "").Body
+		send(ctx, t, writer, 201, "POST", "/metrics", fmt.Sprintf(`{"metric_name":"turns","value":%d,"tags":{"turn":"%d"}}`, i, i%shards))
+		got := send(ctx, t, reader, 200, "GET", fmt.Sprintf("/metrics/turns?tag.turn=%d", i%shards), "").Body
 		if want := fmt.Sprintf(`"value":%d,`, i); !strings.Contains(got, want) {
 			t.Fatalf("written %d through %s, read through %s: %s", i, writer.Name, reader.Name, got)
 		}

@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestDemoProfile has the compose command read docker-compose.yml with the profile demo. What its services are to find in
-// their containers must be in the repository. It starts nothing, for their images are elsewhere.
+// TestDemoProfile has the compose command parse docker-compose.yml with the demo profile. The files that its services
+// mount must be in the repository. It starts nothing, because their images would have to be pulled.
 func TestDemoProfile(t *testing.T) {
 	ctx, compose := engine(t)
 	ctx, cancel := context.WithTimeout(ctx, commandMax)

@@ -21,11 +21,11 @@ import (
 )
 
 // imageFlag saves the minutes of a build while one works on this test.
-var imageFlag = flag.String("image", "", "the image to test, which stays; built anew and removed at the end when empty")
+var imageFlag = flag.String("image", "", "the image to test, which stays; built and removed at the end when empty")
 
 const (
-	engineMax  = 20 * time.Second // to ask the engine for its version
-	buildMax   = 25 * time.Minute // on two slow processors that have other work
+	engineMax  = 20 * time.Second // for the engine to report its version
+	buildMax   = 25 * time.Minute // on two slow, busy CPUs
 	stackMax   = 6 * time.Minute  // for all that happens between up and down
 	removeMax  = 2 * time.Minute
 	commandMax = time.Minute
@@ -33,8 +33,8 @@ const (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// engine skips the test unless it was asked for, and fails it when no engine or compose command answers.
-// The context that it returns ends at an interrupt, so that what the test made is removed even then.
+// engine skips the test unless it was enabled, and fails it if no engine or compose command responds. The returned
+// context is canceled on an interrupt, so that the test still cleans up.
 func engine(t *testing.T) (ctx context.Context, compose []string) {
 	t.Helper()
 	if os.Getenv("RAFTMETRICS_DOCKER") != "1" {
@@ -42,14 +42,14 @@ func engine(t *testing.T) (ctx context.Context, compose []string) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	t.Cleanup(stop)
-	asking, cancel := context.WithTimeout(ctx, engineMax)
+	probe, cancel := context.WithTimeout(ctx, engineMax)
 	defer cancel()
-	version, err := command(asking, nil, "docker", "version", "--format", "{{.Server.Version}}")
+	version, err := command(probe, nil, "docker", "version", "--format", "{{.Server.Version}}")
 	if err != nil {
-		t.Fatalf("no container engine answers: %v", err)
+		t.Fatalf("no container engine responds: %v", err)
 	}
 	for _, compose = range [][]string{{"docker-compose"}, {"docker", "compose"}} {
-		if v, err := command(asking, nil, append(compose, "version", "--short")...); err == nil {
+		if v, err := command(probe, nil, append(compose, "version", "--short")...); err == nil {
 			t.Logf("engine %s, %s %s", version, strings.Join(compose, " "), v)
 			return ctx, compose
 		}
@@ -90,5 +90,5 @@ func command(ctx context.Context, environment []string, words ...string) (string
 
 const tailBytesMax = 4 << 10
 
-// tail returns the end of a text.
+// tail returns the end of a string.
 func tail(text string) string { return text[max(0, len(text)-tailBytesMax):] }

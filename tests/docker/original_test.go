@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// original is what the document with which this project began has its readers type after `docker-compose up -d`, and
-// parts of what they see, in this order.
+// original lists the commands of the project's first documentation that follow `docker-compose up -d`, in order, with
+// parts of their output.
 var original = []struct {
 	typed string
 	seen  []string

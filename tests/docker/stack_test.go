@@ -195,7 +195,7 @@ func (s *stack) container(ctx context.Context, t *testing.T, n *fleet.Node) stri
 	return id
 }
 
-// inspect returns what the engine says about a service's container.
+// inspect returns the engine's report on a service's container.
 func (s *stack) inspect(ctx context.Context, t *testing.T, n *fleet.Node, format string) string {
 	t.Helper()
 	return s.do(ctx, t, "docker", "inspect", "--format", format, s.container(ctx, t, n))
@@ -241,8 +241,8 @@ func (s *stack) awaitWhole(ctx context.Context, t *testing.T) {
 	}
 }
 
-// ask sends a request and expects the status; header holds further name, value pairs.
-func ask(ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string) node.Response {
+// send sends a request and expects the status; header holds further name, value pairs.
+func send(ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string) node.Response {
 	t.Helper()
 	a, err := n.Client.Do(ctx, method, path, body, header...)
 	if err != nil {

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Sees to the two base images that the Dockerfile names. One that is there is kept, one that can be pulled
+# Provides the two base images that the Dockerfile names. One that is there is kept, one that can be pulled
 # is pulled. Where neither is so, on a machine with an engine and no registry, this makes a stand-in from
 # Debian's packages and this machine's Go, with the modules that the server links as an offline module
-# proxy, so that `docker build` needs no network. A stand-in is made anew when go.mod or go.sum changed.
+# proxy, so that `docker build` needs no network. A stand-in is rebuilt when go.mod or go.sum changed.
 # To make one needs root, Debian's mmdebstrap, and modules that are there or can be downloaded.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -161,7 +161,7 @@ func TestErrorsAreJSON(t *testing.T) {
 			t.Errorf("%s %s: status %d with Allow=%q", e.method, e.path, a.Status, allow)
 		}
 	}
-	// The refused batch left nothing behind.
+	// The rejected batch stored nothing.
 	do(t, c, 404, "GET", "/metrics/m", "")
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// verification is the answer of GET /cluster/verify.
+// verification is the response of GET /cluster/verify.
 type verification struct {
 	Equal  bool `json:"equal"`
 	Shards []struct {

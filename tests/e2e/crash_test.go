@@ -49,7 +49,7 @@ func (w *writer) body(op int) string {
 	return b.String() + "]"
 }
 
-// write sends operations until the server stops answering; acked gets one message an acknowledgement.
+// write sends operations until the server stops responding. acked receives one message per acknowledgement.
 func (w *writer) write(ctx context.Context, c *node.Client, acked chan<- struct{}) error {
 	for {
 		if !w.keyed || len(w.acked) == 0 || w.acked[len(w.acked)-1] {
@@ -76,8 +76,7 @@ func (w *writer) write(ctx context.Context, c *node.Client, acked chan<- struct{
 	}
 }
 
-// check asks for every second of the writer: an acknowledged operation is there exactly once, another one
-// at most once.
+// check queries every second of the writer: an acknowledged operation is stored exactly once, any other at most once.
 func (w *writer) check(ctx context.Context, c *node.Client) error {
 	seen := make([]bool, len(w.acked))
 	for first := 0; first < len(w.acked); first += 10_000 {
@@ -165,11 +164,10 @@ func TestKill(t *testing.T) {
 		}
 		failed += w.failed
 	}
-	t.Logf("%d kills in %v: %d acknowledged samples, each there once; %d requests without answer", kills, time.Since(began).Round(time.Millisecond), acked, failed)
+	t.Logf("%d kills in %v: %d acknowledged samples, each there once; %d requests without a response", kills, time.Since(began).Round(time.Millisecond), acked, failed)
 }
 
-// storm lets all writers write until so many acknowledgements came, kills the server and waits for the
-// writers to notice.
+// storm runs all writers until this many acknowledgements, kills the server and waits for the writers to stop.
 func storm(t *testing.T, p *node.Process, c *node.Client, writers []*writer, acknowledgements int) {
 	t.Helper()
 	acked := make(chan struct{})
@@ -203,7 +201,7 @@ func storm(t *testing.T, p *node.Process, c *node.Client, writers []*writer, ack
 	}
 }
 
-// settle sends what a keyed writer still owes.
+// settle resends a keyed writer's unacknowledged operation.
 func (w *writer) settle(t *testing.T, c *node.Client) {
 	t.Helper()
 	if op := len(w.acked) - 1; w.keyed && op >= 0 && !w.acked[op] {
@@ -224,8 +222,8 @@ func checkAll(t *testing.T, c *node.Client, writers []*writer, round int) {
 	}
 }
 
-// TestKillWhileStarting kills starts at any moment, the founding ones above all: the next start goes on
-// from whatever was left.
+// TestKillWhileStarting kills the server at random moments of its startup, especially the first one. The next start
+// must recover from whatever was left.
 func TestKillWhileStarting(t *testing.T) {
 	nodetest.Long(t)
 	seed := *seedFlag
@@ -236,7 +234,7 @@ func TestKillWhileStarting(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	folder := t.TempDir()
 	for round := range 24 {
-		if round%8 == 0 { // founding anew
+		if round%8 == 0 { // found a new cluster
 			folder = t.TempDir()
 		}
 		p, err := node.Spawn(t.Context(), nodetest.Binary(), []string{"DATA_DIR=" + folder, "PORT=0"})

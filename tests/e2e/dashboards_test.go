@@ -122,7 +122,7 @@ func checkDashboard(t *testing.T, c *node.Client, file string, end time.Time) {
 		variables = append(variables, "$"+v.Name, v.AllValue)
 		found := regexp.MustCompile(`^label_values\((\w+), (\w+)\)$`).FindStringSubmatch(v.Query)
 		if found == nil {
-			t.Fatalf("%s: the variable %s asks for %q, which this test does not know", file, v.Name, v.Query)
+			t.Fatalf("%s: the variable %s queries %q, which this test does not know", file, v.Name, v.Query)
 		}
 		if a := do(t, c, http.StatusOK, http.MethodGet, "/api/v1/label/"+found[2]+"/values?match[]="+found[1], ""); !strings.Contains(a.Body, `"db-1"`) {
 			t.Errorf("%s: the variable %s has %s, want db-1", file, v.Name, a.Body)
@@ -131,7 +131,7 @@ func checkDashboard(t *testing.T, c *node.Client, file string, end time.Time) {
 	for _, panel := range board.Panels {
 		for _, target := range panel.Targets {
 			if panel.Datasource.UID != "raftmetrics" || target.Datasource.UID != "raftmetrics" {
-				t.Errorf("%s: %q asks another data source", file, panel.Title)
+				t.Errorf("%s: %q uses another data source", file, panel.Title)
 			}
 			expression := strings.NewReplacer(variables...).Replace(target.Expr)
 			if n := countNumbers(t, c, expression, end); n == 0 {

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// demoWritten returns what was scraped last of how many jobs, once all of them answer.
+// demoWritten counts the jobs whose targets are all up.
 const demoWritten = "count(min by (job) (up) == 1)"
 
 // TestDemoPrometheus has promtool check the configuration of `docker-compose --profile demo up`, and a real Prometheus

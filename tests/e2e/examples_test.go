@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// TestExamples types the examples of the documentation into a terminal, in their order, and compares what it shows with
-// the answers that are printed there.
+// TestExamples runs the documentation's examples in a terminal, in order, and compares their output with the documented
+// output.
 func TestExamples(t *testing.T) {
 	t.Run("README", func(t *testing.T) { typeExamples(t, "README.md", 3) })
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
@@ -29,8 +29,8 @@ func TestExamples(t *testing.T) {
 // typedDocuments are those whose examples TestExamples types.
 var typedDocuments = []string{"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/operations.md", "docs/prometheus.md"}
 
-// TestNoExampleIsLeftOut finds documents with examples that no test types.
-func TestNoExampleIsLeftOut(t *testing.T) {
+// TestAllExamplesAreRun finds documents with examples that no test runs.
+func TestAllExamplesAreRun(t *testing.T) {
 	root := filepath.Join("..", "..")
 	inDocs, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	if err != nil {
@@ -75,8 +75,8 @@ func readExamples(t *testing.T, file string, atLeast int) []example {
 	return found
 }
 
-// examples returns the examples of a document. In a block of the language console the commands have a prompt, and their
-// answers none. In one of sh the answer to a command is the comment right below it.
+// examples returns the examples of a document. In a console block, commands have a prompt and their output has none. In
+// an sh block, a command's output is the comment right below it.
 func examples(document string) (all []example) {
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|console)\n(.*?)^```").FindAllStringSubmatch(document, -1) {
 		inResponse, first := false, len(all)
@@ -170,7 +170,7 @@ func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said
 		commands.WriteString(m.ports.Replace(e.typed) + "printf '\\n" + mark + "%d\\n' $?\n")
 	}
 	m.write(t, "typed.sh", commands.String())
-	// The screen is a terminal; the keyboard is not, for nobody would answer questions.
+	// The output is a terminal, but the input is not, because nobody would respond to prompts.
 	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command", "stty cols 100; sh typed.sh </dev/null", os.DevNull)
 	terminal.Dir, terminal.Env = m.folder, m.environment
 	shown, err := terminal.CombinedOutput()
@@ -196,7 +196,7 @@ func shows(printed, said string) bool {
 	return endsIn(strings.Fields(printed), strings.Fields(said))
 }
 
-// showsWords is shows for answers whose figures, addresses and versions are others each time.
+// showsWords is like shows, for output whose figures, addresses and versions vary.
 func showsWords(printed, said string) bool {
 	words := func(text string) []string {
 		text = regexp.MustCompile(`\S+:\d+|\(devel\)`).ReplaceAllString(text, "")

@@ -20,8 +20,7 @@ var (
 	forgetSeed  = flag.Uint64("forget-seed", 0, "seed of TestForget; 0 draws one")
 )
 
-// story is a server and what ought to be in it: every acknowledged write and deletion, carried out on plain
-// lists.
+// story is a server and its expected content: every acknowledged write and deletion, applied to plain lists.
 type story struct {
 	t      *testing.T
 	random *rand.Rand
@@ -35,8 +34,8 @@ const storyMetrics, storyHosts, storySeconds = 3, 4, 20_000
 
 var storyBase = time.Date(2026, 3, 1, 22, 0, 0, 0, time.UTC) // windows of a day and of an hour are cut
 
-// TestForget writes, overwrites and deletes, kills the server in between, has it flush and merge, and
-// compares every answer with what was acknowledged.
+// TestForget writes, overwrites and deletes, with kills, flushes and compactions in between, and compares every result
+// with what was acknowledged.
 func TestForget(t *testing.T) {
 	steps, seed := *forgetSteps, *forgetSeed
 	if testing.Short() {
@@ -167,7 +166,7 @@ func (s *story) remove() {
 	}
 }
 
-// check asks about everything.
+// check queries everything.
 func (s *story) check() {
 	s.t.Helper()
 	for i := range storyMetrics {
@@ -189,7 +188,7 @@ func (s *story) check() {
 			continue
 		}
 		var got node.Aggregate
-		ask(s.t, s.client, &got, "metric", metric, "agg", naiveFunctions)
+		getAggregate(s.t, s.client, &got, "metric", metric, "agg", naiveFunctions)
 		if d := differences(got.Aggregations, naive(all...)); d != "" {
 			s.t.Errorf("%s: %s", metric, d)
 		}
@@ -200,7 +199,7 @@ func (s *story) check() {
 	}
 }
 
-// checkHours asks for windows, which rollups may answer.
+// checkHours queries windows that may be served from rollups.
 func (s *story) checkHours(metric string, all []history) {
 	s.t.Helper()
 	hours := map[time.Time][]history{}
@@ -214,7 +213,7 @@ func (s *story) checkHours(metric string, all []history) {
 		}
 	}
 	var got node.Aggregate
-	ask(s.t, s.client, &got, "metric", metric, "agg", "count,sum,min,max,first,last", "window", "1h")
+	getAggregate(s.t, s.client, &got, "metric", metric, "agg", "count,sum,min,max,first,last", "window", "1h")
 	if len(got.Windows) != len(hours) {
 		s.t.Errorf("%s: %d hours, want %d", metric, len(got.Windows), len(hours))
 	}
@@ -241,8 +240,8 @@ func (s *story) checkLatest(metric, host string, h history) {
 	}
 }
 
-// TestRetention has a server that kept everything keep two days, and of some metrics an hour: what is older
-// goes, before and after a kill, and does not come back when more is kept again.
+// TestRetention changes an unlimited retention to two days, and to an hour for some metrics. Older samples are deleted,
+// before and after a kill, and do not return when the retention is extended.
 func TestRetention(t *testing.T) {
 	folder := t.TempDir()
 	p := start(t, folder, "SHARDS=4")
@@ -253,7 +252,7 @@ func TestRetention(t *testing.T) {
 		got := map[string]int{}
 		for _, metric := range []string{"cpu", "debug_cpu", "keep_cpu"} {
 			var response node.Aggregate
-			ask(t, c, &response, "metric", metric, "agg", "count")
+			getAggregate(t, c, &response, "metric", metric, "agg", "count")
 			got[metric] = int(*response.Aggregations["count"])
 		}
 		return got
@@ -271,7 +270,7 @@ func TestRetention(t *testing.T) {
 	write(http.StatusNoContent, 0, 480) // ten days, two a clock hour
 	do(t, c, http.StatusOK, http.MethodPost, "/cluster/flush", "")
 	do(t, c, http.StatusOK, http.MethodPut, "/cluster/retention", `{"default":"2d","rules":[{"metric":"debug_*","keep":"1h"},{"metric":"keep_*","keep":"0"}]}`)
-	// Cut-offs are whole hours: what is kept is the hours asked for and what the hour that has begun has.
+	// Cut-offs are whole hours, so the configured hours and the current partial hour are kept.
 	holds := func(got map[string]int, cpu, debug int) bool {
 		return got["keep_cpu"] == 480 && got["cpu"] >= cpu && got["cpu"] <= cpu+4 && got["debug_cpu"] >= debug && got["debug_cpu"] <= debug+4
 	}

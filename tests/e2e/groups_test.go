@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestSomeOfManyHosts asks for a few of 12,000 hosts, whose samples are in all eight shards: from memory, and
-// from files.
+// TestSomeOfManyHosts queries a few of 12,000 hosts, whose samples are in all eight shards, from memory and from files.
 func TestSomeOfManyHosts(t *testing.T) {
 	const hosts = 12_000
 	c := connect(t, start(t, t.TempDir()))

@@ -37,7 +37,7 @@ func writeImport(t *testing.T, path string, edition int) {
 	}
 }
 
-// influxImport runs the client and returns what it said.
+// influxImport runs the client and returns its output.
 func influxImport(t *testing.T, client string, p *node.Process, path, password string) string {
 	t.Helper()
 	at, err := url.Parse(p.URL)
@@ -49,7 +49,7 @@ func influxImport(t *testing.T, client string, p *node.Process, path, password s
 	out, err := exec.CommandContext(ctx, client, "-host", at.Hostname(), "-port", at.Port(), "-username", "anybody", "-password", password,
 		"-import", "-path="+path, "-precision=s").CombinedOutput()
 	if err != nil {
-		t.Logf("influx: %v", err) // its exit code says little; the caller reads what it said
+		t.Logf("influx: %v", err) // the caller checks the output, not the exit code
 	}
 	return string(out)
 }
@@ -87,7 +87,7 @@ func checkImport(t *testing.T, c *node.Client, edition int) {
 		afloat.add(float64(1 - i%2))
 		value.add(float64(-i))
 	}
-	ask := func(metric string, want *summary, query ...string) {
+	getAggregate := func(metric string, want *summary, query ...string) {
 		t.Helper()
 		var got struct{ Aggregations node.Aggregations }
 		if err := c.Get(t.Context(), "/aggregate", &got, append([]string{"metric", metric, "agg", "sum,count,min,max,avg"}, query...)...); err != nil {
@@ -96,11 +96,11 @@ func checkImport(t *testing.T, c *node.Client, edition int) {
 		want.check(t, fmt.Sprint(metric, query, " of edition ", edition), got.Aggregations)
 	}
 	for deck := range byDeck {
-		ask("black pearl_knots", &byDeck[deck], "tag.captain", "jack s,", "tag.deck", fmt.Sprint("d", deck))
+		getAggregate("black pearl_knots", &byDeck[deck], "tag.captain", "jack s,", "tag.deck", fmt.Sprint("d", deck))
 	}
-	ask("black pearl_crew", &crew)
-	ask("black pearl_afloat", &afloat)
-	ask("black pearl", &value)
+	getAggregate("black pearl_crew", &crew)
+	getAggregate("black pearl_afloat", &afloat)
+	getAggregate("black pearl", &value)
 	last := importedLines - 1
 	if a := do(t, c, 200, "GET", "/metrics/black%20pearl_knots", ""); !strings.Contains(a.Body, fmt.Sprintf(`"value":%g,`, knots(last, edition))) ||
 		!strings.Contains(a.Body, time.Unix(int64(1_700_000_000+last), 0).UTC().Format(time.RFC3339)) {

@@ -112,7 +112,7 @@ func TestKubernetesLayout(t *testing.T) {
 	}
 	do(t, connect(t, nodes[0]), 201, "POST", "/metrics", `{"metric_name":"m","value":7}`)
 	if a := do(t, connect(t, nodes[2]), 200, "GET", "/metrics/m", ""); !strings.Contains(a.Body, `"value":7`) {
-		t.Errorf("another node answers %s", a.Body)
+		t.Errorf("another node returns %s", a.Body)
 	}
 	overview := do(t, connect(t, nodes[1]), 200, "GET", "/cluster", "").Body
 	for _, pod := range pods {

@@ -107,7 +107,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestStopLosesNothing stops amid writes: every request is answered, and the next start finds everything
+// TestStopLosesNothing shuts down during writes. Every request gets a response, and the next start finds everything
 // flushed, with nothing to replay.
 func TestStopLosesNothing(t *testing.T) {
 	folder := t.TempDir()
@@ -158,7 +158,7 @@ func TestIdempotencyKeyOverRestart(t *testing.T) {
 	c := connect(t, p)
 	again := do(t, c, 201, "POST", "/metrics", body, "Idempotency-Key", "key-1")
 	if again.Body != first.Body {
-		t.Errorf("the retry was answered %s, the first attempt %s", again.Body, first.Body)
+		t.Errorf("the retry returned %s, the first attempt %s", again.Body, first.Body)
 	}
 	do(t, c, 422, "POST", "/metrics", strings.Replace(body, "3", "4", 1), "Idempotency-Key", "key-1")
 	a := do(t, c, 200, "GET", "/aggregate?metric=k&agg=count,sum", "")
@@ -181,7 +181,7 @@ func TestSingleSampleReplyOverRestart(t *testing.T) {
 	p.Kill()
 	again := do(t, connect(t, start(t, folder)), 201, "POST", "/metrics", body, "Idempotency-Key", "key-2")
 	if again.Body != first.Body {
-		t.Errorf("the retry was answered %s, the first attempt %s", again.Body, first.Body)
+		t.Errorf("the retry returned %s, the first attempt %s", again.Body, first.Body)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestMemoryStorage(t *testing.T) {
 	}
 }
 
-// TestLostLog takes away what acknowledged samples were in: the start is refused, not quietly empty.
+// TestLostLog deletes the log with acknowledged samples. The server must fail to start instead of starting empty.
 func TestLostLog(t *testing.T) {
 	folder := t.TempDir()
 	p := start(t, folder)
@@ -227,7 +227,7 @@ func TestLostShardFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Kill()
-	if p.AwaitReady(t.Context()) != nil { // refused, because the log does not reach back
+	if p.AwaitReady(t.Context()) != nil { // fails if the log does not reach back far enough
 		if !strings.Contains(p.Log(), "restore DATA_DIR from a backup") {
 			t.Errorf("without its shard files the server ended without the reason:\n%s", p.Log())
 		}
@@ -257,7 +257,7 @@ func TestSecondSignalForces(t *testing.T) {
 			_ = resp.Body.Close()
 		}
 	}()
-	<-body.asked // the request is on its way
+	<-body.reading // the request is in flight
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -282,13 +282,13 @@ func TestSecondSignalForces(t *testing.T) {
 
 // slowBody gives its first byte and then nothing until it is let go.
 type slowBody struct {
-	asked chan struct{}
-	held  chan struct{}
-	given bool
+	reading chan struct{}
+	held    chan struct{}
+	given   bool
 }
 
 func newSlowBody() (body *slowBody, release func()) {
-	b := &slowBody{asked: make(chan struct{}), held: make(chan struct{})}
+	b := &slowBody{reading: make(chan struct{}), held: make(chan struct{})}
 	return b, func() { close(b.held) }
 }
 
@@ -299,9 +299,9 @@ func (b *slowBody) Read(p []byte) (int, error) {
 		return copy(p, "["), nil
 	}
 	select {
-	case <-b.asked:
+	case <-b.reading:
 	default:
-		close(b.asked)
+		close(b.reading)
 	}
 	<-b.held
 	return 0, io.ErrUnexpectedEOF

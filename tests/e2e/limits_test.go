@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestLimitsAreThoseOfHelp goes over limits: each answer's status and code is one that --help lists.
+// TestLimitsAreThoseOfHelp exceeds limits. Each response must have a status and code that --help lists.
 func TestLimitsAreThoseOfHelp(t *testing.T) {
 	exit, help := runToEnd(t, nil, "serve", "--help")
 	_, help, found := strings.Cut(help, "\nLimits")

@@ -1,4 +1,4 @@
-// Package e2e drives the real nodetest.Binary() over real HTTP: the documented API, real data, crashes, refusals.
+// Package e2e tests the real server over HTTP: the documented API, real data, crashes and rejected requests.
 package e2e
 
 import (
@@ -40,7 +40,7 @@ func connect(t *testing.T, p *node.Process) *node.Client {
 	return c
 }
 
-// do asks and expects the status.
+// do sends a request and expects the status.
 func do(t *testing.T, c *node.Client, status int, method, path, body string, header ...string) node.Response {
 	t.Helper()
 	a, err := c.Do(t.Context(), method, path, body, header...)
@@ -53,7 +53,7 @@ func do(t *testing.T, c *node.Client, status int, method, path, body string, hea
 	return a
 }
 
-// stop ends p in order.
+// stop shuts p down gracefully.
 func stop(t *testing.T, p *node.Process) {
 	t.Helper()
 	if code, err := p.Stop(); err != nil || code != 0 {

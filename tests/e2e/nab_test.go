@@ -31,7 +31,7 @@ func (s *summary) add(v float64) {
 	s.min, s.max = min(s.min, v), max(s.max, v)
 }
 
-// check compares an answer with the summary: count, min and max exactly, sum and avg within the promise.
+// check compares a result with the summary: count, min and max exactly, sum and avg within the documented error.
 func (s *summary) check(t *testing.T, what string, got node.Aggregations) {
 	t.Helper()
 	sum, _ := s.sum.Float64()

@@ -91,8 +91,8 @@ func naive(series ...history) map[string]float64 {
 func differences(got node.Aggregations, want map[string]float64) string {
 	var list []string
 	for name, w := range want {
-		g, asked := got[name]
-		if !asked {
+		g, present := got[name]
+		if !present {
 			continue
 		}
 		tolerance := 0.0

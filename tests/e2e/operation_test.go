@@ -150,7 +150,7 @@ func typeAccess(t *testing.T) {
 	}
 }
 
-// typeAuthority has a node use a certificate that a company's own authority signed, and clients that know the authority ask it.
+// typeAuthority has a node use a certificate signed by a private CA, and queries it with clients that trust the CA.
 func typeAuthority(t *testing.T, typed []example) {
 	t.Helper()
 	expires := time.Now().AddDate(1, 0, 0)

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestAgentsLoseNothingToOverload writes as Telegraf does: it sends a batch again after a status from 500 on, and drops it after one
-// from 400 to 499. The node has little memory and the first attempts little time, so some are refused.
+// TestAgentsLoseNothingToOverload writes as Telegraf does: it retries a batch after a 5xx status and drops it after a
+// 4xx. The node has little memory and the first attempts have a short timeout, so some are rejected.
 func TestAgentsLoseNothingToOverload(t *testing.T) {
 	const lines, batchesMax, attemptsMax = 100_000, 10, 100
 	c := connect(t, start(t, t.TempDir(), "SHARDS=1", "MEMTABLE_MEMORY_LIMIT=1MiB"))

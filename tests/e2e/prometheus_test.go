@@ -27,7 +27,7 @@ const (
 	prometheusDurationMax = 3 * time.Minute
 )
 
-// scrapeConfig has Prometheus ask an exporter.
+// scrapeConfig has Prometheus scrape an exporter.
 const scrapeConfig = `
 global: {scrape_interval: 250ms, scrape_timeout: 250ms}
 scrape_configs:
@@ -41,8 +41,9 @@ const writeConfig = `
     queue_config: {max_shards: 1, batch_send_deadline: 100ms}
 `
 
-// exporter has metrics of every kind. What asked returns is closed when it was asked a number of times. In the end it fails.
-func exporter(t *testing.T) (address string, asked func(times int64) <-chan struct{}) {
+// exporter serves metrics of every type, and eventually fails. The channel that scraped returns is closed after that
+// many scrapes.
+func exporter(t *testing.T) (address string, scraped func(times int64) <-chan struct{}) {
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	requests := prometheus.NewCounter(prometheus.CounterOpts{Name: "requests_total", Help: "Requests in all."})
@@ -81,7 +82,7 @@ func exporter(t *testing.T) (address string, asked func(times int64) <-chan stru
 	}
 }
 
-// prom asks a node in PromQL.
+// prom runs a PromQL query on a node.
 func prom(t *testing.T, c *node.Client, query string) []node.PromSeries {
 	t.Helper()
 	found, err := c.PromQL(t.Context(), query, time.Now())
@@ -108,16 +109,16 @@ func TestPrometheusWrites(t *testing.T) {
 
 	data := t.TempDir()
 	p := start(t, data)
-	target, asked := exporter(t)
+	target, scraped := exporter(t)
 	address, err := fleet.FreeAddress(ctx, fleet.Loopback)
 	if err != nil {
 		t.Fatal(err)
 	}
 	writer := nodetest.StartPrometheus(ctx, t, t.TempDir(), address, fmt.Sprintf(scrapeConfig, target), p.URL, writeConfig)
-	await("scrapes", asked(scrapesBeforeCrash))
+	await("scrapes", scraped(scrapesBeforeCrash))
 	p.Kill()
 	p = start(t, data, "PORT="+p.URL[strings.LastIndexByte(p.URL, ':')+1:])
-	await("the last scrape", asked(scrapesInAll))
+	await("the last scrape", scraped(scrapesInAll))
 	c := connect(t, p)
 	since, until := float64(time.Now().UnixMilli())/1000, 0.0
 	for until < since {

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// TestPromtoolAsks has Prometheus' own command line ask a node each kind of question that it knows. It has no option for a
-// token, so the token is a password.
-func TestPromtoolAsks(t *testing.T) {
+// TestPromtoolQueries runs each of promtool's query types against a node. promtool has no token option, so the token is
+// sent as a password.
+func TestPromtoolQueries(t *testing.T) {
 	promtool := tool.Find(t, "promtool", "prometheus")
 	p := start(t, t.TempDir())
 	do(t, connect(t, p), 204, "POST", "/write?precision=s", "cpu,host=a value=1 1700000000\ncpu,host=b value=2 1700000000\ncpu,host=a value=5 1700000060")

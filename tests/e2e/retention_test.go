@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestRetentionLengthened keeps a day and then everything: from the answer on, samples that a day would not have kept
-// are stored, however they come, and what the day forgot stays forgotten, over kills, flushes and merges.
+// TestRetentionLengthened changes the retention from a day to unlimited. After the response, older samples are accepted
+// by every protocol, and expired samples stay deleted across kills, flushes and compactions.
 func TestRetentionLengthened(t *testing.T) {
 	folder := t.TempDir()
 	p := start(t, folder, "SHARDS=2")
@@ -36,7 +36,7 @@ func TestRetentionLengthened(t *testing.T) {
 		for _, key := range [][]string{nil, {"Idempotency-Key", metric}} {
 			a := do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/metrics", sample, key...)
 			if !strings.Contains(a.Body, "timestamp_expired") {
-				t.Errorf("refused with %s, want timestamp_expired", a.Body)
+				t.Errorf("rejected with %s, want timestamp_expired", a.Body)
 			}
 		}
 		do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/write?precision=s", fmt.Sprintf("%s value=1 %d\n", metric, old.Unix()))
@@ -49,7 +49,7 @@ func TestRetentionLengthened(t *testing.T) {
 				continue
 			}
 			var got node.Aggregate
-			ask(t, c, &got, "metric", metric, "agg", "count")
+			getAggregate(t, c, &got, "metric", metric, "agg", "count")
 			if n := *got.Aggregations["count"]; int(n) != want {
 				t.Errorf("%s: %v samples of %s, want %d", when, n, metric, want)
 			}
@@ -94,8 +94,8 @@ func TestRetentionLengthened(t *testing.T) {
 	check("after an orderly stop")
 }
 
-// TestARetryIsAnsweredAfterTheCutoff: a retry gets its first answer, also when its samples are too old by then.
-func TestARetryIsAnsweredAfterTheCutoff(t *testing.T) {
+// TestRetryAfterCutoff checks that a retry gets the original response even if its samples have expired since.
+func TestRetryAfterCutoff(t *testing.T) {
 	c := connect(t, start(t, t.TempDir()))
 	at := time.Now().Add(-48 * time.Hour).UTC().Format(time.RFC3339)
 	one := fmt.Sprintf(`{"metric_name":"a","value":1,"timestamp":%q}`, at)
@@ -108,7 +108,7 @@ func TestARetryIsAnsweredAfterTheCutoff(t *testing.T) {
 	for i, body := range bodies {
 		again := do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i))
 		if again.Body != responses[i] {
-			t.Errorf("answered %s, at first %s", again.Body, responses[i])
+			t.Errorf("returned %s, at first %s", again.Body, responses[i])
 		}
 		do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/metrics", body, "Idempotency-Key", "another")
 	}

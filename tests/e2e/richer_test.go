@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestRicherQueries asks about real metrics everything that section "richer questions" of the API
-// names, before and after they are flushed and merged, and compares with naive computations.
+// TestRicherQueries runs the API's advanced aggregations over real metrics, before and after flushes and compactions,
+// and compares the results with naive computations.
 func TestRicherQueries(t *testing.T) {
 	loaded, err := nab.Load(filepath.Join("..", "..", "adapters", "cli", "demodata"))
 	if err != nil {
@@ -57,14 +57,14 @@ func compareRicher(t *testing.T, c *node.Client, metric string, instances map[st
 		h := instances[name]
 		all = append(all, h)
 		var got node.Aggregate
-		ask(t, c, &got, "metric", metric, "tag.instance", name, "agg", naiveFunctions)
+		getAggregate(t, c, &got, "metric", metric, "tag.instance", name, "agg", naiveFunctions)
 		if d := differences(got.Aggregations, naive(h)); d != "" {
 			t.Errorf("%s of %s: %s", metric, name, d)
 		}
 		compareDays(t, c, metric, name, h)
 	}
 	var got node.Aggregate
-	ask(t, c, &got, "metric", metric, "agg", naiveFunctions)
+	getAggregate(t, c, &got, "metric", metric, "agg", naiveFunctions)
 	want := naive(all...)
 	if d := differences(got.Aggregations, want); d != "" {
 		t.Errorf("%s: %s", metric, d)
@@ -73,7 +73,7 @@ func compareRicher(t *testing.T, c *node.Client, metric string, instances map[st
 	compareRanking(t, c, metric, names, instances)
 }
 
-// compareDays asks for windows of a day inside a range that begins and ends within one.
+// compareDays queries daily windows over a range that starts and ends within a day.
 func compareDays(t *testing.T, c *node.Client, metric, name string, h history) {
 	t.Helper()
 	points := h.sorted()
@@ -86,7 +86,7 @@ func compareDays(t *testing.T, c *node.Client, metric, name string, h history) {
 		}
 	}
 	var got node.Aggregate
-	ask(
+	getAggregate(
 		t, c, &got, "metric", metric, "tag.instance", name, "agg", "count,min,max,first,last,stddev,p50", "window", "1d",
 		"from", from.Format(time.RFC3339), "to", to.Format(time.RFC3339),
 	)
@@ -115,14 +115,14 @@ func compareWhere(t *testing.T, c *node.Client, metric string, all []history, mi
 		}
 		var got node.Aggregate
 		where := fmt.Sprintf("value%s%v", condition, middle)
-		ask(t, c, &got, "metric", metric, "where", where, "agg", "count,min,max,first,last,p50")
+		getAggregate(t, c, &got, "metric", metric, "where", where, "agg", "count,min,max,first,last,p50")
 		if d := differences(got.Aggregations, naive(kept...)); d != "" {
 			t.Errorf("%s where %s: %s", metric, where, d)
 		}
 	}
 }
 
-// compareRanking asks for the greatest and the least group, by exclusion too.
+// compareRanking queries the highest and the lowest group, also with exclusions.
 func compareRanking(t *testing.T, c *node.Client, metric string, names []string, instances map[string]history) {
 	t.Helper()
 	byMax := slices.Clone(names)
@@ -163,7 +163,7 @@ func compareRanking(t *testing.T, c *node.Client, metric string, names []string,
 	}
 }
 
-// compareMetrics asks about all metrics at once, and lists what there is.
+// compareMetrics queries all metrics at once, and lists them.
 func compareMetrics(t *testing.T, c *node.Client, series map[string]map[string]history) {
 	t.Helper()
 	names := keysOf(series)
@@ -201,7 +201,7 @@ func compareMetrics(t *testing.T, c *node.Client, series map[string]map[string]h
 	}
 }
 
-func ask(t *testing.T, c *node.Client, response *node.Aggregate, query ...string) {
+func getAggregate(t *testing.T, c *node.Client, response *node.Aggregate, query ...string) {
 	t.Helper()
 	if err := c.Get(t.Context(), "/aggregate", response, query...); err != nil {
 		t.Fatal(err)
@@ -233,7 +233,7 @@ func seriesOf(t *testing.T, c *node.Client, metric, tag string) []string {
 	var values []string
 	for _, s := range listed.Series {
 		if s.MetricName != metric {
-			t.Errorf("asked for %s, listed %s", metric, s.MetricName)
+			t.Errorf("requested %s, listed %s", metric, s.MetricName)
 		}
 		values = append(values, s.Tags[tag])
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// screenWait bounds the wait for a text on a terminal.
+// screenWait bounds the wait for output on a terminal.
 const screenWait = 30 * time.Second
 
 // screen is a terminal with a program in it.
@@ -107,7 +107,7 @@ func (s *screen) end() (int, string) {
 	return s.cmd.ProcessState.ExitCode(), s.text()
 }
 
-// TestSession is what somebody types who sees the program for the first time.
+// TestSession runs the commands of a first-time user.
 func TestSession(t *testing.T) {
 	nodetest.Long(t)
 	folder := t.TempDir()

@@ -21,13 +21,13 @@ func TestForeignPages(t *testing.T) {
 func TestReboundName(t *testing.T) {
 	p, c := start(t)
 	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"m","value":1}`)
-	if got := answerTo(t, p, "GET /metrics/m HTTP/1.1\r\nHost: pages.example.com\r\nSec-Fetch-Site: same-origin\r\nAuthorization: Bearer "+node.Token+"\r\nConnection: close\r\n\r\n"); got != http.StatusForbidden {
+	if got := statusOf(t, p, "GET /metrics/m HTTP/1.1\r\nHost: pages.example.com\r\nSec-Fetch-Site: same-origin\r\nAuthorization: Bearer "+node.Token+"\r\nConnection: close\r\n\r\n"); got != http.StatusForbidden {
 		t.Errorf("a request to pages.example.com got %d, want 403", got)
 	}
 }
 
-// answerTo returns the status of the answer to text.
-func answerTo(t *testing.T, p *node.Process, text string) int {
+// statusOf sends a raw request and returns the status of the response.
+func statusOf(t *testing.T, p *node.Process, text string) int {
 	t.Helper()
 	conn, err := dial(t.Context(), addressOf(p), "", text)
 	if err != nil {

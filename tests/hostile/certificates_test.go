@@ -58,7 +58,7 @@ func TestStrangersCertificates(t *testing.T) {
 		"one of another authority": certs.New(t, "agent", expires, next),
 	} {
 		if metrics(own) != "" {
-			t.Errorf("a client with %s got an answer", name)
+			t.Errorf("a client with %s got a response", name)
 		}
 	}
 	writeFile(t, folder, "authority", next.Certificate)
@@ -68,7 +68,7 @@ func TestStrangersCertificates(t *testing.T) {
 	}
 }
 
-// metricsOf returns the node's own metrics, or nothing if it does not answer.
+// metricsOf returns the node's own metrics, or "" if it does not respond.
 func metricsOf(t *testing.T, client *http.Client, url string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, http.NoBody)

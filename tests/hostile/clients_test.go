@@ -24,8 +24,8 @@ func batch(n int, sample func(i int) string) string {
 	return "[" + strings.Join(list, ",") + "]"
 }
 
-// TestCostlyPattern asks with patterns that cost seconds for each series. While one is compared, new series arrive that
-// have to be compared, too.
+// TestCostlyPattern queries with patterns that take seconds per series. New series that must also be matched arrive
+// meanwhile.
 func TestCostlyPattern(t *testing.T) {
 	_, c := start(t, "SHARDS=1")
 	hosts := func(n int, name string) string {
@@ -38,20 +38,20 @@ func TestCostlyPattern(t *testing.T) {
 		"(?:" + strings.Repeat(".?", 490) + "){1000}", // a million states
 		"(?:" + strings.Repeat(".?", 9) + "){100}",    // about as many as are allowed
 	} {
-		answered := make(chan struct{})
+		done := make(chan struct{})
 		go func() {
-			defer close(answered)
-			_, _ = c.Do(t.Context(), "GET", "/aggregate?metric=cpu&timeout=1s&match.host="+url.QueryEscape(pattern), "") // any answer will do
+			defer close(done)
+			_, _ = c.Do(t.Context(), "GET", "/aggregate?metric=cpu&timeout=1s&match.host="+url.QueryEscape(pattern), "") // any response will do
 		}()
 		select {
-		case <-answered:
+		case <-done:
 		case <-time.After(patience / 4): // the attack works
 		}
 		expect(t, c, http.StatusCreated, "POST", "/metrics", hosts(10, strings.Repeat("y", 200)))
-		for asking := true; asking; {
+		for running := true; running; {
 			select {
-			case <-answered:
-				asking = false
+			case <-done:
+				running = false
 			default:
 			}
 			expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"other","value":1}`)
@@ -59,11 +59,11 @@ func TestCostlyPattern(t *testing.T) {
 	}
 }
 
-// queriesMemoryMax bounds the resident memory of a node whatever is asked: twice the room that answers share, and the
-// node itself.
+// queriesMemoryMax bounds a node's resident memory under any queries: twice the query memory budget, plus the node
+// itself.
 const queriesMemoryMax = 1536 << 20
 
-// TestWorstQueries asks ten questions at once that have the largest answers, and ten that would have larger ones.
+// TestWorstQueries runs ten concurrent queries with the largest allowed results, and ten whose results would be larger.
 func TestWorstQueries(t *testing.T) {
 	nodetest.Long(t)
 	p, c := start(t)
@@ -79,11 +79,11 @@ func TestWorstQueries(t *testing.T) {
 	}
 	responses := map[int]int{}
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var queries sync.WaitGroup
 	for i := range 20 {
-		asking.Go(func() {
+		queries.Go(func() {
 			window := []string{"1m", "30s"}[i%2]
-			status, err := ask(t.Context(), p, "/aggregate?metric=m&group_by=i&fill=0&agg=avg,min,max,sum,count,first,last,stddev,increase,rate&window="+window)
+			status, err := get(t.Context(), p, "/aggregate?metric=m&group_by=i&fill=0&agg=avg,min,max,sum,count,first,last,stddev,increase,rate&window="+window)
 			if err != nil {
 				t.Error(err)
 			}
@@ -92,21 +92,21 @@ func TestWorstQueries(t *testing.T) {
 			responses[status]++
 		})
 	}
-	asking.Wait()
+	queries.Wait()
 	after, err := node.MemoryOf(p.PID())
 	peak := after.Peak
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("answers by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before.Resident>>20, peak>>20)
+	t.Logf("responses by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before.Resident>>20, peak>>20)
 	if peak > queriesMemoryMax || responses[http.StatusOK] == 0 {
-		t.Errorf("the questions took %d MiB, want at most %d, and some answers", peak>>20, queriesMemoryMax>>20)
+		t.Errorf("the queries took %d MiB, want at most %d, and some results", peak>>20, queriesMemoryMax>>20)
 	}
 	expect(t, c, http.StatusOK, "GET", "/metrics/m", "")
 }
 
-// ask returns the status of the answer, which it reads and forgets.
-func ask(ctx context.Context, p *node.Process, path string) (int, error) {
+// get returns the status of the response, and discards its body.
+func get(ctx context.Context, p *node.Process, path string) (int, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL+path, http.NoBody)
 	if err != nil {
 		return 0, err
@@ -141,7 +141,7 @@ func TestSeriesOfOneMetric(t *testing.T) {
 	}
 	for first := 0; first < most; first += batch {
 		if a := write(first); a.Status == http.StatusUnprocessableEntity {
-			t.Fatalf("after %d series: %s, want room for %d", first, a.Body, most)
+			t.Fatalf("after %d series: %s, want capacity for %d", first, a.Body, most)
 		}
 	}
 	if a := write(2 * most); a.Status != http.StatusUnprocessableEntity || !strings.Contains(a.Body, "series_limit") {

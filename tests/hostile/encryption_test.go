@@ -16,8 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// BenchmarkClientTLS compares the processor time of a node with and without encryption: for single writes, for batches of
-// 1,000 lines, and for single writes over a new connection each.
+// BenchmarkClientTLS compares a node's CPU time with and without TLS: for single writes, for batches of 1,000 lines,
+// and for single writes over a new connection each.
 func BenchmarkClientTLS(b *testing.B) {
 	var lines strings.Builder
 	for i := range 1000 {

@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// patience is how long others wait for an answer during an attack, on a busy machine.
+// patience is how long other clients wait for a response during an attack, on a busy machine.
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {

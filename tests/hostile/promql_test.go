@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestPromQLMemory asks short questions in PromQL, each of which once took gigabytes, or more than a machine has.
+// TestPromQLMemory runs short PromQL queries, each of which once took gigabytes or exhausted the machine's memory.
 func TestPromQLMemory(t *testing.T) {
 	p, c := start(t)
 	begin := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -33,7 +33,7 @@ func TestPromQLMemory(t *testing.T) {
 		"labels that double":      joined,
 		"a series for each value": `count_values("value",m)`,
 	} {
-		asked := time.Now()
+		began := time.Now()
 		form := fmt.Sprintf("start=%d&end=%d&step=1&query=%s", begin.Unix(), begin.Unix()+5000, url.QueryEscape(query))
 		a, err := c.Do(t.Context(), "POST", "/api/v1/query_range", form, "Content-Type", "application/x-www-form-urlencoded")
 		memory, memoryErr := node.MemoryOf(p.PID())
@@ -46,7 +46,7 @@ func TestPromQLMemory(t *testing.T) {
 			t.Errorf("%s: %d %.200s, %v; the node took %d MiB, want at most %d and the status %dxx: %v",
 				name, a.Status, a.Body, err, peak>>20, queriesMemoryMax>>20, want, memoryErr)
 		}
-		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body, time.Since(asked).Round(time.Millisecond), peak>>20)
+		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body, time.Since(began).Round(time.Millisecond), peak>>20)
 	}
 	expect(t, c, http.StatusOK, "GET", fmt.Sprintf("/api/v1/query?time=%d&query=%s", begin.Unix()+100, url.QueryEscape(`label_replace(m,"a","$1","host","(.*)")`)), "")
 }

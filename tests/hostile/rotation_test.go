@@ -92,7 +92,7 @@ func TestRotation(t *testing.T) {
 	l := &load{transport: &http.Transport{TLSClientConfig: certs.Client(t, certs.New(t, "agent", expires, authority), authority)}}
 	defer l.transport.CloseIdleConnections()
 	l.use("first-token")
-	// everywhere waits until each node answers a write with this token so.
+	// everywhere waits until each node responds to a write with this token with the status.
 	everywhere := func(status int, token string) {
 		t.Helper()
 		for _, n := range f.Nodes {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestTagsOfTheirOwn asks for a metric of which each series has tags that no other one has, as a table with a column for
-// each tag. The tags come in the order that once made the node insert each one before all others.
+// TestTagsOfTheirOwn queries a metric whose series all have distinct tag keys, as a table with a column per tag. The
+// tags arrive in the order that once made the node insert each one at the front.
 func TestTagsOfTheirOwn(t *testing.T) {
 	_, c := start(t)
 	const series, tags = 100, 30

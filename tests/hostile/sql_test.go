@@ -24,7 +24,7 @@ func TestSQLReachesNothing(t *testing.T) {
 	} {
 		a := expect(t, c, http.StatusBadRequest, "POST", "/sql", text, "Content-Type", "application/sql")
 		if !strings.Contains(a.Body, "may not use the function "+function+":") {
-			t.Errorf("%s: %s, want that %s is refused", text, a.Body, function)
+			t.Errorf("%s: %s, want that %s is rejected", text, a.Body, function)
 		}
 	}
 	expect(t, c, http.StatusNotFound, "POST", "/sql", "FROM '"+file+"'", "Content-Type", "application/sql")

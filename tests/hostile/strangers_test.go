@@ -16,7 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// TestIdleConnections opens as many connections as a node takes. Each asks once, without a token, and stays.
+// TestIdleConnections opens as many connections as a node accepts. Each sends one request without a token and stays
+// open.
 func TestIdleConnections(t *testing.T) {
 	p, _ := start(t)
 	var idle crowd
@@ -69,9 +70,9 @@ func TestIdleConnectionsLeaveFilesForTheLog(t *testing.T) {
 	expect(t, c, http.StatusOK, "POST", "/sql", "SELECT count(*) FROM m", "Content-Type", "application/sql")
 }
 
-// TestUnreadAnswers opens as many connections as a node takes. Each asks without a token for more than the system keeps for
-// it, and reads a byte.
-func TestUnreadAnswers(t *testing.T) {
+// TestUnreadResponses opens as many connections as a node accepts. Each requests, without a token, more than the socket
+// buffers hold, and reads one byte.
+func TestUnreadResponses(t *testing.T) {
 	nodetest.Long(t)
 	p, _ := start(t)
 	var silent crowd
@@ -163,7 +164,7 @@ func TestLogOfStrangers(t *testing.T) {
 	}
 }
 
-// TestHiddenLinkPaths asks for the link between nodes under other spellings of its path, which a proxy may let through.
+// TestHiddenLinkPaths requests the inter-node link under other encodings of its path, which a proxy may let through.
 func TestHiddenLinkPaths(t *testing.T) {
 	p, _ := start(t)
 	c := node.NewClient(p.URL, 1)

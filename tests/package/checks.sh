@@ -8,7 +8,7 @@ trap 'if [ $? != 0 ]; then journalctl --no-pager --lines 40 --unit raftmetrics; 
 
 property() { systemctl show --value --property "$1" raftmetrics; }
 ready() { curl -fsS --retry 100 --retry-delay 1 --retry-max-time 30 --retry-all-errors -o /dev/null "$url/readyz" 2>/dev/null; }
-ask() { curl -fsS -H "Authorization: Bearer $(cat /etc/raftmetrics/token)" "$@"; }
+request() { curl -fsS -H "Authorization: Bearer $(cat /etc/raftmetrics/token)" "$@"; }
 # ended waits for the end of a process.
 ended() { timeout 10 tail --pid "$1" --follow /dev/null; }
 # expect WHAT ACTUAL WANT
@@ -35,11 +35,11 @@ ready
 expect "the token's owner and rights" "$(stat -c '%U %a' /etc/raftmetrics/token)" "raftmetrics 600"
 expect "the data's owner and rights" "$(stat -c '%U %a' /var/lib/raftmetrics)" "raftmetrics 700"
 expect "the server's user" "$(stat -c %U "/proc/$(property MainPID)")" raftmetrics
-expect "answer to the public token" \
+expect "response to the public token" \
 	"$(curl -s -o /dev/null -w '%{http_code}' -H 'Authorization: Bearer local-dev-token-123' "$url/metrics")" 401
-expect "answer on another address than 127.0.0.1" "$(curl -s http://127.0.0.2:8080/livez || echo none)" none
+expect "response on another address than 127.0.0.1" "$(curl -s http://127.0.0.2:8080/livez || echo none)" none
 
-ask "$url/metrics" -d '{"metric_name": "cpu_usage", "value": 75.5}'
+request "$url/metrics" -d '{"metric_name": "cpu_usage", "value": 75.5}'
 echo
 raftmetrics health
 expect "a command with the installed token" "$(raftmetrics query cpu_usage --agg count -o csv | tail -n 1)" 1
@@ -54,7 +54,7 @@ dpkg -i "$package"
 ready
 expect "the same token after an upgrade" "$([ "$(cat /etc/raftmetrics/token)" = "$token" ] && echo yes)" yes
 expect "another process after an upgrade" "$([ "$(property MainPID)" != "$pid" ] && echo yes)" yes
-expect "the sample after an upgrade" "$(ask "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
+expect "the sample after an upgrade" "$(request "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
 
 expect "pause before a restart" "$(property RestartUSec)" 5s
 folder=/run/systemd/system/raftmetrics.service.d
@@ -66,7 +66,7 @@ for signal in ABRT SEGV KILL; do
 	kill -s "$signal" "$pid"
 	ended "$pid"
 	ready
-	expect "the sample after SIG$signal" "$(ask "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
+	expect "the sample after SIG$signal" "$(request "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
 done
 cp -p /etc/raftmetrics/raftmetrics.conf /opt/checks/right.conf
 echo 'SHARDS=many' >>/etc/raftmetrics/raftmetrics.conf
@@ -79,7 +79,7 @@ done
 expect "started again with a wrong configuration" "$([ "$(property NRestarts)" -ge $((restarts + 7)) ] && echo yes)" yes
 cp -p /opt/checks/right.conf /etc/raftmetrics/raftmetrics.conf
 ready
-expect "the sample once the configuration is right" "$(ask "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
+expect "the sample once the configuration is right" "$(request "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
 rm -r "$folder"
 systemctl daemon-reload
 

@@ -27,8 +27,8 @@ var chosen = strings.NewReplacer(
 	"$nginx", ".*", "$site", ".+", "$app", "shop|node",
 )
 
-// TestDashboards asks what the usual dashboards ask, of hosts, Kubernetes, databases and programs, and compares the answers with
-// those of Prometheus with the same samples. None may be empty.
+// TestDashboards runs the queries of common dashboards for hosts, Kubernetes, databases and programs, and compares the
+// results with those of Prometheus over the same samples. None may be empty.
 func TestDashboards(t *testing.T) {
 	t.Parallel()
 	s, prometheus := openStore(t), teststorage.New(t)
@@ -40,8 +40,8 @@ func TestDashboards(t *testing.T) {
 	}
 	for line := range strings.Lines(read(t, "dashboards")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			if asked, ok := strings.CutPrefix(line, "query_result("); ok {
-				line = strings.TrimSuffix(asked, ")")
+			if inner, ok := strings.CutPrefix(line, "query_result("); ok {
+				line = strings.TrimSuffix(inner, ")")
 			}
 			queries = append(queries, chosen.Replace(line))
 		}
@@ -60,11 +60,11 @@ func TestDashboards(t *testing.T) {
 		table := adapter.Query{Text: text, Start: scrapeEnd, End: scrapeEnd}
 		numbers := 0
 		for _, q := range []adapter.Query{panel, table} {
-			want := askPrometheus(t.Context(), prometheus, q)
+			want := queryPrometheus(t.Context(), prometheus, q)
 			if want.err != nil {
 				t.Errorf("%s: %v", text, want.err)
 			}
-			compare(t, q, ask(t.Context(), ours, q), want)
+			compare(t, q, execQuery(t.Context(), ours, q), want)
 			for _, v := range want.points {
 				if !math.IsNaN(v) {
 					numbers++
@@ -78,7 +78,7 @@ func TestDashboards(t *testing.T) {
 	for _, v := range variables {
 		compareValues(t, v, ours, prometheus)
 	}
-	t.Logf("%d questions, %d variables", len(queries), len(variables))
+	t.Logf("%d queries, %d variables", len(queries), len(variables))
 }
 
 // labelValues finds the series and the label in a variable that lists values.
@@ -96,20 +96,20 @@ func compareValues(t *testing.T, variable []string, ours *adapter.Engine, promet
 		t.Fatal(err)
 	}
 	defer func() { _ = querier.Close() }()
-	asked := adapter.Names{Selectors: [][]*labels.Matcher{matchers}}
+	request := adapter.Names{Selectors: [][]*labels.Matcher{matchers}}
 	compare := func(what string, got inbound.Listed, err error, want []string, wantErr error) {
 		t.Helper()
 		if err != nil || wantErr != nil || len(want) == 0 || !slices.Equal(got.Items, want) {
 			t.Errorf("%s of %s: %q, %v, want %q, %v", what, variable[0], got.Items, err, want, wantErr)
 		}
 	}
-	got, err := ours.LabelValues(t.Context(), variable[2], asked)
+	got, err := ours.LabelValues(t.Context(), variable[2], request)
 	want, _, wantErr := querier.LabelValues(t.Context(), variable[2], nil, matchers...)
 	compare("values", got, err, want, wantErr)
-	got, err = ours.LabelNames(t.Context(), asked)
+	got, err = ours.LabelNames(t.Context(), request)
 	want, _, wantErr = querier.LabelNames(t.Context(), nil, matchers...)
 	compare("labels", got, err, want, wantErr)
-	got, err = ours.Series(t.Context(), asked)
+	got, err = ours.Series(t.Context(), request)
 	want = nil
 	found := querier.Select(t.Context(), false, nil, matchers...)
 	for found.Next() {

@@ -26,7 +26,7 @@ type random struct {
 
 var randomMetrics = []string{"level", "requests_total", "odd"}
 
-// fill writes some hours of samples. Counters begin anew, series end and come back, and "odd" has infinities and NaNs.
+// fill writes some hours of samples. Counters reset, series go stale and return, and "odd" has infinities and NaNs.
 func (r random) fill(t *testing.T, to storage.AppenderV2) {
 	t.Helper()
 	for _, name := range randomMetrics {

@@ -48,7 +48,7 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 				points := 0
 				for i := range *queriesFlag {
 					q := r.query()
-					points += compare(t, q, askNode(t.Context(), nodes[i%size].Client, q), askPrometheus(t.Context(), prometheus, q))
+					points += compare(t, q, queryNode(t.Context(), nodes[i%size].Client, q), queryPrometheus(t.Context(), prometheus, q))
 				}
 				if t.Logf("%s: %d queries, %d points compared", where, *queriesFlag, points); points < 10**queriesFlag {
 					t.Error("too little was compared")
@@ -135,8 +135,8 @@ func (w *remoteWriter) Commit() error {
 
 func (w *remoteWriter) Rollback() error { return nil }
 
-// askNode sends a query to the HTTP API of a node.
-func askNode(ctx context.Context, c *node.Client, q adapter.Query) response {
+// queryNode sends a query to the HTTP API of a node.
+func queryNode(ctx context.Context, c *node.Client, q adapter.Query) response {
 	seconds := func(ms int64) string { return strconv.FormatFloat(float64(ms)/1000, 'f', 3, 64) }
 	path, form := "/api/v1/query", url.Values{"query": {q.Text}, "time": {seconds(q.Start.UnixMilli())}}
 	if q.Step > 0 {

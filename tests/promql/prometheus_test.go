@@ -35,8 +35,8 @@ var prometheusEngine = promql.NewEngine(promql.EngineOpts{
 	Parser:                   parser.NewParser(parser.Options{}),
 })
 
-// askPrometheus evaluates a query with Prometheus' engine over its own storage.
-func askPrometheus(ctx context.Context, in storage.Queryable, q adapter.Query) response {
+// queryPrometheus evaluates a query with Prometheus' engine over its own storage.
+func queryPrometheus(ctx context.Context, in storage.Queryable, q adapter.Query) response {
 	var query promql.Query
 	var err error
 	options := promql.NewPrometheusQueryOpts(false, q.Lookback, nil)
@@ -109,7 +109,7 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 	for name, s := range map[string]*store{
 		"memory": open(t, memory.New(memory.Options{}), func() error { return nil }),
 		"cache":  openStore(t),
-		"packs":  openCaching(t, 128<<10), // too small for the decoded samples of a metric
+		"chunks": openCaching(t, 128<<10), // too small for the decoded samples of a metric
 		"files":  openCaching(t, -1),
 	} {
 		t.Cleanup(func() { _ = s.Close() })
@@ -125,9 +125,9 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 	points, rejected := 0, 0
 	for range *queriesFlag {
 		q := r.query()
-		want := askPrometheus(t.Context(), prometheus, q)
+		want := queryPrometheus(t.Context(), prometheus, q)
 		for name, e := range engines {
-			got := ask(t.Context(), e, q)
+			got := execQuery(t.Context(), e, q)
 			if got.err != nil && fault.From(got.err).Code() == "question_too_large" {
 				rejected++
 				continue
@@ -181,13 +181,13 @@ func TestLargeRangesAreSliced(t *testing.T) {
 	} {
 		for _, text := range []string{"count(level > 0)", "count(level @ 7200 > 0)", "max_over_time(count(odd < 1)[10m:5s])"} {
 			q := adapter.Query{Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second}
-			if compare(t, q, ask(t.Context(), e, q), askPrometheus(t.Context(), prometheus, q)) == 0 {
+			if compare(t, q, execQuery(t.Context(), e, q), queryPrometheus(t.Context(), prometheus, q)) == 0 {
 				t.Errorf("%s is empty", text)
 			}
 		}
 	}
 	all := adapter.Query{Text: "level", Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 2 * time.Second}
-	got := ask(t.Context(), adapter.New(small, adapter.Options{MemoryBytesMax: memory}), all)
+	got := execQuery(t.Context(), adapter.New(small, adapter.Options{MemoryBytesMax: memory}), all)
 	if got.err == nil || fault.From(got.err).Code() != "question_too_large" || small.held != 0 {
 		t.Errorf("a result that exceeds the memory: %v, and %d bytes held, want the limit of the query and none", got.err, small.held)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// sweeping is an engine that has a part of each query computed on the nodes with the samples, as a node's engine has.
-type sweeping struct {
+// pushdownEngine pushes a part of each query down to the nodes with the samples, as a node's engine does.
+type pushdownEngine struct {
 	*promql.Engine
 	pushed, rejected int
 }
@@ -37,21 +37,21 @@ func (s *store) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rang
 }
 
 // over returns the storage that queries over q read, and the store behind it, if it is one of this package.
-func (e *sweeping) over(q storage.Queryable) (storage.Queryable, bool) {
+func (e *pushdownEngine) over(q storage.Queryable) (storage.Queryable, bool) {
 	s, ok := q.(*store)
 	if !ok {
 		return q, false
 	}
-	return adapter.New(sweeper{e, s}, adapter.Options{}).Queryable(), true
+	return adapter.New(pushdownCounter{e, s}, adapter.Options{}).Queryable(), true
 }
 
-// sweeper counts what it computes.
-type sweeper struct {
-	engine *sweeping
+// pushdownCounter counts the pushdowns that it computes.
+type pushdownCounter struct {
+	engine *pushdownEngine
 	*store
 }
 
-func (s sweeper) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
+func (s pushdownCounter) Pushdown(ctx context.Context, req inbound.PushdownRequest) (rangefunc.Result, error) {
 	response, err := s.store.Pushdown(ctx, req)
 	for i := range response {
 		if response[i].Rejected {
@@ -73,7 +73,7 @@ func replace(ctx context.Context, from storage.Queryable, query promql.Query) er
 }
 
 // NewInstantQuery implements promqltest's engine.
-func (e *sweeping) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, at time.Time) (promql.Query, error) {
+func (e *pushdownEngine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, at time.Time) (promql.Query, error) {
 	from, ok := e.over(q)
 	query, err := e.Engine.NewInstantQuery(ctx, from, opts, text, at)
 	if err == nil && ok {
@@ -83,7 +83,7 @@ func (e *sweeping) NewInstantQuery(ctx context.Context, q storage.Queryable, opt
 }
 
 // NewRangeQuery implements promqltest's engine.
-func (e *sweeping) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time, step time.Duration) (promql.Query, error) {
+func (e *pushdownEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time, step time.Duration) (promql.Query, error) {
 	from, ok := e.over(q)
 	query, err := e.Engine.NewRangeQuery(ctx, from, opts, text, start, end, step)
 	if err == nil && ok {
@@ -95,9 +95,9 @@ func (e *sweeping) NewRangeQuery(ctx context.Context, q storage.Queryable, opts 
 // TestBuiltinsPushed is TestBuiltins with aggregations computed by package rangefunc where it can.
 func TestBuiltinsPushed(t *testing.T) {
 	t.Parallel()
-	engine := &sweeping{Engine: promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)}
+	engine := &pushdownEngine{Engine: promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)}
 	promqltest.RunBuiltinTestsWithStorage(t, engine, newStore)
-	t.Logf("%d aggregations were computed next to the samples, %d refused", engine.pushed, engine.rejected)
+	t.Logf("%d aggregations were computed next to the samples, %d rejected", engine.pushed, engine.rejected)
 	if engine.pushed < 200 {
 		t.Errorf("only %d aggregations were computed next to the samples", engine.pushed)
 	}

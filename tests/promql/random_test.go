@@ -38,8 +38,8 @@ func (s *store) Reserve(context.Context) (aggregate.MemoryBudget, func(), error)
 	return outbound.NewMemoryScope(nil), func() {}, nil
 }
 
-// TestPushedQueriesAgree asks random queries over random samples twice: once the engine computes everything, once it leaves
-// aggregations to package rangefunc.
+// TestPushedQueriesAgree runs random queries over random samples twice: once entirely in the engine, and once with
+// aggregations pushed down to package rangefunc.
 func TestPushedQueriesAgree(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+randomStores; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -47,15 +47,15 @@ func TestPushedQueriesAgree(t *testing.T) {
 			s := openStore(t)
 			t.Cleanup(func() { _ = s.Close() })
 			r.fill(t, s.AppenderV2(t.Context()))
-			counting := &sweeping{}
+			counting := &pushdownEngine{}
 			plain := adapter.New(whole{s}, adapter.Options{DisablePushdown: true})
-			pushed := adapter.New(sweeper{counting, s}, adapter.Options{})
+			pushed := adapter.New(pushdownCounter{counting, s}, adapter.Options{})
 			points := 0
 			for range randomQueries {
 				q := r.query()
 				points += compareResponses(t, q, plain, pushed)
 			}
-			t.Logf("%d aggregations swept, %d refused, %d points compared", counting.pushed, counting.rejected, points)
+			t.Logf("%d aggregations pushed down, %d rejected, %d points compared", counting.pushed, counting.rejected, points)
 			if counting.pushed < randomQueries/4 || counting.rejected == 0 || points < 10*randomQueries {
 				t.Error("too little was compared")
 			}
@@ -63,7 +63,7 @@ func TestPushedQueriesAgree(t *testing.T) {
 	}
 }
 
-// whole answers all samples in the range of a selector, also where the newest is enough.
+// whole returns all samples in the range of a selector, even where the newest would suffice.
 type whole struct{ *store }
 
 func (s whole) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
@@ -78,8 +78,8 @@ func (s whole) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata
 	return s.store.Samples(ctx, req)
 }
 
-// TestNewestSamplesSuffice asks for values at one time, which the list of series has where nothing newer came, and compares
-// the answers with those that are computed from all samples. Some series have histograms.
+// TestNewestSamplesSuffice runs instant queries, which are served from the series list where no newer sample exists,
+// and compares the results with those computed from all samples. Some series have histograms.
 func TestNewestSamplesSuffice(t *testing.T) {
 	r := random{Rand: rand.New(rand.NewPCG(*firstSeed, 2))}
 	t.Logf("seed %d", *firstSeed)
@@ -117,7 +117,7 @@ type response struct {
 	err     error
 }
 
-func ask(ctx context.Context, e *adapter.Engine, q adapter.Query) response {
+func execQuery(ctx context.Context, e *adapter.Engine, q adapter.Query) response {
 	result, err := e.Exec(ctx, q)
 	if err != nil {
 		return response{err: err}
@@ -126,10 +126,10 @@ func ask(ctx context.Context, e *adapter.Engine, q adapter.Query) response {
 	return response{points: pointsOf(result), remarks: slices.Concat(result.Warnings, result.Infos)}
 }
 
-// compareResponses asks both engines and returns how many points the answers have.
+// compareResponses queries both engines and returns the number of points in the results.
 func compareResponses(t *testing.T, q adapter.Query, plain, pushed *adapter.Engine) (points int) {
 	t.Helper()
-	return compare(t, q, ask(t.Context(), pushed, q), ask(t.Context(), plain, q))
+	return compare(t, q, execQuery(t.Context(), pushed, q), execQuery(t.Context(), plain, q))
 }
 
 // compare reports the first difference between two responses, and returns how many points they have.

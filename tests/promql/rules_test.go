@@ -65,8 +65,8 @@ type ruleTest struct {
 	} `yaml:"promql_expr_test"`
 }
 
-// keepFiring is a test as promtool's, whose own files do not use keep_firing_for. The alert fires at 2m, its expression ends at 4m, and
-// it lasts until 7m; the second one begins anew meanwhile.
+// keepFiring is a test in promtool's format, whose own files do not use keep_firing_for. The alert fires at 2m, its
+// expression ends at 4m, and it lasts until 7m; the second one starts again meanwhile.
 const keepFiring = `
 rule_files: [keep.yml]
 evaluation_interval: 1m
@@ -140,7 +140,7 @@ func TestRulesOfPromtool(t *testing.T) {
 	}
 }
 
-// recorder stores what rules say.
+// recorder stores the output of rules.
 type recorder struct {
 	inbound.Recorder
 	to *store

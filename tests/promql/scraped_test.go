@@ -31,10 +31,10 @@ const (
 // target is a program that Prometheus scrapes.
 type target struct {
 	job, instance string
-	text          string // what it answers at first, in Prometheus' form
-	// restarted is the scrape before which it began anew, and silent are those that it does not answer, from one to before another.
+	text          string // its first response, in the exposition format
+	// restarted is the scrape before which the target restarted, and down is the half-open range of scrapes that fail.
 	restarted int
-	silent    [2]int
+	down      [2]int
 }
 
 // object is something in Kubernetes. names are what stands for variables in lines of its kind.
@@ -83,7 +83,7 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-// targets are what is scraped. The answers of exporters are recorded, those of Kubernetes are written.
+// targets returns the scrape targets. The exporters' responses are recorded; those of Kubernetes are synthetic.
 func targets(t *testing.T) (all []target) {
 	t.Helper()
 	kinds := map[string]string{}
@@ -94,7 +94,7 @@ func targets(t *testing.T) (all []target) {
 	}
 	node, postgres, nginx, blackbox, program := read(t, "node"), read(t, "postgres"), read(t, "nginx"), read(t, "blackbox"), read(t, "go")
 	for _, host := range []target{
-		{instance: "db-1"}, {instance: "db-2", silent: [2]int{60, 75}}, {instance: "web-1", restarted: 90},
+		{instance: "db-1"}, {instance: "db-2", down: [2]int{60, 75}}, {instance: "web-1", restarted: 90},
 	} {
 		host.job, host.text = "node", strings.ReplaceAll(node, "$host", host.instance)+kinds["host"]
 		host.instance += ":9100"
@@ -102,13 +102,13 @@ func targets(t *testing.T) (all []target) {
 	}
 	all = append(
 		all,
-		target{job: "postgres", instance: "db-1:9187", text: postgres, restarted: 50}, target{job: "postgres", instance: "db-2:9187", text: postgres, silent: [2]int{60, 75}},
+		target{job: "postgres", instance: "db-1:9187", text: postgres, restarted: 50}, target{job: "postgres", instance: "db-2:9187", text: postgres, down: [2]int{60, 75}},
 		target{job: "nginx", instance: "web-1:9113", text: nginx, restarted: 90},
 		target{job: "blackbox", instance: "https://shop.example", text: blackbox}, target{job: "blackbox", instance: "https://pay.example/health", text: blackbox},
 		target{job: "shop", instance: "web-1:8080", text: program, restarted: 120}, target{job: "shop", instance: "db-1:8080", text: program},
 	)
 	for i, o := range kubernetes() {
-		all = append(all, target{job: "kubernetes", instance: fmt.Sprint("10.0.0.", i), silent: o.silent, text: strings.NewReplacer(o.names...).Replace(kinds[o.kind])})
+		all = append(all, target{job: "kubernetes", instance: fmt.Sprint("10.0.0.", i), down: o.silent, text: strings.NewReplacer(o.names...).Replace(kinds[o.kind])})
 	}
 	return all
 }
@@ -188,7 +188,7 @@ func (s *scraped) at(scrape int, grown float64, began bool) float64 {
 	return value
 }
 
-// scrape writes what Prometheus stores of a target: its samples, and stale markers when it falls silent.
+// scrape writes what Prometheus stores of a target: its samples, and stale markers when it goes down.
 func (g *target) scrape(t *testing.T, random *rand.Rand, into ...storage.AppenderV2) (names []string) {
 	t.Helper()
 	all := g.parse(t)
@@ -198,7 +198,7 @@ func (g *target) scrape(t *testing.T, random *rand.Rand, into ...storage.Appende
 		if grown += 0.004 * random.Float64(); scrape == g.restarted {
 			grown = 0
 		}
-		responses := scrape < g.silent[0] || scrape >= g.silent[1]
+		responses := scrape < g.down[0] || scrape >= g.down[1]
 		at := scrapeBegin + offset + int64(scrape)*scrapeInterval
 		for k := range all {
 			s := &all[k]

@@ -27,7 +27,7 @@ const shards = 2
 
 // store is this system's storage as Prometheus' tests want one. Some of what is written is flushed to files, by chance.
 type store struct {
-	inbound.Queries // none of those that promql does not ask
+	inbound.Queries // nil: promql calls no other method
 	storage.Queryable
 	data   outbound.Storage
 	close  func() error

@@ -14,7 +14,7 @@ func (d permitted) covers(release, request, place string) bool {
 	return d.release == release && strings.HasPrefix(request, d.request) && strings.HasPrefix(place, d.place)
 }
 
-// allowed are all differences. What stands here breaks programs, so it also stands in CHANGELOG.md, with the way out.
+// allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
 var allowed = []permitted{
 	{"301cb36", "GET /aggregate?metric=cpu_usage&agg=p95&approx=1", "body.approximate.relative_error", "quantiles are exact now"},
 	{"301cb36", "GET /metrics/unit_of_lines", "body.timestamp", "seconds without precision= were taken for nanoseconds, which is a time in 1970"},

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// kindOf returns what stands in a recording for a value that is another one each time.
+// kindOf returns the placeholder in a recording for a value that varies between runs.
 func kindOf(value any) string {
 	switch v := value.(type) {
 	case map[string]any:
@@ -22,7 +22,7 @@ func kindOf(value any) string {
 	case json.Number:
 		return "<number>"
 	case string:
-		if strings.HasPrefix(v, "<") { // it stands for a value already
+		if strings.HasPrefix(v, "<") { // already a placeholder
 			return v
 		}
 		return "<string>"
@@ -30,7 +30,7 @@ func kindOf(value any) string {
 	return "<other>"
 }
 
-// merged returns what two answers to the same request have in common.
+// merged returns what two responses to the same request have in common.
 func merged(a, b any) any {
 	switch first := a.(type) {
 	case map[string]any:
@@ -64,7 +64,7 @@ const (
 	exitUsage  = 2
 )
 
-// rejected reports whether the answer says that the request was wrong.
+// rejected reports whether the response rejects the request as invalid.
 func (a response) rejected() bool {
 	return a.status == exitUsage || a.status >= http.StatusBadRequest && a.status < http.StatusInternalServerError
 }
@@ -75,8 +75,8 @@ var momentary = []string{
 	"last_heard_ms", "samples_read", "slowest_ms", "term", "total_ms", "version",
 }
 
-// lasting returns value without what no program can rely on: momentary values, and in errors the texts for people, which
-// may get better. Their kinds stay.
+// lasting returns value without what no program can rely on: momentary values, and error messages, which may improve.
+// Their kinds stay.
 func lasting(value any, failed bool, within string) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -97,7 +97,7 @@ func lasting(value any, failed bool, within string) any {
 	return value
 }
 
-// lost calls report for all that a program could use of was and not of is, with its place.
+// lost calls report for each part of was that a program could use and that is lacks, with its path.
 func lost(place string, was, is any, report func(place, difference string)) {
 	switch before := was.(type) {
 	case map[string]any:
@@ -139,7 +139,7 @@ func lost(place string, was, is any, report func(place, difference string)) {
 	}
 }
 
-// compare calls report for what today's answer lacks. What was refused may be taken today.
+// compare calls report for what the current response lacks. A request that was rejected may now be accepted.
 func compare(was, is response, report func(place, difference string)) {
 	if was.rejected() && !is.rejected() && is.status < http.StatusInternalServerError && is.status != exitFailed {
 		return

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// exchange is a request or a run of the program, as it is written in a file, and the answer.
+// exchange is a request or a run of the program, as written in a file, with its response.
 type exchange struct {
 	request  string
 	response response
@@ -26,19 +26,19 @@ type response struct {
 	absent bool // there is no such route or command, so no program uses it; not in files
 }
 
-// responseMark begins the lines of an answer: its status and headers, then the body.
+// responseMark begins the lines of a response: its status and headers, then the body.
 const responseMark = "= "
 
-// parse reads exchanges from the text of a file. Blank lines separate them, and # begins a comment.
+// parse reads exchanges from a file's content. Empty lines separate them, and # begins a comment.
 func parse(text string) (list []exchange, err error) {
 	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		if strings.HasPrefix(block, "#") {
 			continue
 		}
 		var e exchange
-		request, answered, _ := strings.Cut(block, "\n"+responseMark)
-		if e.request = request; answered != "" {
-			if e.response, err = parseResponse(answered); err != nil {
+		request, responseText, _ := strings.Cut(block, "\n"+responseMark)
+		if e.request = request; responseText != "" {
+			if e.response, err = parseResponse(responseText); err != nil {
 				return nil, fmt.Errorf("%s: %w", request, err)
 			}
 		}
@@ -100,8 +100,8 @@ func encode(value any) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// read returns the content of an answer by its type: JSON as it is, lines as a list, metrics as an object, and of all other
-// types only which it is.
+// read returns the content of a response by its type: JSON as it is, lines as a list, metrics as an object, and for any
+// other type only the type.
 func read(contentType, text string) any {
 	media, options, _ := mime.ParseMediaType(contentType)
 	switch {

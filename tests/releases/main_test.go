@@ -1,9 +1,11 @@
-// Package releases asks today's program what programs asked earlier releases, and compares the answers.
+// Package releases replays the requests recorded against earlier releases on the current program, and compares the
+// responses.
 //
-// testdata has a recording of each release: what its binary answered to the requests that requests.txt had then. Whatever
-// a program may have used of such an answer must be in today's, too; more may be there. allowed_test.go lists what differs.
+// testdata has a recording of each release: its binary's responses to the requests then in requests.txt. Whatever a
+// program may have used of such a response must also be in the current one, which may contain more. allowed_test.go
+// lists the differences.
 //
-// tests/testdata/versions has what each release stored, which today's program opens and restores: see TestStored.
+// tests/testdata/versions has what each release stored, which the current program opens and restores: see TestStored.
 package releases
 
 import (

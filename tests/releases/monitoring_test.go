@@ -164,7 +164,7 @@ func (m *monitoring) awaitResumed(t *testing.T, s *server, hook *webhook) {
 	if err != nil || file.Body != m.Rules {
 		t.Fatalf("the rule file is %q, %v, want %q", file.Body, err, m.Rules)
 	}
-	must(t, fleet.Await(t.Context(), askMax, func(ctx context.Context) error {
+	must(t, fleet.Await(t.Context(), requestMax, func(ctx context.Context) error {
 		var response struct{ Data struct{ Alerts []any } }
 		err := c.Get(ctx, "/api/v1/alerts", &response)
 		if err == nil && len(response.Data.Alerts) != storedAlerts {

@@ -31,7 +31,7 @@ func load(t *testing.T, name string) (text string, list []exchange) {
 	return string(content), list
 }
 
-// TestReleases asks today's program all that is recorded. With -record it writes a recording instead.
+// TestReleases replays all recordings on the current program. With -record it writes a recording instead.
 func TestReleases(t *testing.T) {
 	if *record != "" {
 		write(t, *record)
@@ -51,16 +51,16 @@ func TestReleases(t *testing.T) {
 			text, recorded := load(t, name)
 			s := start(t)
 			s.token, _, _ = strings.Cut(strings.TrimPrefix(text, tokenLine), "\n")
-			if err := fleet.Await(t.Context(), askMax, s.hasReported); err != nil {
+			if err := fleet.Await(t.Context(), requestMax, s.hasReported); err != nil {
 				t.Fatal(err)
 			}
-			answered, err := s.askAll(t.Context(), recorded)
+			replayed, err := s.execAll(t.Context(), recorded)
 			if err != nil {
 				t.Fatal(err)
 			}
 			unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
 			for i, was := range recorded {
-				compare(was.response, answered[i].response, func(place, difference string) {
+				compare(was.response, replayed[i].response, func(place, difference string) {
 					unseen = slices.DeleteFunc(unseen, func(d permitted) bool { return d.covers(release, was.request, place) })
 					if !slices.ContainsFunc(allowed, func(d permitted) bool { return d.covers(release, was.request, place) }) {
 						t.Errorf("%s\n%s %s", was.request, place, difference)
@@ -76,7 +76,7 @@ func TestReleases(t *testing.T) {
 
 // hasReported returns an error until the node shows what it reports about itself, as in the recordings.
 func (s *server) hasReported(ctx context.Context) error {
-	a, err := s.ask(ctx, "GET /cluster")
+	a, err := s.exec(ctx, "GET /cluster")
 	if shown := fmt.Sprint(a.body); err != nil || !strings.Contains(shown, "clock_offset_ms") {
 		return fmt.Errorf("%w: %s", errNoReport, shown)
 	}
@@ -85,7 +85,7 @@ func (s *server) hasReported(ctx context.Context) error {
 
 var errNoReport = errors.New("the node shows no report")
 
-// write asks two nodes of -binary everything in requests.txt and writes what their answers have in common.
+// write sends everything in requests.txt to two nodes of -binary, and records what their responses have in common.
 func write(t *testing.T, release string) {
 	t.Helper()
 	_, requests := load(t, requestsFile)
@@ -97,8 +97,8 @@ func write(t *testing.T, release string) {
 		if token, err = s.findToken(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		must(t, fleet.Await(t.Context(), askMax, s.hasReported))
-		if responses[i], err = s.askAll(t.Context(), requests); err != nil {
+		must(t, fleet.Await(t.Context(), requestMax, s.hasReported))
+		if responses[i], err = s.execAll(t.Context(), requests); err != nil {
 			t.Fatal(err)
 		}
 	}

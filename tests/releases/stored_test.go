@@ -37,7 +37,7 @@ const versions = "../testdata/versions"
 const (
 	storedData    = "data.tar.zst" // the data directory as the release left it when it was killed
 	storedBackup  = "backup.tar.zst"
-	exchangesFile = "exchanges.txt" // writes that may be repeated, and questions about all that is stored
+	exchangesFile = "exchanges.txt" // idempotent writes, and queries for all stored data
 )
 
 // expiryMax bounds the wait until a release forgets what has expired.
@@ -106,10 +106,10 @@ orders,host=c value=16 1764237600
 POST /write?precision=s
 cpu,host=a user=65 1764237600`
 
-// TestStored starts today's program on what each release stored, and restores the release's backup. All that the release
-// answered holds: nothing is lost, nothing deleted comes back, and writes that are sent again count once. Rules,
-// silences and dashboards are there, alerts keep their start times, and no notification is lost or repeated. With
-// -record it has the release store that instead.
+// TestStored starts the current program on what each release stored, and restores the release's backup. All of the
+// release's responses still hold: nothing is lost, nothing deleted returns, and retried writes count once. Rules,
+// silences and dashboards exist, alerts keep their start times, and no notification is lost or repeated. With -record
+// it has the release store that data instead.
 func TestStored(t *testing.T) {
 	t.Parallel()
 	if *record != "" {
@@ -126,7 +126,7 @@ func TestStored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answered, err := parse(string(text))
+		recorded, err := parse(string(text))
 		if err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
@@ -135,7 +135,7 @@ func TestStored(t *testing.T) {
 			t.Parallel()
 			data := filepath.Join(t.TempDir(), "data")
 			must(t, decompress(filepath.Join(folder, storedData), func(r io.Reader) error { return unpack(r, data) }))
-			checkStored(t, data, answered, monitored)
+			checkStored(t, data, recorded, monitored)
 		})
 		backup := filepath.Join(folder, storedBackup)
 		if _, err := os.Stat(backup); errors.Is(err, os.ErrNotExist) {
@@ -158,7 +158,7 @@ func TestStored(t *testing.T) {
 
 // checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the release's
 // forms, and in the newest ones after the upgrade.
-func checkStored(t *testing.T, data string, answered []exchange, monitored *monitoring) {
+func checkStored(t *testing.T, data string, recorded []exchange, monitored *monitoring) {
 	t.Helper()
 	hook := startWebhook(t, "")
 	for range 2 {
@@ -168,15 +168,15 @@ func checkStored(t *testing.T, data string, answered []exchange, monitored *moni
 		}
 		check := func(when string) {
 			t.Helper()
-			now, err := s.askAll(t.Context(), answered)
+			now, err := s.execAll(t.Context(), recorded)
 			must(t, err)
-			for i, was := range answered {
+			for i, was := range recorded {
 				compare(was.response, now[i].response, func(place, difference string) { t.Errorf("%s: %s\n%s %s", when, was.request, place, difference) })
 			}
 		}
 		check("after the start")
 		for _, request := range []string{"POST /cluster/upgrade", "POST /cluster/flush"} {
-			if a, err := s.ask(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
+			if a, err := s.exec(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
 				t.Fatalf("%s: %+v, %v", request, a, err)
 			}
 		}
@@ -198,33 +198,33 @@ func store(t *testing.T, folder string) {
 	hook := startWebhook(t, "Undelivered")
 	s := startOn(t, data, hook.environment()...)
 	var kept []string
-	ask := func(request string) {
+	record := func(request string) {
 		t.Helper()
-		a, err := s.ask(t.Context(), request)
+		a, err := s.exec(t.Context(), request)
 		must(t, err)
 		repeatable := strings.HasPrefix(request, "GET ") || strings.Contains(request, "\nIdempotency-Key: ") || strings.Contains(request, "\n"+binaryMark)
 		switch {
 		case a.absent:
-			t.Logf("left out, for the release does not have it: %.50q", request)
+			t.Logf("skipped, because the release does not have it: %.50q", request)
 		case a.status >= http.StatusMultipleChoices:
 			t.Fatalf("%s: %+v", request, a)
 		case repeatable:
 			kept = append(kept, exchange{request, a}.String())
 		}
 	}
-	ask(remoteWrite(t))
+	record(remoteWrite(t))
 	for request := range strings.SplitSeq(flushed+"\n\n"+logged, "\n\n") {
-		ask(request)
+		record(request)
 	}
 	for _, request := range monitoringWrites {
-		ask(request)
+		record(request)
 	}
 	storeMonitoring(t, folder, hook)
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
 	awaitExpiry(t, c)
 	for _, path := range queries(t, c) {
-		ask("GET " + path)
+		record("GET " + path)
 	}
 	must(t, os.WriteFile(filepath.Join(folder, exchangesFile), []byte(strings.Join(kept, "\n")), 0o600))
 	backup, err := c.Do(t.Context(), http.MethodGet, "/cluster/backup", "")
@@ -255,7 +255,7 @@ func awaitExpiry(t *testing.T, c *node.Client) {
 	}))
 }
 
-// queries returns paths whose answers have all that is stored.
+// queries returns the paths whose responses cover all stored data.
 func queries(t *testing.T, c *node.Client) []string {
 	t.Helper()
 	var stored struct{ Metrics []string }

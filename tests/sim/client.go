@@ -121,7 +121,7 @@ func (op *operation) try() {
 	})
 }
 
-// feed gives the node's gateway an event and does what it asks.
+// feed passes an event to the node's gateway and carries out its effects.
 func (a *attempt) feed(event ingest.Event) {
 	n := a.node
 	for _, e := range n.gateway.Step(event, nil) {
@@ -144,7 +144,7 @@ func (a *attempt) feed(event ingest.Event) {
 		case ingest.Propose:
 			n.propose(e.Task.Shard(), e.Command, owner.proposed(e.Task))
 		case ingest.Claim:
-			n.ask(e.Task.Shard(), e.Command, (*replica).claim, owner.proposed(e.Task))
+			n.forward(e.Task.Shard(), e.Command, (*replica).claim, owner.proposed(e.Task))
 		case ingest.Wait:
 			n.after(e.Wait, func() { owner.feed(ingest.Event{Kind: ingest.TimerFired, Task: e.Task}) })
 		case ingest.Done:
@@ -153,17 +153,17 @@ func (a *attempt) feed(event ingest.Event) {
 	}
 }
 
-// proposed returns what to do with the answer about a task.
+// proposed returns the callback for the outcome of a task's proposal.
 func (a *attempt) proposed(t *ingest.Task) func(outcome []byte, err error) {
 	return func(outcome []byte, err error) {
 		a.feed(ingest.Event{Kind: ingest.Proposed, Task: t, Outcome: outcome, Err: err})
 	}
 }
 
-// finish takes the gateway's answer to the client.
+// finish delivers the gateway's response to the client.
 func (a *attempt) finish() {
 	if !slices.Contains(a.node.writes, a) {
-		a.node.failf("operation %d was answered twice", a.op.id)
+		a.node.failf("operation %d was completed twice", a.op.id)
 		return
 	}
 	a.node.writes = slices.DeleteFunc(a.node.writes, func(b *attempt) bool { return b == a })
@@ -172,30 +172,30 @@ func (a *attempt) finish() {
 	}
 	a.ended = true
 	reply, err := a.write.Result()
-	a.op.answered(reply, err)
+	a.op.handleResponse(reply, err)
 }
 
-// lost is the end of a connection without an answer.
+// lost handles a connection that closed without a response.
 func (a *attempt) lost() {
 	if !a.ended {
 		a.ended = true
-		a.op.answered(inbound.RecordReply{}, errConnection)
+		a.op.handleResponse(inbound.RecordReply{}, errConnection)
 	}
 }
 
 var errConnection = errors.New("connection lost")
 
-func (op *operation) answered(reply inbound.RecordReply, err error) {
+func (op *operation) handleResponse(reply inbound.RecordReply, err error) {
 	op.err = err
 	op.note(uint64(op.now), uint64(op.id), uint64(op.attempts))
 	op.checkAge(err)
 	switch {
 	case op.forged && err != nil && fault.From(err).Code() == "idempotency_key_reused":
 	case op.forged && (err == nil || !retriable(err)):
-		op.failf("operation %d: a key with other content was answered %+v, %v", op.id, reply, err)
+		op.failf("operation %d: a key with other content returned %+v, %v", op.id, reply, err)
 	case err == nil && op.original != nil:
 		if reply != op.original.reply {
-			op.failf("operation %d was answered %+v when it was sent again, %+v before", op.original.id, reply, op.original.reply)
+			op.failf("operation %d returned %+v when it was sent again, %+v before", op.original.id, reply, op.original.reply)
 		}
 	case err == nil:
 		op.acknowledged(reply)
@@ -245,7 +245,7 @@ func (op *operation) rejectedOrUnknown(err error) {
 	}
 }
 
-// rejected reports whether the answer says that nothing is stored.
+// rejected reports whether the error guarantees that nothing was stored.
 func rejected(err error) bool {
 	var f *fault.Error
 	if !errors.As(err, &f) {
@@ -293,7 +293,7 @@ func (w *world) probe(id shard.ID) {
 	w.failf("no series of shard %d found", id)
 }
 
-// readSeries asks a node for a series and holds the answer against what was acknowledged or seen before.
+// readSeries reads a series from a node, and checks the result against what was acknowledged or read before.
 func (c *client) readSeries() {
 	again := func() { c.after(c.about(c.swarm.pause), c.next) }
 	n := c.upNode()

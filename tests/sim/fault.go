@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// breakSomething does one of the swarm's faults, and plans the next and the repair.
+// breakSomething injects one of the swarm's faults, and schedules its repair and the next fault.
 func (w *world) breakSomething() {
 	if w.healed {
 		return
@@ -40,7 +40,7 @@ func (w *world) anyNode() *node { return w.nodes[w.rng.IntN(len(w.nodes))] }
 
 func (w *world) crashOne() { w.crash(w.anyNode(), w.about(500*time.Millisecond)) }
 
-// absent takes a node away for so long that the others go on without what it lacks.
+// absent takes a node down for so long that the others may truncate the entries that it lacks.
 func (w *world) absent() { w.crash(w.anyNode(), w.about(4*time.Second)) }
 
 // freeze stops a node as a debugger or a starved machine does: it wakes up where it was.
@@ -114,7 +114,7 @@ func (w *world) heal() {
 	}
 }
 
-// level reports whether all replicas of each shard have applied the same and nothing is under way.
+// level reports whether all replicas of each shard have applied the same entries and nothing is in flight.
 func (w *world) level() bool {
 	for id := range w.swarm.shards {
 		replicas := w.replicas(id)

@@ -14,7 +14,7 @@ import (
 type fate uint8
 
 const (
-	absent   fate = iota // never sent, or refused
+	absent   fate = iota // never sent, or rejected
 	unknown              // may be stored, once
 	stored               // acknowledged: stored, exactly once
 	repeated             // acknowledged after attempts without a key: stored, at least once
@@ -30,7 +30,7 @@ type written struct {
 	seen        bool // by a read that has ended
 }
 
-// history is what the clients did and which answers they got.
+// history records the clients' operations and their responses.
 type history struct {
 	ops      []*operation
 	bySeries map[string][]*written
@@ -133,7 +133,7 @@ func (r *replica) eachPoint(use func(key string, at metric.Timestamp, value floa
 	})
 }
 
-// checkEnd holds what is stored against what was promised, and the replicas against each other.
+// checkEnd checks the stored data against the guarantees, and the replicas against each other.
 func (w *world) checkEnd() {
 	for id := range w.swarm.shards {
 		w.checkReplicas(id)

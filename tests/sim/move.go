@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// silentAfter and lostAfter are what the director has, in a shorter life.
-	silentAfter = 300 * time.Millisecond
-	lostAfter   = 2 * time.Second
+	// unreachableAfter and lostAfter are the director's timeouts, scaled down.
+	unreachableAfter = 300 * time.Millisecond
+	lostAfter        = 2 * time.Second
 	// movesMax bounds the moves under way.
 	movesMax = 2
 )
 
-// move does what the meta group's leader does: it plans moves by who answers. Then nodes learn of it.
+// move plans moves from the nodes' liveness, as the meta group's leader does, and lets the nodes learn of them.
 func (w *world) move() {
 	for _, n := range w.nodes {
 		if n.up && n.frozen <= w.now {
@@ -27,7 +27,7 @@ func (w *world) move() {
 	quietFor := func(limit time.Duration) func(cluster.NodeID) bool {
 		return func(id cluster.NodeID) bool { return w.now-w.named(id).seen > limit }
 	}
-	see := cluster.Liveness{Lost: quietFor(lostAfter), Unreachable: quietFor(silentAfter)}
+	see := cluster.Liveness{Lost: quietFor(lostAfter), Unreachable: quietFor(unreachableAfter)}
 	for _, m := range w.state.Plan(see, max(0, movesMax-len(w.state.Moving(see.Unreachable)))) {
 		if w.mutant == MovesNotReplanned && !w.state.Placement(m.Group).Settled {
 			continue
@@ -35,7 +35,7 @@ func (w *world) move() {
 		if err := w.state.Apply(m); err != nil {
 			w.failf("apply %+v: %w", m, err)
 		}
-		if m.Group.Meta { // which is not played here
+		if m.Group.Meta { // which is not simulated
 			if err := w.state.Settle(m.Group, m.Epoch+1); err != nil {
 				w.failf("settle: %w", err)
 			}
@@ -97,8 +97,8 @@ func (w *world) drain() {
 	}
 }
 
-// killWhileFilled ends a node for good while a replica is on its way to it. Another may follow when all
-// copies have been made anew, as long as there are enough nodes.
+// killWhileFilled kills a node permanently while a replica moves to it. Another may follow once all replicas are
+// rebuilt, as long as there are enough nodes.
 func (w *world) killWhileFilled() {
 	// A drain may leave two replicas, of which none may die.
 	thin := slices.ContainsFunc(w.state.Nodes(), cluster.Node.Draining) || len(w.state.UnderReplicated(func(cluster.NodeID) bool { return false })) > 0

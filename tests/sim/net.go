@@ -15,7 +15,7 @@ import (
 const (
 	// proposalTimeout is how long a gateway waits for the shard's leader.
 	proposalTimeout = 1200 * time.Millisecond
-	// snapshotTimeout is when a sender asks what became of a snapshot.
+	// snapshotTimeout is the delay until a sender learns the outcome of a snapshot.
 	snapshotTimeout = time.Second
 )
 
@@ -75,32 +75,32 @@ func (w *world) send(from *replica, m *raftpb.Message) {
 
 // propose proposes a gateway's command.
 func (n *node) propose(id shard.ID, data []byte, done func(outcome []byte, err error)) {
-	n.ask(id, data, (*replica).propose, done)
+	n.forward(id, data, (*replica).propose, done)
 }
 
-// ask takes what a gateway asks to the node that it believes to lead the shard, and the answer back.
-// done is called once, unless n crashes: the answer, or that nobody knows.
-func (n *node) ask(id shard.ID, data []byte, by func(r *replica, data []byte, done func([]byte, error)), done func(outcome []byte, err error)) {
-	answered := false
-	answer := func(outcome []byte, err error) {
-		if !answered {
-			answered = true
+// forward carries a gateway's request to the node that it believes to lead the shard, and the response back. Unless n
+// crashes, done is called once, with the response or an unknown outcome.
+func (n *node) forward(id shard.ID, data []byte, by func(r *replica, data []byte, done func([]byte, error)), done func(outcome []byte, err error)) {
+	responded := false
+	respond := func(outcome []byte, err error) {
+		if !responded {
+			responded = true
 			done(outcome, err)
 		}
 	}
 	n.after(proposalTimeout, func() {
-		if !answered {
-			answer(nil, outbound.ErrAmbiguous)
+		if !responded {
+			respond(nil, outbound.ErrAmbiguous)
 		}
 	})
 	leader := n.leader(id)
 	if leader == 0 {
-		n.after(n.about(time.Millisecond), func() { answer(nil, outbound.ErrNotProposed) })
+		n.after(n.about(time.Millisecond), func() { respond(nil, outbound.ErrNotProposed) })
 		return
 	}
 	if n.mutant == AckOnPropose {
 		if header, _, err := command.DecodeHeader(data); err == nil && header.Kind == command.Write {
-			n.after(0, func() { answer(command.AppendOutcome(nil, command.Outcome{Verdict: command.Applied}), nil) })
+			n.after(0, func() { respond(command.AppendOutcome(nil, command.Outcome{Verdict: command.Applied}), nil) })
 		}
 	}
 	to := n.homes[home{id, leader}]
@@ -118,7 +118,7 @@ func (n *node) ask(id shard.ID, data []byte, by func(r *replica, data []byte, do
 			}
 			n.world.after(n.hop(to), func() {
 				if n.up && n.life == life {
-					n.after(0, func() { answer(outcome, err) })
+					n.after(0, func() { respond(outcome, err) })
 				}
 			})
 		})
@@ -138,7 +138,7 @@ func (n *node) leader(id shard.ID) uint64 {
 	return 0
 }
 
-// hop is how long a request or an answer travels between two nodes.
+// hop is the latency of a request or response between two nodes.
 func (n *node) hop(to *node) time.Duration {
 	if to == n {
 		return 0

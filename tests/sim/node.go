@@ -19,11 +19,11 @@ type node struct {
 	id        uint64
 	name      cluster.NodeID
 	dead      bool          // for good
-	seen      time.Duration // when it last answered
+	seen      time.Duration // when it last responded
 	log       disk
 	shards    []*replica
 	up        bool
-	life      int // counts starts; what was planned in another life does not happen
+	life      int // counts starts; events scheduled before a restart are dropped
 	booted    time.Duration
 	frozen    time.Duration          // nothing happens here before
 	rate      float64                // of its clock
@@ -32,7 +32,7 @@ type node struct {
 	retained  outbound.RetentionTime // also after a crash
 	gateway   *ingest.Gateway
 	registrar *ingest.Registrar
-	writes    []*attempt // under way, in order
+	writes    []*attempt // in flight, in order
 	ticket    multiraft.Ticket
 
 	writer struct {
@@ -59,7 +59,7 @@ func newNode(w *world, id uint64) *node {
 	return n
 }
 
-// after lets do happen in d, unless the node has crashed by then, and not while the node is frozen.
+// after schedules do in d. It is dropped if the node has crashed by then, and delayed while the node is frozen.
 func (n *node) after(d time.Duration, do func()) {
 	life := n.life
 	var due func()
@@ -75,7 +75,7 @@ func (n *node) after(d time.Duration, do func()) {
 	n.world.after(d, due)
 }
 
-// clock is the node's monotonic clock, which starts anew with the process.
+// clock is the node's monotonic clock, which restarts with the process.
 func (n *node) clock() time.Duration {
 	return time.Duration(n.rate*float64(n.now-n.booted)) + time.Second
 }
@@ -155,8 +155,8 @@ func (n *node) cutSome() {
 	n.after(n.about(n.swarm.flush), n.cutSome)
 }
 
-// write queues an append. As in production one write is under way at a time, and takes along what
-// waits of all groups.
+// write queues an append. As in production, one write is in flight at a time, and batches the waiting appends of all
+// groups.
 func (n *node) write(r *replica, a *multiraft.Append) {
 	n.writer.waiting = append(n.writer.waiting, logJob{r, a})
 	n.writeNext()
@@ -197,7 +197,7 @@ func (n *node) writeNext() {
 	})
 }
 
-// syncLater is what a program does that believes in the operating system.
+// syncLater syncs periodically, like a program that relies on the operating system's write-back.
 func (n *node) syncLater() {
 	n.must(n.log.sync(), "sync")
 	n.after(100*time.Millisecond, n.syncLater)

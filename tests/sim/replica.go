@@ -18,8 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// replica is one node's copy of one shard: the real core, state machine and storage, and the queues
-// that production's goroutines have between them.
+// replica is one node's replica of one shard: the real core, state machine and storage, and the queues between
+// production's goroutines.
 type replica struct {
 	*node
 	id   uint64 // in the Raft group, where it is never used twice; 0: there is no replica here
@@ -53,7 +53,7 @@ type snapshotData struct {
 	state outbound.AppliedState
 }
 
-// after lets do happen in d, unless the node has crashed or the replica is gone by then.
+// after schedules do in d, unless the node has crashed or the replica is gone by then.
 func (r *replica) after(d time.Duration, do func()) {
 	r.node.after(d, func() {
 		if !r.gone {
@@ -394,7 +394,7 @@ func (r *replica) propose(c []byte, done func(outcome []byte, err error)) {
 	r.post(multiraft.Propose{Ticket: ticket, Command: c, Deadline: r.clock() + proposalTimeout})
 }
 
-// claim has the node's registrar answer, once the replica leads and has caught up.
+// claim passes a claim to the node's registrar once the replica leads and has caught up.
 func (r *replica) claim(c []byte, done func(outcome []byte, err error)) {
 	r.read(func(err error) {
 		if err != nil || !r.leads {
@@ -405,7 +405,7 @@ func (r *replica) claim(c []byte, done func(outcome []byte, err error)) {
 	})
 }
 
-// read asks when a read that begins now may be served; done is called once, unless the node crashes.
+// read waits until a read that begins now may be served. done is called once, unless the node crashes.
 func (r *replica) read(done func(err error)) {
 	if r.mutant == StaleReads {
 		r.after(0, func() { done(nil) })

@@ -16,7 +16,7 @@ import (
 const (
 	agedMetric = "aged"
 	agedHours  = 4
-	// retainWait is the pause before a shard that has not answered gets its cut-offs again.
+	// retainWait is the backoff before cut-offs are resent to a shard that has not responded.
 	retainWait = 300 * time.Millisecond
 	// removeEvery is the number of rounds of the director between two removals of series without samples.
 	removeEvery = 3
@@ -56,7 +56,7 @@ func (h *history) retain(w *world) *operation {
 	return op
 }
 
-// retainAll sends every shard the operation's cut-offs, each until it has answered.
+// retainAll sends the operation's cut-offs to every shard, and retries until each has responded.
 func (op *operation) retainAll() {
 	op.attempts, op.began = 1, op.now
 	sent := *op.cutoffs
@@ -118,10 +118,11 @@ func (w *world) checkSeries(a, b *replica) {
 	w.counts.Removed += int(slices.Max(append(own, 0))) - len(own)
 }
 
-// cutoff returns before when the operation has aged samples forgotten.
+// cutoff returns the operation's cut-off for aged samples.
 func (op *operation) cutoff() metric.Timestamp { return op.cutoffs.Rules[0].Before }
 
-// checkAge holds the answer to a write against the cut-offs where those did not change since before its first attempt.
+// checkAge checks the response to a write against the cut-offs, if those have not changed since before its first
+// attempt.
 func (op *operation) checkAge(err error) {
 	before := metric.TimestampMin
 	if all := op.history.retentions; len(all) > 0 {
@@ -137,7 +138,7 @@ func (op *operation) checkAge(err error) {
 		op.failf("operation %d: samples were acknowledged that are older than the cut-off %v", op.id, before)
 	}
 	if rejected && !old {
-		op.failf("operation %d: samples were refused as too old, and the cut-off is %v", op.id, before)
+		op.failf("operation %d: samples were rejected as too old, and the cut-off is %v", op.id, before)
 	}
 }
 

@@ -157,13 +157,12 @@ func (h *history) deletedBefore(x *written, now time.Duration) *operation {
 	return nil
 }
 
-// checkRegister holds what a register was seen to hold against what was written: one value once any was
-// acknowledged, and none that was replaced by a write that was acknowledged before asked and had begun after
-// it was.
-func (w *world) checkRegister(who string, series metric.Series, got []float64, asked time.Duration) {
+// checkRegister checks the values read from a register against the writes. There must be one value once any write was
+// acknowledged, and it must not have been overwritten by a later write that was acknowledged before readBegan.
+func (w *world) checkRegister(who string, series metric.Series, got []float64, readBegan time.Duration) {
 	var newest *written // of those acknowledged before, the one that began last
 	for _, x := range w.history.bySeries[series.Key()] {
-		if x.state == stored && x.op.ended < asked && (newest == nil || x.op.began >= newest.op.began) {
+		if x.state == stored && x.op.ended < readBegan && (newest == nil || x.op.began >= newest.op.began) {
 			newest = x
 		}
 	}
@@ -186,7 +185,7 @@ func (w *world) checkRegister(who string, series metric.Series, got []float64, a
 				who, series.Key(), v, x.op.id, newest.op.id, newest.value)
 		}
 		if x.state == absent && x.op.over {
-			w.failf("%s: %s holds %v of operation %d, which was refused", who, series.Key(), v, x.op.id)
+			w.failf("%s: %s holds %v of operation %d, which was rejected", who, series.Key(), v, x.op.id)
 		}
 	}
 }

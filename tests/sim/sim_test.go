@@ -41,7 +41,7 @@ func report(t *testing.T, seed uint64, err error) {
 	t.Errorf("seed=%d: %v\nreplay: go test ./tests/sim -run TestSim -seed=%d -v", seed, err, seed)
 }
 
-// TestSim runs the seeds that failed in the past, then as many others as asked for.
+// TestSim runs the seeds that failed in the past, and then as many others as -seeds specifies.
 func TestSim(t *testing.T) {
 	seeds := pastSeeds(t)
 	for i := range *seedsFlag {

@@ -1,9 +1,9 @@
-// Package sim runs the real replication core, gateway and state machine of a whole cluster in one goroutine and virtual
-// time, breaks it at random, and checks what it promised.
+// Package sim is a deterministic simulation of a whole cluster. It runs the real replication core, gateway and state
+// machine in one goroutine and virtual time, injects random faults, and checks the guarantees.
 //
-// Run is the way in: a seed decides all that happens, so a failure can be repeated. A world (this file) has nodes (node.go),
-// which have replicas (replica.go) and disks (disk.go), and clients (client.go), whose history is checked in the end
-// (history.go). fault.go breaks things. DESIGN.md says what is real and what is simulated.
+// Run is the entry point. A seed determines everything, so a failure can be reproduced. A world (this file) has nodes
+// (node.go), which have replicas (replica.go) and disks (disk.go), and clients (client.go), whose history is checked at
+// the end (history.go). fault.go injects the faults. DESIGN.md says what is real and what is simulated.
 package sim
 
 import (
@@ -38,13 +38,13 @@ const (
 	NoDedup
 	// CommitBehindApplied restarts replicas with the commit index as it was stored.
 	CommitBehindApplied
-	// AckOnPropose answers writes when they are proposed.
+	// AckOnPropose acknowledges writes when they are proposed.
 	AckOnPropose
-	// MachineNotCut leaves sessions and keys out of what a flush makes durable.
+	// MachineNotCut omits sessions and keys from what a flush makes durable.
 	MachineNotCut
 	// TruncateUnflushed lets the log be truncated up to what is applied, flushed or not.
 	TruncateUnflushed
-	// StaleReads answers reads from what a replica has, without asking the leader.
+	// StaleReads serves reads from a replica's state without contacting the leader.
 	StaleReads
 	// ReusedID lets a node that lost its disk come back with empty logs under its old ids.
 	ReusedID
@@ -65,7 +65,7 @@ func (m Mutant) String() string {
 	}[m]
 }
 
-// Result is what a run came to.
+// Result is the outcome of a run.
 type Result struct {
 	Err    error  // what was violated, nil when all promises were kept
 	Trace  uint64 // hash of everything that was applied and acknowledged, in order
@@ -125,7 +125,7 @@ type world struct {
 	state    *cluster.State // as the meta group would have it
 	homes    map[home]*node
 	lives    cluster.Incarnation
-	fragile  bool           // copies are missing, so nothing more may be lost for good
+	fragile  bool           // replicas are missing, so no further permanent loss is allowed
 	snapshot []snapshotData // what manifests number
 	clients  []*client
 	history  history
@@ -166,7 +166,7 @@ func (e *events) Pop() any {
 	return x
 }
 
-// after lets do happen in d.
+// after schedules do in d.
 func (w *world) after(d time.Duration, do func()) {
 	w.order++
 	heap.Push(&w.queue, event{at: w.now + max(d, 0), order: w.order, do: do})
@@ -244,8 +244,8 @@ func runOn(seed uint64, mutant Mutant, newDisk func(n *node) disk) (result Resul
 	return result
 }
 
-// swarm says what a run is made of and how it is broken; each is drawn anew for each seed, because
-// faults that are always on hide what only their absence shows.
+// swarm is the configuration and the fault mix of a run. It is drawn for each seed, because faults that are always on
+// hide the defects that only show without them.
 type swarm struct {
 	nodes, shards, clients int
 	spares                 int           // nodes that join with nothing; then replicas move, and nodes may die for good
@@ -374,7 +374,7 @@ func newSeries(i int) (metric.Series, error) {
 	return metric.NewSeries(name, tags)
 }
 
-// play lets the load run under faults, heals everything, and asks for what was promised.
+// play runs the load under faults, heals everything, and checks the guarantees.
 func (w *world) play() {
 	w.until(w.swarm.duration, func() bool { return false })
 	if w.err != nil {
@@ -383,7 +383,7 @@ func (w *world) play() {
 	w.heal()
 	const patience = 60 * time.Second
 	if !w.until(w.now+patience, func() bool { return w.idle() && w.whole() }) && w.err == nil {
-		w.failf("after %v without faults operations are still under way or copies are missing: %s", patience, w.stuck())
+		w.failf("after %v without faults operations are still under way or replicas are missing: %s", patience, w.stuck())
 	}
 	// A minority stays away: the others must do without it.
 	var away *node

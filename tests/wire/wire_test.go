@@ -296,7 +296,7 @@ func (f *freezer) relay(to, from net.Conn) {
 	}
 }
 
-func TestFrozenNodeIsNoticedAndOthersGoOn(t *testing.T) {
+func TestFrozenNodeIsDetectedAndDoesNotBlockOthers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real time to pass")
 	}

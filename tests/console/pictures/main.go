@@ -1,5 +1,5 @@
-// Command pictures takes the pictures of the console that the documentation shows: a cluster of three real nodes with
-// the data of the demo, each page in light and dark.
+// Command pictures takes the documentation's screenshots of the console: each page, light and dark, on a cluster of
+// three real nodes with the demo data.
 package main
 
 import (
@@ -92,7 +92,7 @@ func run(binary, out string) (err error) {
 	for path, body := range kept {
 		response, err := client.Do(ctx, http.MethodPut, path, body)
 		if err == nil && response.Status >= http.StatusMultipleChoices {
-			err = fmt.Errorf("PUT %s answered %d: %s", path, response.Status, response.Body)
+			err = fmt.Errorf("PUT %s returned %d: %s", path, response.Status, response.Body)
 		}
 		if err != nil {
 			return err
@@ -131,7 +131,7 @@ func take(page *browser.Page, url, ready, name string) error {
 	return os.WriteFile(name, png, 0o644)
 }
 
-// shrink leaves few colours in pictures, which makes them a third of the size.
+// shrink reduces the colours of the screenshots, which cuts their size to a third.
 func shrink(ctx context.Context, names []string) error {
 	arguments := append([]string{"--force", "--strip", "--ext", ".png", "64"}, names...)
 	if text, err := exec.CommandContext(ctx, "pngquant", arguments...).CombinedOutput(); err != nil {

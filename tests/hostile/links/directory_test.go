@@ -126,11 +126,11 @@ func enter(t *testing.T, folder, name string, target *fleet.Node) error {
 	return conn.Close()
 }
 
-// wantRejection expects that the other node refused the link: what this end thinks of it is no protection.
+// wantRejection expects that the remote node rejected the link. A rejection by this end would be no protection.
 func wantRejection(t *testing.T, err error, reason link.Reason) {
 	t.Helper()
 	rejection, ok := errors.AsType[*link.RejectionError](err)
 	if !ok || !rejection.Remote || rejection.Reason != reason {
-		t.Errorf("err=%v, want a refusal by the other node (%s)", err, reason)
+		t.Errorf("err=%v, want a rejection by the other node (%s)", err, reason)
 	}
 }

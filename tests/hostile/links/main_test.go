@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	os.Exit(nodetest.Run(m))
 }
 
-// prepare returns a fleet of which nothing runs.
+// prepare returns a stopped fleet.
 func prepare(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	t.Helper()
 	f, err := fleet.New(t.Context(), fleet.Options{
@@ -55,7 +55,7 @@ func form(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	return f
 }
 
-// request sends a request with the token of clients and expects status and, in the answer, text.
+// request sends a request with the client token, and expects status and text in the response.
 func request(t *testing.T, n *fleet.Node, method, path, body string, status int, text string) {
 	t.Helper()
 	a, err := n.Client.Do(t.Context(), method, path, body)

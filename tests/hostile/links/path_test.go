@@ -108,12 +108,12 @@ func TestRecordingIsWorthless(t *testing.T) {
 	var sent [][]byte // what the control node sent, by connection
 	var all bytes.Buffer
 	tap := between(t, worker.Peers, func(near, far net.Conn) {
-		ask, response := &bytes.Buffer{}, &bytes.Buffer{}
-		pass(tapped{near, ask}, tapped{far, response})
+		request, response := &bytes.Buffer{}, &bytes.Buffer{}
+		pass(tapped{near, request}, tapped{far, response})
 		mu.Lock()
 		defer mu.Unlock()
-		sent = append(sent, ask.Bytes())
-		all.Write(ask.Bytes())
+		sent = append(sent, request.Bytes())
+		all.Write(request.Bytes())
 		all.Write(response.Bytes())
 	})
 	control.Environment = []string{"WORKER_HOSTS=" + tap}

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
-// TestSecretChangesNodeByNode restarts one node after the other with another CLUSTER_SECRET, under load, of which no
-// request fails. Afterwards a node with the former secret is refused, and one with the new secret joins.
+// TestSecretChangesNodeByNode restarts the nodes in turn with another CLUSTER_SECRET, under load and without a failed
+// request. Afterwards a node with the old secret is rejected, and one with the new secret joins.
 func TestSecretChangesNodeByNode(t *testing.T) {
 	const former, next = "CLUSTER_SECRET=former-secret-of-the-nodes", "CLUSTER_SECRET=next-secret-of-the-nodes"
 	f := form(t, 2, former)

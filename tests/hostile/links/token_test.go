@@ -42,7 +42,8 @@ func TestStrangerGetsNoWaitingWorker(t *testing.T) {
 	wantOutside(t, worker)
 }
 
-// TestRequestsFindNoPorts asks the cluster to add what is no node: a closed port and another server get the same answer.
+// TestRequestsFindNoPorts tries to add addresses that are not nodes. A closed port and another server must produce the
+// same response.
 func TestRequestsFindNoPorts(t *testing.T) {
 	f := form(t, 1)
 	closed, err := fleet.FreeAddress(t.Context(), "127.0.0.1")

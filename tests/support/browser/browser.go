@@ -25,7 +25,7 @@ const waitMax = time.Minute
 
 const startMax = 3 * time.Minute // of the browser, which reads hundreds of megabytes
 
-// serverError is the code with which DevTools refuses a node that is no longer on the page.
+// serverError is the code with which DevTools rejects a node that is no longer on the page.
 const serverError = -32000
 
 // Page is the one tab of a browser. Its methods are not safe for concurrent use.
@@ -113,7 +113,7 @@ func (p *Page) Await(expression string) error {
 	return err
 }
 
-// See waits until the page shows all texts.
+// See waits until the page shows all strings.
 func (p *Page) See(texts ...string) error {
 	for _, text := range texts {
 		if err := p.Await("document.body.innerText.includes(" + strconv.Quote(text) + ")"); err != nil {

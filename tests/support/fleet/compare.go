@@ -21,11 +21,11 @@ func (l *Load) Acks() map[string]int {
 	return acks
 }
 
-// comparedAggregations are those that a copy must answer as its original does.
+// comparedAggregations must have the same results on a copy and on its original.
 const comparedAggregations = "count,sum,min,max,avg,first,last,stddev,p50,increase"
 
-// CheckCopy asks for every writer whether copied has its samples without a gap up to some value, at least those in acks,
-// and answers every aggregation over them as original does. It returns the number of samples in the copy.
+// CheckCopy checks for every writer that copied has a gapless prefix of its samples, including at least those in acks,
+// and that every aggregation over them equals that of original. It returns the number of samples in the copy.
 func (l *Load) CheckCopy(ctx context.Context, copied, original *node.Client, acks map[string]int) (samples int, err error) {
 	var errs []error
 	for _, w := range l.writers {
@@ -39,7 +39,7 @@ func (l *Load) CheckCopy(ctx context.Context, copied, original *node.Client, ack
 }
 
 func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, acked int) (int, error) {
-	ask := func(c *node.Client, query ...string) (map[string]float64, error) {
+	get := func(c *node.Client, query ...string) (map[string]float64, error) {
 		var response node.Aggregate
 		err := c.Get(ctx, "/aggregate", &response, append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", comparedAggregations}, query...)...)
 		values := map[string]float64{}
@@ -50,7 +50,7 @@ func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, a
 		}
 		return values, err
 	}
-	got, err := ask(copied)
+	got, err := get(copied)
 	if err != nil {
 		return 0, err
 	}
@@ -59,9 +59,9 @@ func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, a
 		return count, fmt.Errorf("the copy has %v, want a whole beginning with the %d samples that were acknowledged before", got, acked)
 	}
 	last := loadBase.Add(time.Duration(count-1) * time.Second).Format(time.RFC3339)
-	want, err := ask(original, "to", last)
+	want, err := get(original, "to", last)
 	if err == nil && !maps.Equal(got, want) {
-		err = fmt.Errorf("the copy answers %v, the original up to %s %v", got, last, want)
+		err = fmt.Errorf("the copy returns %v, the original up to %s %v", got, last, want)
 	}
 	return count, err
 }

@@ -1,9 +1,9 @@
-// Package fleet runs clusters of real servers on loopback, breaks them and checks what they keep.
+// Package fleet runs clusters of real servers on loopback, injects faults and checks the stored data.
 //
-// The main type is Fleet: New, Start, and Close at the end. Its nodes reach each other only through a Network, whose links a
-// test can freeze or cut; nodes can be killed, wiped and moved. StartLoad writes all the while and remembers what was
-// acknowledged. After Load.Stop, Load.Check compares that with what a node answers, and Node.Verify has the cluster compare
-// its replicas. External is a Fleet of servers that run already, such as containers.
+// The main type is Fleet: call New, Start, and Close at the end. Its nodes reach each other only through a Network,
+// whose links a test can freeze or cut; nodes can be killed, wiped and moved. StartLoad writes continuously and records
+// what was acknowledged. After Load.Stop, Load.Check compares that with a node's results, and Node.Verify has the
+// cluster compare its replicas. External is a Fleet of servers that are already running, such as containers.
 package fleet
 
 import (
@@ -41,8 +41,7 @@ type Options struct {
 	Workers int
 	// Environment is added to every node's, as NAME=value.
 	Environment []string
-	// Direct lets the nodes reach each other without the network in between, which so cannot break; it
-	// costs no processor time then.
+	// Direct connects the nodes without the proxies. That saves CPU time, but links cannot be broken.
 	Direct bool
 }
 
@@ -328,8 +327,8 @@ func (n *Node) ended() {
 	n.Client.Close()
 }
 
-// Stop asks the node to end, has clients avoid it once it says that it is not ready or has ended, as a
-// load balancer would, and returns its log.
+// Stop shuts the node down gracefully and returns its log. As with a load balancer, clients avoid the node once it is
+// not ready or has exited.
 func (n *Node) Stop(ctx context.Context) (log string, err error) {
 	if err := n.Process.Signal(syscall.SIGTERM); err != nil {
 		return "", fmt.Errorf("signal the server: %w", err)
@@ -365,7 +364,7 @@ var closed = func() chan struct{} {
 // Wipe removes the data of a node that does not run.
 func (n *Node) Wipe() error { return os.RemoveAll(n.Dir) }
 
-// CPU returns the processor time that the running node has used.
+// CPU returns the CPU time that the running node has used.
 func (n *Node) CPU() time.Duration { return node.CPUOf(n.Process.PID()) }
 
 // Pause waits for d or for the end of ctx, which is an error.

@@ -153,7 +153,7 @@ func (w *writer) attempt(ctx context.Context, n *Node, value int, body, key stri
 	w.mu.Lock()
 	w.mu.open = true
 	w.mu.Unlock()
-	// What is under way is not torn off when the load ends: its outcome would be unknown.
+	// A request in flight is not canceled when the load ends, because its outcome would be unknown.
 	attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptDurationMax)
 	defer cancel()
 	go func() {
@@ -317,8 +317,8 @@ func Worst(gaps []Gap) Gap {
 	return worst
 }
 
-// Check asks through n whether every acknowledged sample is stored once and nothing else is. The load
-// must have stopped, and query holds further parameters as name, value pairs.
+// Check checks through n that every acknowledged sample is stored once and nothing else is. The load must have stopped.
+// query holds further parameters as name, value pairs.
 func (l *Load) Check(ctx context.Context, n *Node, query ...string) error {
 	var errs []error
 	for _, w := range l.writers {

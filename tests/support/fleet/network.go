@@ -118,10 +118,10 @@ func (n *Network) serve(conn net.Conn, name, target string) {
 	n.mu.Unlock()
 }
 
-// reset ends a connection the hard way, as a host that is gone would.
+// reset closes a connection with a TCP reset, as a host that is gone would.
 func reset(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0) // then it ends politely
+		_ = tcp.SetLinger(0) // on failure it closes normally
 	}
 	_ = conn.Close()
 }
@@ -132,7 +132,7 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 	buffer := make([]byte, chunkBytesMax)
 	for {
 		count, err := from.Read(buffer)
-		if !n.passage(p, l) { // an end is news too
+		if !n.passage(p, l) { // a close is held back too
 			return
 		}
 		if count > 0 {
@@ -190,12 +190,12 @@ func (n *Network) Freeze(a, b string) {
 	n.change(func() { n.mu.frozen[link{a, b}], n.mu.frozen[link{b, a}] = true, true })
 }
 
-// Cut ends the connections between the nodes and refuses new ones.
+// Cut closes the connections between the nodes and rejects new ones.
 func (n *Network) Cut(a, b string) {
 	n.change(func() { n.mu.cut[link{a, b}] = true })
 }
 
-// Restore mends all links. What frozen ones held back passes now.
+// Restore repairs all links. The bytes that frozen links held back are delivered.
 func (n *Network) Restore() {
 	n.change(func() {
 		clear(n.mu.frozen)

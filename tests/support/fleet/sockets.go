@@ -9,9 +9,9 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// owner returns which of the processes holds the connection from source to target: the kernel reports its
-// inode, and the processes' descriptors who has it open. The kernel is asked for this one connection, by
-// its sock_diag: its table in /proc takes milliseconds to read, and misses some while others come and go.
+// owner returns which of the processes holds the connection from source to target. The kernel reports its inode, and
+// the processes' descriptors show who has it open. It uses sock_diag for this one connection, because the table in
+// /proc takes milliseconds to read and misses entries while connections open and close.
 func owner(source, target net.Addr, processes map[int]string) string {
 	socket, err := netlink.SocketGet(source, target)
 	if err != nil || socket.INode == 0 {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// View is the answer of GET /cluster.
+// View is the response of GET /cluster.
 type View struct {
 	ClusterID string `json:"cluster_id"`
 	Epoch     uint64 `json:"epoch"`
@@ -36,7 +36,7 @@ type ViewReplica struct {
 	Lag     *uint64 `json:"lag"`
 }
 
-// View asks the node how the cluster is.
+// View returns the node's view of the cluster.
 func (n *Node) View(ctx context.Context) (View, error) {
 	var v View
 	return v, n.Client.Get(ctx, "/cluster", &v)
@@ -91,10 +91,10 @@ func (v View) Leaders() map[string]int {
 	return leaders
 }
 
-// ErrMissing is returned by Verify when replicas did not answer and those that did are equal.
-var ErrMissing = errors.New("replicas did not answer")
+// ErrMissing is returned by Verify when some replicas did not respond and the others are equal.
+var ErrMissing = errors.New("replicas did not respond")
 
-// Verify asks the node to compare all replicas; an error names those that differ or did not answer.
+// Verify has the node compare all replicas. The error names those that differ or did not respond.
 func (n *Node) Verify(ctx context.Context) error {
 	var response struct {
 		Equal  bool `json:"equal"`

@@ -1,5 +1,5 @@
-// Package nab reads the real cloud metrics under adapters/cli/demodata by means of its own, so that what the
-// server answers about them can be checked.
+// Package nab parses the real cloud metrics under adapters/cli/demodata independently of the server, so that its query
+// results can be checked.
 package nab
 
 import (

@@ -30,7 +30,7 @@ type Client struct {
 	http *http.Client
 }
 
-// Response is what a server answered.
+// Response is a server's HTTP response.
 type Response struct {
 	Status int
 	Header http.Header
@@ -86,7 +86,7 @@ func (c *Client) Do(ctx context.Context, method, path, body string, header ...st
 	return Response{Status: resp.StatusCode, Header: resp.Header, Body: content.String()}, nil
 }
 
-// Get reads path with query, given as name, value pairs, into value; any answer but 200 is an error.
+// Get decodes the response to path into value. query holds name, value pairs. Any status but 200 is an error.
 func (c *Client) Get(ctx context.Context, path string, value any, query ...string) error {
 	values := url.Values{}
 	for i := 0; i+1 < len(query); i += 2 {
@@ -97,22 +97,22 @@ func (c *Client) Get(ctx context.Context, path string, value any, query ...strin
 		return err
 	}
 	if a.Status != http.StatusOK {
-		return fmt.Errorf("GET %s answered %d: %s", path, a.Status, a.Body)
+		return fmt.Errorf("GET %s returned %d: %s", path, a.Status, a.Body)
 	}
 	return json.Unmarshal([]byte(a.Body), value)
 }
 
-// Aggregations are the values of an aggregate answer; nil stands for null.
+// Aggregations are the values of an aggregate response; nil means null.
 type Aggregations map[string]*float64
 
-// Window is one window of an aggregate answer.
+// Window is one window of an aggregate response.
 type Window struct {
 	Start        time.Time    `json:"start"`
 	End          time.Time    `json:"end"`
 	Aggregations Aggregations `json:"aggregations"`
 }
 
-// Aggregate is the answer of GET /aggregate.
+// Aggregate is the response of GET /aggregate.
 type Aggregate struct {
 	Metric       string       `json:"metric"`
 	Aggregations Aggregations `json:"aggregations"`

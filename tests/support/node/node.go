@@ -21,7 +21,7 @@ const (
 	// Token is what a server started without one takes on loopback.
 	Token = "local-dev-token-123"
 
-	startDurationMax = 2 * time.Minute // on a machine with much else to do
+	startDurationMax = 2 * time.Minute // on a busy machine
 	stopDurationMax  = 30 * time.Second
 	pollInterval     = 2 * time.Millisecond
 	logBytesMax      = 1 << 20
@@ -129,7 +129,7 @@ func (p *Process) Kill() {
 // Signal sends sig to the server.
 func (p *Process) Signal(sig os.Signal) error { return p.cmd.Process.Signal(sig) }
 
-// Stop asks the server to end and returns its exit code; after a bound it is killed, which is an error.
+// Stop sends SIGTERM and returns the server's exit code. After a timeout the server is killed, which is an error.
 func (p *Process) Stop() (code int, err error) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return -1, fmt.Errorf("signal the server: %w", err)
@@ -149,7 +149,7 @@ func (p *Process) Wait() (code int, err error) {
 	}
 }
 
-// CPU returns the processor time used by a server that has ended.
+// CPU returns the CPU time used by a server that has exited.
 func (p *Process) CPU() time.Duration {
 	<-p.exited
 	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
@@ -172,7 +172,7 @@ func (l *logTail) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.kept = append(l.mu.kept, p...)
-	if len(l.mu.kept) > 2*logBytesMax { // seldom, for it copies
+	if len(l.mu.kept) > 2*logBytesMax { // rarely, because it moves the buffer
 		l.mu.kept = append(l.mu.kept[:0], l.mu.kept[len(l.mu.kept)-logBytesMax:]...)
 	}
 	if l.mu.found {

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// PromSeries is a series in an answer to PromQL.
+// PromSeries is a series in a PromQL result.
 type PromSeries struct {
 	Metric     map[string]string
-	Value      [2]any   // at one time: that in seconds, and the value as text
+	Value      [2]any   // instant: the time in seconds, and the value as a string
 	Histogram  [2]any   // likewise, instead of the value
 	Values     [][2]any // over a range
 	Histograms [][2]any
@@ -21,7 +21,7 @@ type PromSeries struct {
 // Number returns the value at one time.
 func (s *PromSeries) Number() (float64, error) { return strconv.ParseFloat(fmt.Sprint(s.Value[1]), 64) }
 
-// PromQL asks a question at a time. The server may also be Prometheus.
+// PromQL runs an instant query. The server may also be Prometheus.
 func (c *Client) PromQL(ctx context.Context, query string, at time.Time) ([]PromSeries, error) {
 	var response struct{ Data struct{ Result []PromSeries } }
 	err := c.Get(ctx, "/api/v1/query", &response, "query", query, "time", fmt.Sprintf("%.3f", float64(at.UnixMilli())/1000))
@@ -95,6 +95,6 @@ func compareSamples(got, want [][2]any) error {
 }
 
 func keyOf(s *PromSeries) string {
-	text, _ := json.Marshal(s.Metric) // in order; texts can always be encoded
+	text, _ := json.Marshal(s.Metric) // sorted; strings always encode
 	return string(text)
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// CPUOf returns the processor time that a running process has used, 0 when there is none (Linux only).
+// CPUOf returns the CPU time that a running process has used, or 0 if there is no such process (Linux only).
 func CPUOf(pid int) time.Duration {
 	const scheduled = 2 // the clock that clock_getcpuclockid(3) names
 	var used unix.Timespec

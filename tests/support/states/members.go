@@ -7,29 +7,29 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Members are outbound.Peers that remember which of them were asked.
+// Members are outbound.Peers that record which nodes were called.
 type Members struct {
-	// Any answers for all nodes that are not in Nodes.
-	Any   outbound.Node
-	Nodes map[cluster.NodeID]outbound.Node
-	mu    sync.Mutex
-	asked []cluster.NodeID
+	// Any serves the calls to all nodes that are not in Nodes.
+	Any    outbound.Node
+	Nodes  map[cluster.NodeID]outbound.Node
+	mu     sync.Mutex
+	called []cluster.NodeID
 }
 
 // At implements outbound.Peers.
 func (m *Members) At(id cluster.NodeID) outbound.Node {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.asked = append(m.asked, id)
+	m.called = append(m.called, id)
 	if n, ok := m.Nodes[id]; ok {
 		return n
 	}
 	return m.Any
 }
 
-// Asked returns the nodes in the order in which they were asked.
+// Called returns the nodes in the order in which they were called.
 func (m *Members) Asked() []cluster.NodeID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.asked
+	return m.called
 }

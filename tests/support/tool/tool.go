@@ -1,4 +1,4 @@
-// Package tool finds programs of others that tests run.
+// Package tool finds the third-party programs that tests run.
 package tool
 
 import (
@@ -16,7 +16,7 @@ func Find(t *testing.T, command, debianPackage string) (path string) {
 	case os.Getenv("CI") == "true":
 		t.Fatalf("there is no %s; .ci/run installs it with Debian's package %s", command, debianPackage)
 	default:
-		t.Skipf("LEFT OUT, for there is no %s; Debian has it in the package %s", command, debianPackage)
+		t.Skipf("SKIPPED: %s is not installed; Debian has it in the package %s", command, debianPackage)
 	}
 	return path
 }

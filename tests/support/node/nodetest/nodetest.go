@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-var binary = flag.String("binary", "", "the server to test; built anew when empty")
+var binary = flag.String("binary", "", "the server to test; built when empty")
 
 // shared is where all packages build the server for tests: linking it takes long, and go install leaves a binary alone that is
 // up to date, which go build does not. It is named as seen from the package under test.
@@ -80,7 +80,7 @@ func build() (folder string, err error) {
 	return folder, os.Link(server, filepath.Join(folder, "raftmetrics"))
 }
 
-// Long skips a test where there shall be quick ones only.
+// Long skips a test under -short.
 func Long(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -20,20 +20,20 @@ import (
 )
 
 const (
-	// askMax bounds one request or run.
-	askMax = time.Minute
+	// requestMax bounds one request or run.
+	requestMax = time.Minute
 	// tokenMark stands for the token in requests, and basicMark for user and password of which it is the latter.
 	tokenMark, basicMark = "{token}", "{basic}"
-	// noHeader is the value of a header that is left out.
+	// noHeader is the value of a header that is omitted.
 	noHeader = "none"
-	// binaryMark begins a body that is no text.
+	// binaryMark begins a binary body.
 	binaryMark = "base64:"
 )
 
 // publicTokens are what releases took without AUTH_TOKEN.
 var publicTokens = []string{node.Token, "raftmetrics-dev-token"}
 
-// server is a node of the program under test, and who asks it.
+// server is a node of the program under test, with its client.
 type server struct {
 	url, token, folder string
 	client             http.Client
@@ -55,7 +55,7 @@ func startOn(t *testing.T, data string, environment ...string) *server {
 		t.Fatal(err)
 	}
 	s := &server{url: p.URL, token: node.Token, folder: t.TempDir(), process: p, client: http.Client{
-		Timeout: askMax, Transport: &http.Transport{DisableCompression: true},
+		Timeout: requestMax, Transport: &http.Transport{DisableCompression: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	t.Cleanup(func() {
@@ -65,19 +65,19 @@ func startOn(t *testing.T, data string, environment ...string) *server {
 	return s
 }
 
-// askAll returns requests with the answers.
-func (s *server) askAll(ctx context.Context, requests []exchange) ([]exchange, error) {
-	answered := slices.Clone(requests)
-	for i := range answered {
+// execAll returns the requests with their responses.
+func (s *server) execAll(ctx context.Context, requests []exchange) ([]exchange, error) {
+	exchanges := slices.Clone(requests)
+	for i := range exchanges {
 		var err error
-		if answered[i].response, err = s.ask(ctx, answered[i].request); err != nil {
-			return nil, fmt.Errorf("%s: %w", answered[i].request, err)
+		if exchanges[i].response, err = s.exec(ctx, exchanges[i].request); err != nil {
+			return nil, fmt.Errorf("%s: %w", exchanges[i].request, err)
 		}
 	}
-	return answered, nil
+	return exchanges, nil
 }
 
-func (s *server) ask(ctx context.Context, request string) (response, error) {
+func (s *server) exec(ctx context.Context, request string) (response, error) {
 	basic := base64.StdEncoding.EncodeToString([]byte("any:" + s.token))
 	request = strings.NewReplacer(tokenMark, s.token, basicMark, basic).Replace(request)
 	if command, is := strings.CutPrefix(request, "$ "); is {
@@ -126,7 +126,7 @@ func (s *server) send(ctx context.Context, text string) (a response, err error) 
 		return a, err
 	}
 	if resp.Header.Get("X-Request-Id") == "" {
-		return a, errors.New("the answer has no X-Request-Id")
+		return a, errors.New("the response has no X-Request-Id")
 	}
 	return response{
 		status: resp.StatusCode, header: headersOf(resp.Header), body: read(resp.Header.Get("Content-Type"), string(body)),
@@ -158,7 +158,7 @@ var unknownWord = regexp.MustCompile(`unknown (command|flag)`)
 
 // run runs the program with words, of which the first may be variables. It finds the node by PORT.
 func (s *server) run(ctx context.Context, words []string) (a response, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	at, err := url.Parse(s.url)
 	if err != nil {
@@ -186,7 +186,7 @@ func (s *server) run(ctx context.Context, words []string) (a response, err error
 // findToken finds the public token that the node takes, and uses it.
 func (s *server) findToken(ctx context.Context) (string, error) {
 	for _, s.token = range publicTokens {
-		if a, err := s.ask(ctx, "GET /health"); err != nil || a.status == http.StatusOK {
+		if a, err := s.exec(ctx, "GET /health"); err != nil || a.status == http.StatusOK {
 			return s.token, err
 		}
 	}
