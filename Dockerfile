@@ -8,9 +8,9 @@ FROM ${BUILD_IMAGE} AS build
 LABEL raftmetrics.stage=build
 WORKDIR /src
 COPY . .
-# `make image` says which version this is. Otherwise it is the commit, and the context has no more of .git than says that.
+# `make image` sets the version. The default is the commit, and the build context has only the part of .git that names it.
 ARG VERSION
-# What only this stage needs goes in the step that made it, or the layer would keep it.
+# Caches are removed in the step that creates them, or the layer would keep them.
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     commit=$({ cat ".git/$head"; sed -n "s, $head\$,,p" .git/packed-refs; echo "$head"; } 2>/dev/null | head -n 1 | cut -c 1-12); \
     rm -rf .git \

@@ -1,6 +1,6 @@
-# RaftMetrics: what there is to run. `make help` lists it. A machine needs Go 1.26 and a C++ compiler.
+# RaftMetrics: `make help` lists the targets. A machine needs Go 1.26 and a C++ compiler.
 GO ?= go
-# What the program answers as its version.
+# The version that the program reports.
 VERSION ?= $(shell git describe --tags --always --dirty)
 STAMP = -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
@@ -18,14 +18,14 @@ build: ## build bin/raftmetrics
 
 PREFIX ?= /usr/local
 .PHONY: install
-install: build ## put the program into PREFIX/bin, /usr/local/bin by default
+install: build ## install the program in PREFIX/bin, /usr/local/bin by default
 	install -D bin/raftmetrics '$(DESTDIR)$(PREFIX)/bin/raftmetrics'
 
 .PHONY: image
 image: ## build the container image raftmetrics
 	docker build --build-arg VERSION=$(VERSION) --tag raftmetrics .
 
-# The machine to build packages for. Another kind than this one needs its compiler, such as Debian's g++-aarch64-linux-gnu.
+# The architecture to build packages for. Any other than the host's needs a cross compiler, such as Debian's g++-aarch64-linux-gnu.
 ARCH ?= $(shell $(GO) env GOHOSTARCH)
 TRIPLE = $(if $(filter arm64,$(ARCH)),aarch64,x86_64)-linux-gnu
 CROSS = $(if $(filter-out $(shell $(GO) env GOHOSTARCH),$(ARCH)),CGO_ENABLED=1 GOARCH=$(ARCH) CC=$(TRIPLE)-gcc CXX=$(TRIPLE)-g++)
@@ -49,15 +49,15 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 
 # Many packages wait more than they compute, so four run at once. make lint vets the code, which takes a minute of its own.
 .PHONY: test
-test: ## run the tests; of those that wait for real time, one for each promise
+test: ## run the quick tests, including one for each guarantee
 	$(GO) test -short -vet=off -p 4 -timeout 30m ./...
 
-# The packages whose tests ask for -short.
+# The packages whose tests do less with -short.
 LONG = ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
 .PHONY: test-long
-test-long: ## run all that make test leaves out or cuts short, but for containers and upgrades
+test-long: ## run everything that make test skips or shortens, except containers and upgrades
 	$(GO) test -timeout 30m $(filter-out ./tests/cluster,$(LONG))
-	$(GO) test -timeout 30m ./tests/cluster # alone, for it says how long a cluster may take
+	$(GO) test -timeout 30m ./tests/cluster # alone, because it checks latency bounds
 
 .PHONY: test-docker
 test-docker: ## build the image, start the three containers and break each of them (needs a container engine)
@@ -69,15 +69,15 @@ test-package: package ## install the package, start its service and purge it, on
 	tests/package/run.sh bin/raftmetrics_*.deb
 
 .PHONY: test-upgrade
-test-upgrade: ## upgrade a cluster of the last release to this version, node by node under load, and go back
+test-upgrade: ## upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh
 
 .PHONY: demo
-demo: build ## fill the running node with real data, and show what to ask
+demo: build ## fill the running node with real data, and show example queries
 	@exec ./bin/raftmetrics demo
 
 .PHONY: screenshots
-screenshots: build ## take the pictures of the console in docs/images (needs Debian's chromium, pngquant and fonts-inter)
+screenshots: build ## take the screenshots of the console in docs/images (needs Debian's chromium, pngquant and fonts-inter)
 	$(GO) run ./tests/console/pictures
 
 PEER = bin/victoria-metrics
@@ -87,16 +87,16 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-peers bench-shapes ## measure all that docs/performance.md has
+bench: bench-peers bench-shapes ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
 .PHONY: bench-peers
-bench-peers: build $(PEER) ## load and ask VictoriaMetrics the same in the same run, and print the ratios
+bench-peers: build $(PEER) ## run the same writes and queries against VictoriaMetrics, and print the ratios
 	$(GO) run ./tests/bench -peer $(PEER) -loads 5 $(BENCH)
 
 .PHONY: bench-shapes
-bench-shapes: build $(PEER) ## the same with data as users have it; BENCH='-shapes pace,year -scale 10' chooses
+bench-shapes: build $(PEER) ## the same with realistic data shapes; BENCH='-shapes pace,year -scale 10' selects some
 	$(GO) run ./tests/bench -shapes all -peer $(PEER) $(BENCH)
 
 .PHONY: lint
@@ -115,28 +115,28 @@ bin/govulncheck:
 vulncheck: bin/govulncheck ## fail when the code calls something with a known vulnerability
 	@bin/govulncheck ./...; code=$$?; \
 	if [ $$code = 3 ]; then exit 1; fi; \
-	if [ $$code != 0 ]; then echo "vulnerabilities: LEFT OUT, for govulncheck could not look them up"; fi
+	if [ $$code != 0 ]; then echo "vulnerabilities: SKIPPED, because govulncheck could not look them up"; fi
 
-# The race detector makes code ten times slower, so it gets the packages that make goroutines.
+# The race detector makes code ten times slower, so it runs only on the packages that start goroutines.
 RACE = ./application/... ./adapters/... ./bootstrap/... ./tests/contract/...
 .PHONY: race
 race: ## run the tests of concurrent packages under the race detector
 	$(GO) test -race -short -timeout 30m $(RACE)
 
 .PHONY: generate
-generate: ## write the generated mocks of all ports, and the code of worker.proto (needs protoc), anew
+generate: ## regenerate the mocks of all ports and the code of worker.proto (needs protoc)
 	$(GO) generate ./ports/...
 	@if command -v protoc >/dev/null; then $(GO) generate ./adapters/rpc/workerpb; else \
 	echo "protoc (package protobuf-compiler) is not installed: the code of worker.proto was left as it is"; fi
 
 .PHONY: check-generated
-check-generated: ## fail when the committed mocks and code differ from what ports and worker.proto give
+check-generated: ## fail when the committed mocks and code are out of date
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -r tests/mocks adapters/rpc/workerpb "$$before" && \
 	$(MAKE) --no-print-directory generate && diff -r "$$before/mocks" tests/mocks && \
 	diff -r "$$before/workerpb" adapters/rpc/workerpb && echo "generated code is up to date"
 
 .PHONY: cover
-cover: ## fail when the tests reach less than 90 % of domain and application
+cover: ## fail when the tests cover less than 90 % of domain and application
 	@mkdir -p bin
 	$(GO) test -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
 	@$(GO) tool cover -func=bin/cover.out | awk -v min=$(COVER_MIN) '/^total:/ { \

@@ -4,9 +4,9 @@
 x-node: &node
   build:
     context: .
-    args: {VERSION: "${VERSION:-}"} # what the nodes call their version; default: the commit
+    args: {VERSION: "${VERSION:-}"} # the version that the nodes report; default: the commit
   image: ${RAFTMETRICS_IMAGE:-raftmetrics}
-  healthcheck: # as the image has it; nothing waits for it, for workers are ready once control has adopted them
+  healthcheck: # as in the image; nothing waits for it, because workers are ready once control has adopted them
     test: [CMD, raftmetrics, health]
     interval: 5s
     timeout: 5s
@@ -24,7 +24,7 @@ x-node: &node
     driver: json-file
     options: {max-size: 10m, max-file: "3"}
 
-x-demo: &demo # what comes from others has limits, too
+x-demo: &demo # third-party services have limits, too
   profiles: [demo]
   mem_limit: 1g
   pids_limit: 1024
@@ -32,7 +32,7 @@ x-demo: &demo # what comes from others has limits, too
 
 x-options: &options
   LOG_LEVEL: ${LOG_LEVEL:-info}
-  LOG_FORMAT: ${LOG_FORMAT:-json} # text for people
+  LOG_FORMAT: ${LOG_FORMAT:-json} # or text, for humans
   RETENTION: ${RETENTION:-}
 
 services:
@@ -48,7 +48,7 @@ services:
       CLUSTER_SECRET: ${CLUSTER_SECRET:-local-dev-secret-of-the-nodes}
       WORKER_HOSTS: worker-1:8081,worker-2:8082
       TOKENS_FILE: /dev/shm/tokens
-    # The Grafana of the demo lets everybody in, so it has a token that only reads. Both make it from AUTH_TOKEN, one way.
+    # The Grafana of the demo has no login, so it gets a read-only token. Both derive it from AUTH_TOKEN with a one-way hash.
     entrypoint:
       - sh
       - -c

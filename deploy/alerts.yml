@@ -1,4 +1,4 @@
-# Alerting rules about a cluster. `raftmetrics monitor` has the cluster follow them itself. A Prometheus server loads this file by rule_files;
+# Alerting rules about a cluster. `raftmetrics monitor` has the cluster evaluate them itself. A Prometheus server loads this file by rule_files;
 # it needs a job called raftmetrics:
 #
 #   scrape_configs:
@@ -10,21 +10,21 @@
 groups:
   - name: raftmetrics
     rules:
-      # Requests are refused.
+      # Requests are being rejected.
       - alert: RaftMetricsDown
         expr: up{job="raftmetrics"} == 0
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} does not answer"}
+        annotations: {summary: "{{ $labels.instance }} is unreachable"}
       - alert: RaftMetricsShardWithoutLeader
         expr: max by (shard) (raftmetrics_shard_serving) == 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "shard {{ $labels.shard }} can't be read or written: most of its copies are gone or don't reach each other"}
+        annotations: {summary: "shard {{ $labels.shard }} can't be read or written: it has lost its quorum of replicas"}
       - alert: RaftMetricsDiskFull
         expr: raftmetrics_disk_free_bytes < raftmetrics_disk_reserved_bytes
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses writes: only {{ $value | humanize1024 }}B of its disk are free"}
+        annotations: {summary: "{{ $labels.instance }} rejects writes: only {{ $value | humanize1024 }}B of its disk are free"}
       # Probes fail during every restart, and a burst of errors at a failover stays in the range for five minutes.
       - alert: RaftMetricsServerErrors
         expr: |-
@@ -32,9 +32,9 @@ groups:
           and sum by (instance, status, code) (rate(raftmetrics_http_requests_total{status=~"5.."}[3m])) > 0
         for: 5m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} answers {{ $value | humanize }} requests a second with {{ $labels.status }} {{ $labels.code }}"}
+        annotations: {summary: "{{ $labels.instance }} responds to {{ $value | humanize }} requests per second with {{ $labels.status }} {{ $labels.code }}"}
 
-      # They will be, or samples have too few copies, unless somebody acts.
+      # Requests will be rejected, or shards are under-replicated, unless somebody acts.
       - alert: RaftMetricsDiskFilling
         expr: predict_linear(raftmetrics_disk_free_bytes[6h], 3 * 86400) < raftmetrics_disk_reserved_bytes and last_over_time(raftmetrics_disk_free_bytes[1h] offset 2h)
         for: 30m
@@ -44,20 +44,20 @@ groups:
         expr: raftmetrics_shard_series / on (job, instance) group_left () raftmetrics_shard_series_limit > 0.8
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "shard {{ $labels.shard }} has {{ $value | humanizePercentage }} of the series that it may have"}
+        annotations: {summary: "shard {{ $labels.shard }} is at {{ $value | humanizePercentage }} of its series limit"}
       - alert: RaftMetricsMetricSeriesLimit
         expr: raftmetrics_shard_largest_metric_series / on (job, instance) group_left () raftmetrics_metric_series_limit > 0.8
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "a metric in shard {{ $labels.shard }} has {{ $value | humanizePercentage }} of the series that it may have"}
+        annotations: {summary: "a metric in shard {{ $labels.shard }} is at {{ $value | humanizePercentage }} of its series limit"}
       - alert: RaftMetricsIdempotencyKeys
         expr: raftmetrics_shard_idempotency_keys_used_ratio > 0.8
         labels: {severity: warning}
-        annotations: {summary: "shard {{ $labels.shard }} remembers {{ $value | humanizePercentage }} of the idempotency keys that it can, and will refuse writes with new ones"}
+        annotations: {summary: "shard {{ $labels.shard }} is at {{ $value | humanizePercentage }} of its idempotency key limit, and will reject writes with new ones"}
       - alert: RaftMetricsSeriesRefused
         expr: sum by (instance) (increase(raftmetrics_http_requests_total{code="series_limit"}[15m])) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} refuses new series: a metric or a shard has as many as it may have"}
+        annotations: {summary: "{{ $labels.instance }} rejects new series: a metric or a shard has reached its series limit"}
       - alert: RaftMetricsMemtableFull
         expr: raftmetrics_storage_memtable_bytes / raftmetrics_storage_memtable_limit_bytes > 0.95
         for: 1m
@@ -67,12 +67,12 @@ groups:
         expr: max(raftmetrics_under_replicated_shards) > 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "{{ $value }} shards have too few copies"}
+        annotations: {summary: "{{ $value }} shards are under-replicated"}
       - alert: RaftMetricsNodeSilent
         expr: max(raftmetrics_nodes{state="silent"}) > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "the cluster does not hear of {{ $value }} nodes"}
+        annotations: {summary: "{{ $value }} nodes are unreachable"}
       - alert: RaftMetricsReplicaBehind
         expr: raftmetrics_shard_committed_index - raftmetrics_shard_applied_index > 1000
         for: 5m
@@ -81,11 +81,11 @@ groups:
       - alert: RaftMetricsFlushFailed
         expr: increase(raftmetrics_storage_flushes_total{result="failed"}[15m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} can't write recent samples to its files"}
+        annotations: {summary: "{{ $labels.instance }} can't flush recent samples"}
       - alert: RaftMetricsMergeFailed
         expr: increase(raftmetrics_storage_merges_total{result="failed"}[15m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} can't merge its files"}
+        annotations: {summary: "{{ $labels.instance }} can't compact its files"}
       - alert: RaftMetricsClockOffset
         expr: abs(raftmetrics_clock_offset_seconds) > 1
         for: 5m
@@ -100,7 +100,7 @@ groups:
         expr: max by (job) (abs(raftmetrics_retention_behind_seconds)) > 7200
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "the cluster's clocks jumped by {{ $value | humanizeDuration }}, or it stood still: set them right, or run raftmetrics retention confirm"}
+        annotations: {summary: "the cluster's clocks jumped by {{ $value | humanizeDuration }}, or it was stopped: correct them, or run raftmetrics retention confirm"}
       - alert: RaftMetricsCertificateExpires
         expr: raftmetrics_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
@@ -119,7 +119,7 @@ groups:
         expr: raftmetrics_rules_missing_evaluations > 2
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} has not done {{ $value }} evaluations of rules that are due"}
+        annotations: {summary: "{{ $labels.instance }} is {{ $value }} rule evaluations behind"}
       - alert: RaftMetricsRulesFail
         expr: increase(raftmetrics_rules_failures_total[15m]) > 0
         labels: {severity: warning}
@@ -141,7 +141,7 @@ groups:
       - alert: RaftMetricsNotificationsDropped
         expr: increase(raftmetrics_webhook_notifications_total{outcome=~"expired|overflowed"}[1h]) > 0
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} has given up notifications that the webhook did not accept"}
+        annotations: {summary: "{{ $labels.instance }} has dropped notifications that the webhook did not accept"}
       - alert: RaftMetricsMonitoringDiffers
         expr: max by (job) (raftmetrics_monitoring_config_differs) > 0
         for: 15m
@@ -173,7 +173,7 @@ groups:
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(raftmetrics_replication_log_sync_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "one in a hundred writes to the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }}"}
+        annotations: {summary: "the p99 latency of log writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"}
       - alert: RaftMetricsRestarts
         expr: changes(process_start_time_seconds{job="raftmetrics"}[15m]) > 4
         labels: {severity: warning}
@@ -183,4 +183,4 @@ groups:
         expr: max by (shard) (changes(raftmetrics_shard_term[15m])) > 3 unless on () delta(process_start_time_seconds{job="raftmetrics"}[20m]) > 2
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "shard {{ $labels.shard }} changes its leader again and again"}
+        annotations: {summary: "shard {{ $labels.shard }} changes its leader repeatedly"}

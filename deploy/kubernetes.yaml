@@ -1,8 +1,8 @@
-# Three nodes in Kubernetes, each with a copy of every sample. docs/operations.md says how to begin, grow and shrink.
+# Three nodes in Kubernetes, each with a replica of every shard. docs/operations.md says how to begin, grow and shrink.
 apiVersion: v1
 kind: Service
 metadata: {name: raftmetrics}
-spec: # for clients: any node answers everything
+spec: # for clients: any node serves any request
   selector: {app: raftmetrics}
   ports: [{name: http, port: 8080}]
 ---
@@ -18,7 +18,7 @@ spec: # gives each node a name for the others
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: raftmetrics}
-spec: # a drained machine takes its node along only while all others run
+spec: # a drain evicts a node only while all others are running
   maxUnavailable: 1
   selector: {matchLabels: {app: raftmetrics}}
 ---

@@ -7,7 +7,7 @@ section: database
 maintainer: RaftMetrics <raftmetrics@users.noreply.github.com>
 description: |
   Distributed metrics store
-  Stores samples of metrics in DuckDB, replicates them with Raft, and answers
+  Stores samples of metrics in DuckDB, replicates them with Raft, and serves
   aggregations over HTTP.
 homepage: https://github.com/raftmetrics/raftmetrics
 depends:

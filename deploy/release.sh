@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# release.sh VERSION makes what a release consists of, in bin/release: archives and Debian packages for each kind of machine
+# release.sh VERSION makes what a release consists of, in bin/release: archives and Debian packages for each architecture
 # that there is a compiler for, checksums, and the notes from CHANGELOG.md. It also builds the container image. What
-# can't be made here is said at the end. Call it by `make release`, on the commit with the tag of the version.
+# can't be built here is listed at the end. Call it by `make release`, on the commit with the tag of the version.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$1
@@ -59,10 +59,10 @@ if docker version >/dev/null 2>&1; then
 	done < <(sed -n 's/^ARG \([A-Z]*_IMAGE\)=/\1 /p' Dockerfile)
 	docker build "${bases[@]}" --build-arg VERSION="$version" --tag "raftmetrics:$version" --tag raftmetrics:latest .
 else
-	missing+=("the container image (no container engine answers)")
+	missing+=("the container image (no container engine responds)")
 fi
 printf '\n%s is in %s:\n' "$version" "$out"
 ls -sh "$out"
 for m in "${missing[@]}"; do
-	echo "LEFT OUT: $m"
+	echo "SKIPPED: $m"
 done
