@@ -91,7 +91,7 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 		}
 	}
 	d.free.Store(200 << 20)
-	log.await(t, "writes are refused")
+	log.await(t, "writes are rejected")
 	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusInsufficientStorage {
 		t.Errorf("POST: %d %s", status, body)
 	}

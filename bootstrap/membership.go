@@ -53,7 +53,7 @@ func (n *Node) rejected(r link.Rejection) {
 	}
 	event := n.logger.Warn().Stringer("by", r.By.ID()).Str("address", r.By.Address()).Str("cluster", r.ClusterID).Str("reason", r.Reason)
 	if own := n.keyring.ClusterID(); own != "" {
-		event.Str("own_cluster", own).Msg("a node of another cluster asked to adopt this node; it stays in its own")
+		event.Str("own_cluster", own).Msg("a node of another cluster tried to adopt this node; it stays in its own")
 		return
 	}
 	event.Msg("this node was rejected")

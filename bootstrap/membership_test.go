@@ -121,8 +121,8 @@ func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", fmt.Sprintf("%s,%s", first.Addr(), second.Addr()))
 	reason := fmt.Sprintf("NODE_ID worker-1 at %s belongs to the living node at %s", second.Addr(), first.Addr())
 	rejectedLog.await(t, `"level":"warn"`, "this node was rejected", `"by":"control-1"`, reason)
-	controlLog.await(t, "refuses a node: "+reason)
-	if got := second.message(); !strings.Contains(got, "waits to be adopted by a control node; refused: "+reason) {
+	controlLog.await(t, "rejects a node: "+reason)
+	if got := second.message(); !strings.Contains(got, "waits to be adopted by a control node; rejected: "+reason) {
 		t.Errorf("the rejected node says %q", got)
 	}
 	if got := first.message(); strings.Contains(got, "refused") {
@@ -177,7 +177,7 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	}
 	workerLog.await(t, "waits to be adopted")
 	reject("", "for another")
-	if got := worker.message(); !strings.HasSuffix(got, "; refused: for another") {
+	if got := worker.message(); !strings.HasSuffix(got, "; rejected: for another") {
 		t.Errorf("the rejected node says %q", got)
 	}
 	if once, twice := workerLog.count("this node was rejected", "for a reason"), workerLog.count("this node was rejected"); once != 1 || twice != 2 {
@@ -194,7 +194,7 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	for range 2 {
 		reject("elsewhere", "it is a member of another")
 	}
-	asked := []string{"a node of another cluster asked to adopt this node", `"by":"stranger"`, `"address":"stranger:1"`, `"cluster":"elsewhere"`}
+	asked := []string{"a node of another cluster tried to adopt this node", `"by":"stranger"`, `"address":"stranger:1"`, `"cluster":"elsewhere"`}
 	workerLog.await(t, asked...)
 	reject(worker.keyring.ClusterID(), "too late")
 	if n, late := workerLog.count(asked...), workerLog.count("too late"); n != 1 || late != 0 {

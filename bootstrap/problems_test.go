@@ -36,13 +36,13 @@ func TestHealthWarnsOfTheSeriesLimit(t *testing.T) {
 	if err := during(t, n, func() {
 		for i := range 5 {
 			if i == 4 {
-				log.await(t, `"problem":"series_limit"`, "new series of the metric m will be refused at 5: shard 0 has 4")
+				log.await(t, `"problem":"series_limit"`, "new series of the metric m will be rejected at 5: shard 0 has 4")
 			}
 			if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)); status != http.StatusCreated {
 				t.Fatalf("POST: %d %s", status, body)
 			}
 		}
-		if got := n.find("series_limit"); !strings.Contains(got, "new series of the metric m are refused: shard 0 has 5") {
+		if got := n.find("series_limit"); !strings.Contains(got, "new series of the metric m are rejected: shard 0 has 5") {
 			t.Errorf("at the limit it says %q", got)
 		}
 	}); err != nil {
@@ -65,7 +65,7 @@ func TestHealthWarnsOfCertificateExpiry(t *testing.T) {
 		if err := n.certificate.Replace(https.Files{Certificate: expired.Certificate, Key: expired.Key}); err != nil {
 			t.Fatal(err)
 		}
-		if got := n.find("certificate_expires"); !strings.Contains(got, "clients refuse the certificate") {
+		if got := n.find("certificate_expires"); !strings.Contains(got, "clients reject the certificate") {
 			t.Errorf("of an expired certificate it says %q", got)
 		}
 	}); err != nil {

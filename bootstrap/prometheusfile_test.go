@@ -60,7 +60,7 @@ func TestPrometheusFileIsReloaded(t *testing.T) {
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
 	look(0)
-	if found := n.findIgnoredConfig(); found != "parts of PROMETHEUS_CONFIG are left out: line 2: storage has no effect here; "+
+	if found := n.findIgnoredConfig(); found != "parts of PROMETHEUS_CONFIG are ignored: line 2: storage has no effect here; "+
 		"no file matches rule*.yml" {
 		t.Errorf("found %q", found)
 	}

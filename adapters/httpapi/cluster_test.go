@@ -180,7 +180,7 @@ func TestGoldenCluster(t *testing.T) {
 	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{Result: inbound.ReplicasIncomplete, Shards: []inbound.ShardVerification{
 		{Shard: 0, Index: 12, Result: inbound.ReplicasEqual, Replicas: []inbound.ReplicaVerification{{Node: w.ID(), Digest: []byte{1, 0xfe}}}},
 		{Shard: 1, Index: 3, Result: inbound.ReplicasIncomplete, Replicas: []inbound.ReplicaVerification{
-			{Node: w.ID(), Digest: []byte{2}}, {Node: member(t, "b", cluster.Worker).ID(), Failure: "no answer in time"},
+			{Node: w.ID(), Digest: []byte{2}}, {Node: member(t, "b", cluster.Worker).ID(), Failure: "no response in time"},
 		}},
 	}}, nil)
 	f("GET", "/cluster/verify", "")

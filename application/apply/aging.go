@@ -2,8 +2,8 @@ package apply
 
 import "time"
 
-// aging is a map whose entries also stand in the order in which they were last touched. Since log
-// time never goes back, those that expire first stand first.
+// aging is a map whose entries are also linked in the order in which they were last touched. Log time is monotonic, so
+// the entries that expire first are at the front.
 type aging[K comparable, V any] struct {
 	byKey  map[K]*aged[K, V]
 	oldest *aged[K, V]

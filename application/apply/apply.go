@@ -6,8 +6,8 @@
 // (ledger.go) has what is needed to detect duplicates: sessions, idempotency keys and identities of writes. It depends
 // only on the log, so it is equal on all replicas.
 //
-// A cut makes samples and ledger durable together: Cut freezes them, package maintain flushes them, and Restore resumes
-// from them after a restart. DESIGN.md explains the protocol.
+// A cut makes samples and ledger durable together: Cut freezes them, package compaction flushes them, and Restore
+// resumes from them after a restart. DESIGN.md explains the protocol.
 package apply
 
 import (
@@ -32,7 +32,7 @@ type Options struct {
 	// reports that all members read such outcomes. Without those it may be nil: then marks are ignored and nothing is counted.
 	Reader   outbound.ShardReader
 	Features outbound.Features // nil: none
-	Timer    outbound.Timer    // nil: a read of a slot that fails is not tried again
+	Timer    outbound.Timer    // nil: a failed read of a slot is not retried
 	Limits   Limits            // zero fields take defaults; equal on all replicas
 }
 
@@ -129,8 +129,8 @@ func (s *StateMachine) Applied(id shard.ID) uint64 {
 	return m.mu.applied.Index
 }
 
-// KeysUsed returns, at once, how much of its room for idempotency keys a shard uses, as of the newest entry: from 0 to 1, when
-// it refuses writes with new ones.
+// KeysUsed returns, at once, the fraction of its capacity for idempotency keys that a shard uses, as of the newest
+// entry. At 1 it rejects writes with new keys.
 func (s *StateMachine) KeysUsed(id shard.ID) float64 {
 	m, err := s.machine(id)
 	if err != nil {

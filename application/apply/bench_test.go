@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// nowhere is storage that keeps nothing.
+// nowhere is storage that discards everything.
 type nowhere struct {
 	outbound.ShardWriter
 	outbound.ShardKeeper

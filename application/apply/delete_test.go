@@ -115,8 +115,8 @@ func TestCutoffsApply(t *testing.T) {
 	r.verdict(cut[:len(cut)-1], command.Malformed)
 }
 
-// TestExpiredSamplesAreAnOutcome: the gateway learns what storage refuses, also when it asks again after the cut-off
-// has moved. Version 2 promised otherwise.
+// TestExpiredSamplesAreAnOutcome checks that the gateway learns what storage rejects, also when it retries after the
+// cut-off has moved. Version 2 promised otherwise.
 func TestExpiredSamplesAreAnOutcome(t *testing.T) {
 	r := newRig(t, apply.Limits{})
 	s := r.register()

@@ -27,7 +27,7 @@ type identities struct {
 	count int
 }
 
-// span holds the identities that were applied in a while.
+// span holds the identities that were applied in one interval of log time.
 type span struct {
 	page          page // when it has ended and is large, else zero
 	begun, newest time.Duration

@@ -71,12 +71,12 @@ func TestKeysAreCapped(t *testing.T) {
 	r.now = apply.KeyAgeMaxDefault - 1
 	r.verdict(full, command.KeysFull)
 	r.now++
-	r.verdict(full, command.KeysFull) // the first answer stands
+	r.verdict(full, command.KeysFull) // the first outcome is kept
 	r.verdict(begin(at(s, 4, 1), "b", 1), command.KeyKnown)
 }
 
-// TestHowMuchRoomKeysTake looks before and after a restart, and when the keys have expired.
-func TestHowMuchRoomKeysTake(t *testing.T) {
+// TestKeysUsed checks the fraction before and after a restart, and when the keys have expired.
+func TestKeysUsed(t *testing.T) {
 	r := newRig(t, apply.Limits{KeysMax: 4, SessionIdleMax: 2 * apply.SessionIdleMaxDefault})
 	s := r.register()
 	expect := func(want float64) {
@@ -101,7 +101,7 @@ func TestHowMuchRoomKeysTake(t *testing.T) {
 	}
 }
 
-// TestKeysOfManyPages sends more keyed writes than fit into memory's share, and repeats some after a restart.
+// TestKeysOfManyPages sends more keyed writes than stay in memory, and repeats some after a restart.
 func TestKeysOfManyPages(t *testing.T) {
 	const keys = 300_000
 	r := newRig(t, apply.Limits{})

@@ -30,7 +30,7 @@ func hashKey(id command.KeyID) uint64 { return maphash.Bytes(indexSeed, id[:]) }
 
 func newKeyIndex(keys int) *keyIndex { return &keyIndex{slots: make([]uint32, keys+keys/4+1)} }
 
-// fits reports whether there is room for another page with so many keys.
+// fits reports whether the index has capacity for another page with this many keys.
 func (x *keyIndex) fits(keys int) bool {
 	return x.pages < indexPagesMax && (x.used+keys)*5/4 < len(x.slots)
 }

@@ -37,9 +37,9 @@ func (k key) withStored(stored uint64) key {
 	return k
 }
 
-// keyring holds the idempotency keys whose home is this shard. The newest are in a map, older ones in pages,
-// which storage keeps; of those an index stays in memory. A key that is touched when it lies in a page gets
-// a new entry, and the newest entry counts.
+// keyring holds the idempotency keys whose home is this shard. The newest are in a map. Older ones are in pages in
+// storage, of which only an index stays in memory. A key in a page that is touched again gets a new entry, and the
+// newest entry wins.
 type keyring struct {
 	recent  aging[command.KeyID, key]
 	pages   []page // of the older ones, ascending
@@ -61,7 +61,7 @@ func newKeyring() keyring { return keyring{recent: newAging[command.KeyID, key](
 // len counts the keys, and those that were touched again twice.
 func (r *keyring) len() int { return r.recent.len() + r.inPages }
 
-// expire forgets what was last touched at or before limit. What is left of it in a page find leaves out.
+// expire drops the keys last touched at or before limit. Those that remain in a page are skipped by find.
 func (r *keyring) expire(limit time.Duration) {
 	r.expired = limit
 	r.recent.expire(limit, nil)

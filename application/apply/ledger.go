@@ -80,7 +80,8 @@ func (l *ledger) session(id uint64) *window {
 	return l.sessions.add(id, newWindow(), l.now).value
 }
 
-// keysUsed returns how much of the room for keys and identities is in use, from 0 to 1. Full, it refuses writes with keys.
+// keysUsed returns the fraction of the capacity for keys and identities that is in use. At 1, writes with keys are
+// rejected.
 func (l *ledger) keysUsed() float64 {
 	return max(float64(l.keys.len())/float64(l.limits.KeysMax), float64(l.identities.count)/float64(l.limits.IdentitiesMax))
 }
@@ -128,8 +129,8 @@ func (l *ledger) begin(ctx context.Context, b command.BeginBody, repeated bool) 
 	return command.Outcome{Verdict: command.KeyKnown, Key: k.record()}, l.putKey(b.Key, k)
 }
 
-// lookUp returns the outcome of a Write whose key is known or has no room, else the zero Outcome: its samples are to be
-// stored. repeated says that the same command was applied before. Only storage can fail.
+// lookUp returns the outcome of a Write whose key is known or does not fit, else the zero Outcome: its samples are to
+// be stored. repeated says that the same command was applied before. Only storage can fail.
 func (l *ledger) lookUp(ctx context.Context, o command.Opening, repeated bool) (command.Outcome, error) {
 	k, known, err := l.findKey(ctx, o.Key)
 	if err == nil && o.Also != (command.KeyID{}) && (!known || k.digest != o.Digest) {

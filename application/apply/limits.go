@@ -18,7 +18,7 @@ type Limits struct {
 	// KeysMax bounds the idempotency keys that a home shard remembers. One takes 5 bytes of memory and about
 	// 32 of the shard's file.
 	KeysMax int
-	// PageKeys is how many of them are put aside at once, see keyring.
+	// PageKeys is how many keys are moved into one page, see keyring.
 	PageKeys int
 	// KeyAgeMax is how long a key is remembered, from its beginning and again from its finish.
 	KeyAgeMax time.Duration

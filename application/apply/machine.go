@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// The refusals of storage, see outbound.ShardWriter.
+// The errors with which storage rejects a write, see outbound.ShardWriter.
 var (
 	errSeriesLimit = fault.New(fault.Unprocessable, "series_limit", "")
 	errExpired     = fault.New(fault.Unprocessable, "timestamp_expired", "")
@@ -245,7 +245,7 @@ func (m *machine) open(ctx context.Context, h command.Header, body []byte, o com
 	return command.Outcome{Verdict: command.Applied}, m.ledger.record(o, samples)
 }
 
-// append stores samples and returns Applied, or the refusal of storage.
+// append stores samples and returns Applied, or the verdict for a rejection by storage.
 func (m *machine) append(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
 	err := m.writer.Append(ctx, m.id, columns)
 	var rejected *outbound.RejectedSeriesError
@@ -264,7 +264,7 @@ func (m *machine) append(ctx context.Context, columns outbound.Columns) (command
 	return command.Outcome{}, fmt.Errorf("append: %w", err)
 }
 
-// missing returns the series of a repeated write that the shard does not have. They were refused the first time, or
+// missing returns the series of a repeated write that the shard does not have. They were rejected the first time, or
 // removed since. It only informs the gateway, and is no part of the replicated state.
 func (m *machine) missing(columns outbound.Columns) (missing []uint32) {
 	numbers := make([]uint32, len(columns.Keys))
@@ -349,8 +349,8 @@ func (m *machine) state() outbound.AppliedState {
 	return s
 }
 
-// common holds the outcomes without content, so that most commands' outcomes cost no memory.
-// Nobody changes an outcome's bytes.
+// common holds the encoded outcomes without content, so that most commands allocate none. Their bytes are never
+// modified.
 var common = func() (table [64][]byte) {
 	for v := range table {
 		table[v] = command.AppendOutcome(nil, command.Outcome{Verdict: command.Verdict(v)})

@@ -90,7 +90,7 @@ func (m *marks) take(number uint64) (found mark, ok bool, changed <-chan struct{
 func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64) (outbound.ReplicaDigest, error) {
 	m, err := s.machine(id)
 	if err != nil {
-		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica", "the node that was asked holds no replica of shard "+id.String())
+		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica", "the called node holds no replica of shard "+id.String())
 	}
 	for {
 		found, ok, changed := m.marks.take(number)

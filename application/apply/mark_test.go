@@ -85,11 +85,11 @@ func TestOnlyNewMarksAreKept(t *testing.T) {
 	r.wantDigest(2, 1, "")
 	r.now = 2 * time.Minute
 	r.apply(command.EncodeMark(4))
-	r.wantMarkUnknown(ended, 3) // nobody asked in time
+	r.wantMarkUnknown(ended, 3) // not requested in time
 	r.wantDigest(4, 2, "")
 }
 
-func TestWhoAsksEarlyWaitsForTheMark(t *testing.T) {
+func TestEarlyDigestRequestWaitsForTheMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, apply.Limits{})
 		r.openPinned()

@@ -49,20 +49,20 @@ func TestAnOpeningLivesAnHour(t *testing.T) {
 	r.wantSamples("a 7 1", "a 7 2")
 }
 
-func TestOpeningsAreCappedAndMayOnlyAsk(t *testing.T) {
+func TestOpeningsAreCappedAndMayOnlyLookUp(t *testing.T) {
 	r := newRig(t, apply.Limits{KeysMax: 1})
 	s := r.register()
-	asks := opening("a", 1)
-	asks.OnlyKnown = true
-	r.verdict(keyed(at(s, 1, 1), asks, 1, "a"), command.Expired)
+	lookup := opening("a", 1)
+	lookup.OnlyKnown = true
+	r.verdict(keyed(at(s, 1, 1), lookup, 1, "a"), command.Expired)
 	r.verdict(keyed(at(s, 2, 1), opening("a", 1), 1, "a"), command.Applied)
 	r.cutoff = 8 // the sample is too old by now
-	r.verdict(keyed(at(s, 3, 1), asks, 1, "a"), command.KeyKnown)
+	r.verdict(keyed(at(s, 3, 1), lookup, 1, "a"), command.KeyKnown)
 	r.verdict(keyed(at(s, 4, 1), opening("b", 1), 1, "a"), command.KeysFull)
 	r.wantSamples("a 7 1")
 }
 
-// TestKeysAreFoundInAnyShard is what a registrar asks.
+// TestKeysAreFoundInAnyShard tests the lookup that a registrar does.
 func TestKeysAreFoundInAnyShard(t *testing.T) {
 	r := newRig(t, apply.Limits{})
 	s := r.register()

@@ -48,8 +48,8 @@ func markedLog(r *rand.Rand, length int) (log []inbound.Entry, marks uint64) {
 // at1 is a place in the first session.
 func at1(sequence uint64) command.Header { return at(1, sequence, sequence) }
 
-// TestReplicasAreEqualAtEveryMark lets replicas apply one log at their own pace, in pieces and with
-// flushes of their own, while they are asked for their digests.
+// TestReplicasAreEqualAtEveryMark lets replicas apply one log at their own pace, in pieces and with flushes of their
+// own, while their digests are requested.
 func TestReplicasAreEqualAtEveryMark(t *testing.T) {
 	t.Logf("-replicas-seed=%d", *replicasSeed)
 	log, marks := markedLog(rand.New(rand.NewPCG(*replicasSeed, 0)), 400)
@@ -94,14 +94,14 @@ func applyMarked(ctx context.Context, r *rand.Rand, log []inbound.Entry, marks u
 	if err := machine.Restore(ctx, 0, state); err != nil {
 		return nil, err
 	}
-	asked := make(chan error, 1)
+	done := make(chan error, 1)
 	var digests []outbound.ReplicaDigest
-	ask := func() {
+	requestDigest := func() {
 		d, err := machine.DigestAt(ctx, shard.ID(0), uint64(len(digests)+1))
 		digests = append(digests, d)
-		asked <- err
+		done <- err
 	}
-	go ask() // concurrently with what is applied, so early or late
+	go requestDigest() // concurrently with what is applied, so early or late
 	for len(log) > 0 {
 		// At most one mark a piece, so that none is driven out before its digest was taken.
 		n := min(1+r.IntN(9), len(log))
@@ -109,11 +109,11 @@ func applyMarked(ctx context.Context, r *rand.Rand, log []inbound.Entry, marks u
 			return nil, err
 		}
 		if hasMark(log[:n]) {
-			if err := <-asked; err != nil {
+			if err := <-done; err != nil {
 				return nil, err
 			}
 			if uint64(len(digests)) < marks {
-				go ask()
+				go requestDigest()
 			}
 		}
 		log = log[n:]

@@ -115,7 +115,7 @@ func (r *rig) Cut(_ shard.ID, state outbound.AppliedState) {
 	r.cut, r.cutAt, r.cuts, r.wants = state, len(r.samples), r.cuts+1, false
 }
 
-// pageOf returns a page's data, which the rig has where it was left out.
+// pageOf returns a page's data, from the rig if the state omits it.
 func (r *rig) pageOf(p outbound.Page) []byte {
 	r.t.Helper()
 	if p.Data != nil {
@@ -123,7 +123,7 @@ func (r *rig) pageOf(p outbound.Page) []byte {
 	}
 	data, ok := r.pages[p.Number]
 	if !ok {
-		r.t.Fatalf("page %d was left out and never stored", p.Number)
+		r.t.Fatalf("page %d was omitted and never stored", p.Number)
 	}
 	return data
 }

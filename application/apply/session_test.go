@@ -128,7 +128,7 @@ func TestSeriesLimitIsAnOutcome(t *testing.T) {
 		t.Fatalf("verdicts %+v", both)
 	}
 	r.seriesMax = 0
-	r.verdict(write(at(s, 1, 1), none, 1, "a", "b"), command.SeriesLimit) // as answered first
+	r.verdict(write(at(s, 1, 1), none, 1, "a", "b"), command.SeriesLimit) // the first outcome is kept
 	r.wantSamples("a 7 2")
 }
 

@@ -115,7 +115,7 @@ const (
 	readPause = 100 * time.Millisecond
 )
 
-// read tries again after errors that may pass, as when queries have all of the memory.
+// read retries after transient errors, for example while queries use all of the memory.
 func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()

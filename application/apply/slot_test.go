@@ -45,19 +45,19 @@ func newScraped(t fatalfer) *scraped {
 	return s
 }
 
-// reading is a sample of a scrape, so many microseconds after its time.
-type reading struct {
+// scrapedSample is a sample of a scrape, with its offset from the scrape's time in microseconds.
+type scrapedSample struct {
 	key   string
 	after int64
 	value float64
 }
 
 // scrape applies a scrape at a time in milliseconds.
-func (s *scraped) scrape(at int64, succeeded bool, readings ...reading) {
+func (s *scraped) scrape(at int64, succeeded bool, samples ...scrapedSample) {
 	s.t.Helper()
 	from := metric.Timestamp((at - at%slotMillis) * 1000)
 	c := outbound.Columns{Replace: true, Slot: target.Slot{From: from, At: metric.Timestamp(at * 1000), Until: from + slotMillis*1000, Succeeded: succeeded}}
-	for _, r := range readings {
+	for _, r := range samples {
 		if !slices.Contains(c.Keys, r.key) {
 			c.Keys = append(c.Keys, r.key)
 		}
@@ -96,10 +96,10 @@ func (s *scraped) want(key string, want ...string) {
 
 func TestASuccessBeatsAFailure(t *testing.T) {
 	s := newScraped(t)
-	ended := reading{"m", -1000, metric.StaleMarker}
-	s.scrape(1000, false, reading{"up", 0, 0}, reading{"scrape_samples_scraped", 0, 0}, ended)
-	s.scrape(2000, true, reading{"up", 0, 1}, reading{"scrape_samples_scraped", 0, 1}, reading{"m", 0, 7})
-	s.scrape(3000, false, reading{"up", 0, 0}, reading{"scrape_samples_scraped", 0, 0}, ended)
+	ended := scrapedSample{"m", -1000, metric.StaleMarker}
+	s.scrape(1000, false, scrapedSample{"up", 0, 0}, scrapedSample{"scrape_samples_scraped", 0, 0}, ended)
+	s.scrape(2000, true, scrapedSample{"up", 0, 1}, scrapedSample{"scrape_samples_scraped", 0, 1}, scrapedSample{"m", 0, 7})
+	s.scrape(3000, false, scrapedSample{"up", 0, 0}, scrapedSample{"scrape_samples_scraped", 0, 0}, ended)
 	s.want("up", "1000000=1")
 	s.want("scrape_samples_scraped", "1000000=1")
 	s.want("m", "999000=NaN", "2000000=7")
@@ -107,8 +107,8 @@ func TestASuccessBeatsAFailure(t *testing.T) {
 
 func TestASuccessEndsSeries(t *testing.T) {
 	s := newScraped(t)
-	ended := reading{"m", -1000, metric.StaleMarker}
-	s.scrape(2000, true, reading{"m", 0, 7})
+	ended := scrapedSample{"m", -1000, metric.StaleMarker}
+	s.scrape(2000, true, scrapedSample{"m", 0, 7})
 	s.scrape(1000, true, ended)
 	s.scrape(3000, true, ended)
 	s.want("m", "2000000=7", "2999000=NaN")
@@ -134,7 +134,7 @@ func TestLateScrapesOutlastQueries(t *testing.T) {
 		s := newScraped(t)
 		s.store.failures = 100
 		for _, at := range []int64{1000, 5000, 2000} {
-			s.scrape(at, true, reading{"m", 0, 7})
+			s.scrape(at, true, scrapedSample{"m", 0, 7})
 		}
 		s.want("m", "1000000=7", "5000000=7")
 	})
@@ -143,8 +143,8 @@ func TestLateScrapesOutlastQueries(t *testing.T) {
 // TestSlotsTakePayloadsWholeAndSpareOwnTimes has a sample of two values, and one with a time from the target.
 func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
 	s := newScraped(t)
-	s.scrape(1000, true, reading{"h", 0, 1}, reading{"h", 1, 2}, reading{"own", -7000, 1})
-	s.scrape(2000, true, reading{"h", 0, 3}, reading{"h", 1, 4}, reading{"h", 2, 5}, reading{"own", -7000, 2})
+	s.scrape(1000, true, scrapedSample{"h", 0, 1}, scrapedSample{"h", 1, 2}, scrapedSample{"own", -7000, 1})
+	s.scrape(2000, true, scrapedSample{"h", 0, 3}, scrapedSample{"h", 1, 4}, scrapedSample{"h", 2, 5}, scrapedSample{"own", -7000, 2})
 	s.want("h", "1000000=1", "1000001=2")
 	s.want("own", "993000=1", "1993000=2")
 }
@@ -159,14 +159,14 @@ func TestEachSlotKeepsItsFirstSample(t *testing.T) {
 		for n := range rapid.IntRange(1, 20).Draw(t, "scrapes") {
 			slot := rapid.Int64Range(0, slots-1).Draw(t, "slot")
 			at := slot*slotMillis + rapid.SampledFrom([]int64{0, 1, 1200, slotMillis - 1}).Draw(t, "late")
-			var readings []reading
+			var samples []scrapedSample
 			for _, k := range rapid.SliceOfNDistinct(rapid.IntRange(0, len(keys)-1), 1, -1, rapid.ID).Draw(t, "series") {
-				readings = append(readings, reading{keys[k], 0, float64(n)})
+				samples = append(samples, scrapedSample{keys[k], 0, float64(n)})
 				if first[k][slot] == "" {
 					first[k][slot] = fmt.Sprint(at*1000, "=", n)
 				}
 			}
-			s.scrape(at, true, readings...)
+			s.scrape(at, true, samples...)
 			if rapid.Bool().Draw(t, "flush") {
 				s.machine.Cut(0)
 				if _, err := s.store.Flush(context.Background(), 0); err != nil {

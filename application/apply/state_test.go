@@ -22,7 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files again")
 
 // full returns a rig whose state has something of everything.
 func full(t fatalfer) *rig {
@@ -102,7 +102,7 @@ func TestStateOfVersion1(t *testing.T) {
 	r.remembersFull()
 }
 
-// remembersFull checks what a machine with the state of full answers.
+// remembersFull checks the outcomes of a machine with the state of full.
 func (r *rig) remembersFull() {
 	r.t.Helper()
 	r.verdict(write(at(4, 200, 2), none, 1, "a"), command.Duplicate)

@@ -6,8 +6,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 )
 
-// window is what a session has applied: which of its newest command.WindowMax sequences, and those
-// verdicts that are not Applied. Below floor nothing is known and nothing is taken any more.
+// window records which of a session's newest command.WindowMax sequences were applied, and the verdicts other than
+// Applied. Sequences below floor are unknown and no longer accepted.
 type window struct {
 	floor  uint64                         // lowest sequence of the window, from 1
 	taken  [command.WindowMax / 64]uint64 // bit sequence % WindowMax
@@ -21,7 +21,7 @@ type verdictAt struct {
 
 func newWindow() *window { return &window{floor: 1} }
 
-// advance forgets what lies below lowest: its gateway waits for none of it.
+// advance drops the sequences below lowest, for which the gateway no longer waits.
 func (w *window) advance(lowest uint64) {
 	if lowest <= w.floor {
 		return

@@ -17,9 +17,9 @@ func (p Position) Compare(o Position) int {
 // foundingIndex is where the log of a shard begins that was never truncated. A new, empty shard continues there.
 const foundingIndex = 1
 
-// Copy is what a data directory has of a shard: a file with its samples, a log with its newest writes, or both.
-type Copy struct {
-	Source string // the directory, for people
+// Replica is what a data directory has of a shard: a file with its samples, a log with its newest writes, or both.
+type Replica struct {
+	Source string // the directory, for display
 
 	Path string   // of the file; "" without one that can be read
 	File Position // of the newest entry in the file
@@ -29,11 +29,11 @@ type Copy struct {
 	LogEnd   Position // of the last entry in the log, committed or not
 
 	Newest metric.Timestamp // the greatest timestamp in file and log
-	Damage error            // why a part of the copy cannot be used
+	Damage error            // why a part of the replica cannot be used
 }
 
-// End returns the newest position for which the copy alone is enough.
-func (c Copy) End() Position {
+// End returns the newest position that the replica reaches on its own.
+func (c Replica) End() Position {
 	if c.continues(c) {
 		return c.LogEnd
 	}
@@ -41,31 +41,32 @@ func (c Copy) End() Position {
 }
 
 // continues reports whether the log of c continues the file of base. One that ends before that file does not.
-func (c Copy) continues(base Copy) bool {
+func (c Replica) continues(base Replica) bool {
 	starts := base.File.Index >= c.LogStart || base.File.Index == 0 && c.LogStart <= foundingIndex
 	return c.HasLog && starts && c.LogEnd.Compare(base.File) >= 0
 }
 
-// Choice is how a shard is put together from its copies.
+// Choice is how a shard is rebuilt from its replicas.
 type Choice struct {
-	File *Copy // nil: begin with an empty shard
-	Log  *Copy // whose log continues the file; nil: the file is enough
+	File *Replica // nil: begin with an empty shard
+	Log  *Replica // whose log continues the file; nil: the file is enough
 	End  Position
 }
 
-// Choose returns the way to put a shard together that reaches the newest position; false if there is nothing to begin with.
+// Choose returns the way to rebuild a shard that reaches the newest position, or false if there is nothing to begin
+// with.
 //
-// The log with the newest last entry has every write that was committed and that any of the copies has. That is why Raft
-// elects its owner. Its last entries may not be committed: they are kept, because some of them may have been acknowledged.
-func Choose(copies []Copy) (best Choice, found bool) {
-	empty := Copy{}
-	for i := range copies {
-		base := &copies[i]
+// The log with the newest last entry has every committed write that any of the replicas has. That is why Raft elects
+// its owner. Its last entries may not be committed: they are kept, because some of them may have been acknowledged.
+func Choose(replicas []Replica) (best Choice, found bool) {
+	empty := Replica{}
+	for i := range replicas {
+		base := &replicas[i]
 		if base.Path != "" {
 			best.improve(Choice{File: base, End: base.File})
 		}
-		for j := range copies {
-			log := &copies[j]
+		for j := range replicas {
+			log := &replicas[j]
 			if base.Path != "" && log.continues(*base) {
 				best.improve(Choice{File: base, Log: log, End: log.LogEnd})
 			}
@@ -77,7 +78,7 @@ func Choose(copies []Copy) (best Choice, found bool) {
 	return best, best.End.Index >= foundingIndex
 }
 
-// improve replaces c by a choice that reaches further, or as far with fewer copies or less to replay.
+// improve replaces c by a choice that reaches further, or as far with fewer replicas or less to replay.
 func (c *Choice) improve(by Choice) {
 	order := cmp.Or(by.End.Compare(c.End), cmp.Compare(by.simplicity(), c.simplicity()), by.from().Compare(c.from()))
 	if order > 0 {
@@ -93,7 +94,7 @@ func (c *Choice) from() Position {
 	return c.File.File
 }
 
-// simplicity is greater for a choice of one copy than for one of two.
+// simplicity is greater for a choice of one replica than for one of two.
 func (c *Choice) simplicity() int {
 	switch {
 	case c.File == nil && c.Log == nil:

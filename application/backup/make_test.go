@@ -17,10 +17,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// nodes are the replicas of one shard, by node: what each answers.
+// nodes are the replicas of one shard, with the response of each node.
 type nodes struct {
 	results map[string]error
-	asked   []string
+	called  []string
 	ending  error // of the data, once a part of it was read
 }
 
@@ -37,7 +37,7 @@ func (n node) TakeSnapshot(_ context.Context, _ shard.ID, use func(outbound.Shar
 }
 
 func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) error) error {
-	n.asked = append(n.asked, node)
+	n.called = append(n.called, node)
 	if err := n.results[node]; err != nil {
 		return err
 	}
@@ -91,8 +91,8 @@ func TestABackupHasAllShards(t *testing.T) {
 	if b == nil || b.ClusterID != "c1" || b.Version != "v1" || b.ReplicationFactor != 3 || !slices.Equal(b.Shards, to.shards) {
 		t.Fatalf("finished with %+v", b)
 	}
-	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() || !slices.Equal(n.asked, []string{"a"}) {
-		t.Errorf("shards %+v from %v, want one from this node", b.Shards, n.asked)
+	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() || !slices.Equal(n.called, []string{"a"}) {
+		t.Errorf("shards %+v from %v, want one from this node", b.Shards, n.called)
 	}
 }
 
@@ -114,7 +114,7 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := to.finished.Chunks; got != (level.Enabled(cluster.Chunks)) {
-			t.Errorf("at level %d packs=%v", level, got)
+			t.Errorf("at level %d chunks=%v", level, got)
 		}
 	}
 }
@@ -123,8 +123,8 @@ func TestAnotherReplicaHelps(t *testing.T) {
 	down := fault.New(fault.Unavailable, "node_unreachable", "it is down")
 	n := &nodes{results: map[string]error{"a": down, "c": down}}
 	m, to := newMaker(t, n, nil)
-	if err := m.WriteBackup(t.Context(), io.Discard); err != nil || to.finished == nil || len(n.asked) != 3 {
-		t.Errorf("err=%v after asking %v, want the copy of the third", err, n.asked)
+	if err := m.WriteBackup(t.Context(), io.Discard); err != nil || to.finished == nil || len(n.called) != 3 {
+		t.Errorf("err=%v after calling %v, want the replica of the third", err, n.called)
 	}
 	n.results["b"] = errors.New("a disk at /somewhere")
 	err := m.WriteBackup(t.Context(), io.Discard)
@@ -136,8 +136,8 @@ func TestAnotherReplicaHelps(t *testing.T) {
 func TestABrokenCopyIsNotContinued(t *testing.T) {
 	n := &nodes{ending: errors.New("the connection broke")}
 	m, to := newMaker(t, n, nil)
-	if err := m.WriteBackup(t.Context(), io.Discard); !errors.Is(err, n.ending) || to.finished != nil || len(n.asked) != 1 {
-		t.Errorf("err=%v, finished=%v after asking %v", err, to.finished, n.asked)
+	if err := m.WriteBackup(t.Context(), io.Discard); !errors.Is(err, n.ending) || to.finished != nil || len(n.called) != 1 {
+		t.Errorf("err=%v, finished=%v after calling %v", err, to.finished, n.called)
 	}
 }
 

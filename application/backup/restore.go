@@ -9,8 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Restore fills the data directory of a new node from a backup. With the placement of the backup each shard is taken over
-// as it is. With another placement its samples are distributed anew, and what the shard knew of idempotency keys is lost.
+// Restore fills the data directory of a new node from a backup. With the placement of the backup each shard is taken
+// over as it is. With another placement its samples are redistributed, and the shard's idempotency keys are lost.
 func Restore(ctx context.Context, from outbound.BackupReader, to outbound.NodeBuilder, placement shard.Map) error {
 	restore := to.DistributeShard
 	if placement == from.Backup().Placement {

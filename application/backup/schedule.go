@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// lookInterval is how often a Schedule compares the clock, which may be set, with the time of the next backup.
-	lookInterval = time.Minute
+	// checkInterval is how often a Schedule compares the clock, which may jump, with the time of the next backup.
+	checkInterval = time.Minute
 	// firstWait is the pause between the start of a node and its first backup.
 	firstWait = time.Minute
 	// retryWait is the pause after a failure.
@@ -59,7 +59,7 @@ func (s *Schedule) Newest() time.Time {
 	return s.mu.newest
 }
 
-// Problem returns, at once and for people, why the last backup failed, or "".
+// Problem returns, at once, a message that says why the last backup failed, or "".
 func (s *Schedule) Problem() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +94,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.c.Timer.After(min(wait, lookInterval)):
+		case <-s.c.Timer.After(min(wait, checkInterval)):
 		}
 	}
 }

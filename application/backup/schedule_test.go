@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// rack is a BackupShelf and a BackupMaker in memory.
+// rack is a BackupStore and a Source in memory.
 type rack struct {
 	begun  time.Time
 	stored []time.Duration // when, since begun

@@ -105,7 +105,8 @@ func TestALeaderThatOthersDoNotReachKnows(t *testing.T) {
 	}
 }
 
-// TestAnOperatorMovesANode names a node's new address. It stays, although the node asked for another one when it started.
+// TestAnOperatorMovesANode sets a node's new address. It stays, although the node advertised another one when it
+// started.
 func TestAnOperatorMovesANode(t *testing.T) {
 	w := trio(t)
 	w.moveTo(worker2, "worker-2:2")

@@ -26,7 +26,7 @@ func wantCode(t *testing.T, err error, code string) {
 	}
 }
 
-func (n *paperNode) overview() inbound.ClusterOverview {
+func (n *simNode) overview() inbound.ClusterOverview {
 	n.w.t.Helper()
 	o, err := n.admin.Overview(context.Background())
 	if err != nil {
@@ -87,7 +87,7 @@ func TestOverviewShowsChangesUnderWay(t *testing.T) {
 	}
 }
 
-func TestOverviewTellsSilentNodes(t *testing.T) {
+func TestOverviewShowsUnreachableNodes(t *testing.T) {
 	w := trio(t)
 	w.nodes[worker2].alive = false
 	w.turns(5)
@@ -97,8 +97,8 @@ func TestOverviewTellsSilentNodes(t *testing.T) {
 	}
 }
 
-// TestOverviewShowsTheDiskOfEachNode asks a node that does not lead the meta group. The free space of a node in this
-// world is the length of its address.
+// TestOverviewShowsTheDiskOfEachNode queries a node that does not lead the meta group. The free space of a simulated
+// node is the length of its address.
 func TestOverviewShowsTheDiskOfEachNode(t *testing.T) {
 	for _, n := range trio(t).nodes[worker1].overview().Nodes {
 		if want := int64(len(n.Node.Address())); n.DiskFree == nil || *n.DiskFree != want {
@@ -371,17 +371,17 @@ func TestASingleNodeStaysOne(t *testing.T) {
 	}
 }
 
-// contested is a node whose proposals meet an answer that its view did not foresee.
+// contested is a node whose proposals get an outcome that its view did not predict.
 type contested struct {
-	*paperNode
+	*simNode
 	result error
 }
 
 func (c contested) At(id cluster.NodeID) outbound.Node {
-	return rejecting{c.paperNode.At(id), c.result}
+	return rejecting{c.simNode.At(id), c.result}
 }
 
-// rejecting is a node that answers every proposal with an error.
+// rejecting is a node that fails every proposal.
 type rejecting struct {
 	outbound.Node
 	result error
@@ -391,8 +391,8 @@ func (r rejecting) ProposeMeta(context.Context, []byte) ([]byte, error) { return
 
 func (c contested) admin() *admin.Service { return c.adminThrough(c) }
 
-// adminThrough returns a Service of this node that asks these peers.
-func (n *paperNode) adminThrough(peers outbound.Peers) *admin.Service {
+// adminThrough returns a Service of this node that calls these peers.
+func (n *simNode) adminThrough(peers outbound.Peers) *admin.Service {
 	return admin.New(admin.Config{
 		Self: n.node().ID(), View: n.view, Peers: peers, Replicas: n, Recruiter: n.recruiter,
 		RepairAfter: lead.RepairAfterDefault, Timer: n, SecretOfNodes: true,
@@ -425,10 +425,10 @@ func TestWhatTheViewDidNotKnow(t *testing.T) {
 }
 
 // slow is a node that does not learn of what it has proposed.
-type slow struct{ *paperNode }
+type slow struct{ *simNode }
 
 func (s slow) At(id cluster.NodeID) outbound.Node {
-	return slowMeta{Node: s.paperNode.At(id), meta: s.w.byID(id)}
+	return slowMeta{Node: s.simNode.At(id), meta: s.w.byID(id)}
 }
 
 type slowMeta struct {

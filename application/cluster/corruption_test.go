@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func TestDamagedReplicasAreMadeAnewInPlace(t *testing.T) {
+func TestDamagedReplicasAreRecreatedInPlace(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[worker2]
 	before := w.newest()
@@ -37,7 +37,7 @@ func TestDamagedReplicasAreMadeAnewInPlace(t *testing.T) {
 			t.Errorf("%s: members %+v, want replica %d among three voters", group, members, now.ID)
 		}
 		if after.Shard(group.Shard).Epoch > before.Shard(group.Shard).Epoch+1 {
-			t.Errorf("%s was placed anew %d times", group, after.Shard(group.Shard).Epoch-before.Shard(group.Shard).Epoch)
+			t.Errorf("%s was placed again %d times", group, after.Shard(group.Shard).Epoch-before.Shard(group.Shard).Epoch)
 		}
 	}
 }

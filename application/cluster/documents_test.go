@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func (n *paperNode) documents() *admin.Documents {
+func (n *simNode) documents() *admin.Documents {
 	return admin.NewDocuments(n.admin, roundNow{n.heartbeat})
 }
 
@@ -31,12 +31,12 @@ func TestDocumentsThroughAnyNode(t *testing.T) {
 		if again, err := w.nodes[name].documents().Put(ctx, d); err != nil || again.Revision != stored.Revision {
 			t.Fatalf("the same again through %s: revision %d, %v, want %d", name, again.Revision, err, stored.Revision)
 		}
-		for asked, n := range w.nodes {
+		for name, n := range w.nodes {
 			if err := n.documents().Fence(ctx); err != nil {
-				t.Fatalf("%s: %v", asked, err)
+				t.Fatalf("%s: %v", name, err)
 			}
 			if got, err := n.documents().List("note"); err != nil || len(got) != 1 || !bytes.Equal(got[0].Content, d.Content) {
-				t.Fatalf("%s has %v, %v, want %s", asked, got, err, d.Content)
+				t.Fatalf("%s has %v, %v, want %s", name, got, err, d.Content)
 			}
 		}
 		stale := outbound.Document{Kind: "note", Name: "a", Revision: d.Revision, Content: []byte("late")}

@@ -155,10 +155,10 @@ func TestASecondNodeOfTheSameNameIsRejected(t *testing.T) {
 	impostor.wantRejections(t, 2, "NODE_ID worker-1")
 }
 
-func (n *paperNode) wantRejections(t *testing.T, count int, text string) {
+func (n *simNode) wantRejections(t *testing.T, count int, text string) {
 	t.Helper()
 	if len(n.rejections) != count || !strings.Contains(n.rejections[count-1], text) {
-		t.Fatalf("the refused node got %q, want %d times %q", n.rejections, count, text)
+		t.Fatalf("the rejected node got %q, want %d times %q", n.rejections, count, text)
 	}
 }
 
@@ -206,8 +206,8 @@ func TestAFounderRejectsARepeatedNodeID(t *testing.T) {
 	}
 	impostor.deaf = false
 	for range 2 {
-		if state, err := n.founder.Round(context.Background()); state != nil || err == nil || !strings.HasPrefix(err.Error(), "refuses a node: NODE_ID worker-1") {
-			t.Fatalf("Round = %v, %v, want the refusal", state, err)
+		if state, err := n.founder.Round(context.Background()); state != nil || err == nil || !strings.HasPrefix(err.Error(), "rejects a node: NODE_ID worker-1") {
+			t.Fatalf("Round = %v, %v, want the rejection", state, err)
 		}
 	}
 	impostor.wantRejections(t, 1, "NODE_ID worker-1 at elsewhere:1 belongs to the living node at worker-1:1")

@@ -21,7 +21,7 @@ import (
 )
 
 // runRounds lets a loop of n take its first round and two more, then ends it and waits for it.
-func runRounds(t *testing.T, n *paperNode, run func(context.Context) error) {
+func runRounds(t *testing.T, n *simNode, run func(context.Context) error) {
 	t.Helper()
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	n.wakeups = make(chan time.Time)
@@ -54,7 +54,7 @@ func TestLoopsWorkUntilTheyAreEnded(t *testing.T) {
 	}
 }
 
-// TestARefreshedViewIsAsNewAsTheLeaders has a node ask between two reports for what the leader knows since the first.
+// TestARefreshedViewIsAsNewAsTheLeaders refreshes a node's view between two reports.
 func TestARefreshedViewIsAsNewAsTheLeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := trio(t)
@@ -67,14 +67,14 @@ func TestARefreshedViewIsAsNewAsTheLeaders(t *testing.T) {
 		if err := w.nodes[control].admin.ReplacePolicy(ctx, policy(t, "3h")); err != nil {
 			t.Fatal(err)
 		}
-		asked := make(chan error)
-		go func() { asked <- n.heartbeat.Refresh(ctx) }()
+		requested := make(chan error)
+		go func() { requested <- n.heartbeat.Refresh(ctx) }()
 		synctest.Wait()
 		if n.view.Retention().Default != 0 {
-			t.Error("the node knows before it has asked")
+			t.Error("the node knows before it has called")
 		}
 		n.wakeups <- time.Time{}
-		if err := <-asked; err != nil || n.view.Retention().Default != 3*time.Hour {
+		if err := <-requested; err != nil || n.view.Retention().Default != 3*time.Hour {
 			t.Errorf("after a refresh, %v, the retention is %v, want 3h", err, n.view.Retention())
 		}
 		cancel()
@@ -90,7 +90,7 @@ func TestARefreshedViewIsAsNewAsTheLeaders(t *testing.T) {
 func TestTheHostTriesAgainWhatFailed(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[worker1]
-	failing := &failingHost{paperNode: n}
+	failing := &failingHost{simNode: n}
 	host := member.NewReplicaSync(n.node().ID(), n.view, failing, n, n, states.Failures(func(action string, err error) {
 		n.problems = append(n.problems, action+": "+err.Error())
 	}))
@@ -101,7 +101,7 @@ func TestTheHostTriesAgainWhatFailed(t *testing.T) {
 }
 
 // failingHost cannot host anything.
-type failingHost struct{ *paperNode }
+type failingHost struct{ *simNode }
 
 func (*failingHost) Start(context.Context, cluster.RaftGroup, cluster.ReplicaID, []cluster.ReplicaID) error {
 	return fault.New(fault.DiskFull, "disk_full", "no room")
@@ -217,7 +217,7 @@ func (e fixedEntropy) Uint64() uint64 { return uint64(e) }
 func TestAStateIsStoredBeforeItIsActedUpon(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[control]
-	forgetful := &forgetfulNode{paperNode: n, err: fault.New(fault.DiskFull, "disk_full", "no room")}
+	forgetful := &forgetfulNode{simNode: n, err: fault.New(fault.DiskFull, "disk_full", "no room")}
 	host := member.NewReplicaSync(n.node().ID(), n.view, n, forgetful, n, states.Failures(func(string, error) {}))
 	state := n.view.State().Clone()
 	for _, m := range []cluster.Move{{Group: cluster.ShardGroup(1), From: n.node().ID(), Epoch: 1}} {
@@ -246,14 +246,14 @@ func TestAStateIsStoredBeforeItIsActedUpon(t *testing.T) {
 
 // forgetfulNode cannot store states while it has an error.
 type forgetfulNode struct {
-	*paperNode
+	*simNode
 	err error
 }
 
 func (f *forgetfulNode) SaveState([]byte) error { return f.err }
 
-// handsOver has a worker lead a group and hand it over, which as many wishes as losses do not bring about.
-func handsOver(t *testing.T, losses int) (*deafHeirs, *paperGroup, *member.Leadership) {
+// handsOver has a worker lead a group and transfer the leadership. The first losses requests are lost.
+func handsOver(t *testing.T, losses int) (*lossyTransfers, *simGroup, *member.Leadership) {
 	t.Helper()
 	w := trio(t)
 	n := w.nodes[worker1]
@@ -261,26 +261,26 @@ func handsOver(t *testing.T, losses int) (*deafHeirs, *paperGroup, *member.Leade
 	c := w.groups[group]
 	c.leader = n.replicas[group]
 	w.elect(c)
-	deaf := &deafHeirs{paperNode: n, group: group, losses: losses}
+	deaf := &lossyTransfers{simNode: n, group: group, losses: losses}
 	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(action string, err error) { t.Errorf("%s: %v", action, err) }))
 	leadership.TransferAll(t.Context())
 	return deaf, c, leadership
 }
 
-// TestTransferAllTriesOthers has wishes get lost until each of the others was asked, and one of them again.
+// TestTransferAllTriesOthers loses transfer requests until each other replica was tried, and one of them again.
 func TestTransferAllTriesOthers(t *testing.T) {
 	deaf, c, _ := handsOver(t, 2)
-	if a := deaf.asked; len(a) != 3 || a[0] == a[1] || a[2] != a[0] || c.leader != a[2] {
-		t.Errorf("asked %v, and %v leads; want two in turn, and the first leading", a, c.leader)
+	if a := deaf.requested; len(a) != 3 || a[0] == a[1] || a[2] != a[0] || c.leader != a[2] {
+		t.Errorf("called %v, and %v leads; want two in turn, and the first leading", a, c.leader)
 	}
 }
 
-// TestGivesAwayWhatItGetsWhileItStops has a group handed to a node that has handed it over before: whichever node
-// leads it does not know that the node stops.
-func TestGivesAwayWhatItGetsWhileItStops(t *testing.T) {
+// TestStoppingNodeTransfersNewLeaderships transfers a group back to a node that has handed it over: its leader does not
+// know that the node is stopping.
+func TestStoppingNodeTransfersNewLeaderships(t *testing.T) {
 	deaf, c, leadership := handsOver(t, 0)
-	if len(deaf.asked) != 1 || c.leader != deaf.asked[0] {
-		t.Fatalf("asked %v, and %v leads; want one, which leads", deaf.asked, c.leader)
+	if len(deaf.requested) != 1 || c.leader != deaf.requested[0] {
+		t.Fatalf("called %v, and %v leads; want one, which leads", deaf.requested, c.leader)
 	}
 	c.leader = deaf.replicas[deaf.group]
 	deaf.losses = 2
@@ -290,13 +290,13 @@ func TestGivesAwayWhatItGetsWhileItStops(t *testing.T) {
 	if err := leadership.Run(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if a := deaf.asked; len(a) != 3 || a[1] == a[2] || c.leader != a[2] {
-		t.Errorf("asked %v, and %v leads; want two more, the last of which leads", a, c.leader)
+	if a := deaf.requested; len(a) != 3 || a[1] == a[2] || c.leader != a[2] {
+		t.Errorf("called %v, and %v leads; want two more, the last of which leads", a, c.leader)
 	}
 }
 
-// TestWishNotGrantedIsNotRepeatedSoon has the preferred leader not hear: each wish keeps writes waiting.
-func TestWishNotGrantedIsNotRepeatedSoon(t *testing.T) {
+// TestFailedTransferBacksOff loses the requests to the preferred leader: each attempt stalls writes.
+func TestFailedTransferBacksOff(t *testing.T) {
 	w := trio(t)
 	group := cluster.ShardGroup(0)
 	c := w.groups[group]
@@ -310,59 +310,59 @@ func TestWishNotGrantedIsNotRepeatedSoon(t *testing.T) {
 	}
 	c.leader = n.replicas[group]
 	w.elect(c)
-	deaf := &deafHeirs{paperNode: n, group: group, losses: 1}
+	deaf := &lossyTransfers{simNode: n, group: group, losses: 1}
 	told := 0
 	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(string, error) { told++ }))
 	rounds := 0
 	for ; rounds < 100 && c.leader != preferred.ID; rounds++ {
 		leadership.Round(t.Context())
 	}
-	if len(deaf.asked) != 2 || told != 1 || rounds != 40 {
-		t.Errorf("asked %v in %d rounds and reported %d failures, want two in 40 and one", deaf.asked, rounds, told)
+	if len(deaf.requested) != 2 || told != 1 || rounds != 40 {
+		t.Errorf("called %v in %d rounds and reported %d failures, want two in 40 and one", deaf.requested, rounds, told)
 	}
 }
 
-// deafHeirs are replicas of a group that do not hear the first wishes.
-type deafHeirs struct {
-	*paperNode
-	group  cluster.RaftGroup
-	losses int
-	asked  []cluster.ReplicaID
-	heard  func() // called after a wish that was heard, if not nil
+// lossyTransfers are replicas of a group that lose the first transfer requests.
+type lossyTransfers struct {
+	*simNode
+	group     cluster.RaftGroup
+	losses    int
+	requested []cluster.ReplicaID
+	heard     func() // called after a request that arrived, if not nil
 }
 
-func (d *deafHeirs) Configuration(group cluster.RaftGroup) (cluster.Configuration, bool) {
+func (d *lossyTransfers) Configuration(group cluster.RaftGroup) (cluster.Configuration, bool) {
 	if group != d.group {
 		return cluster.Configuration{}, false
 	}
-	return d.paperNode.Configuration(group)
+	return d.simNode.Configuration(group)
 }
 
-func (d *deafHeirs) Change(ctx context.Context, group cluster.RaftGroup, step cluster.Step) error {
-	if d.asked = append(d.asked, step.Replica); len(d.asked) <= d.losses {
+func (d *lossyTransfers) Change(ctx context.Context, group cluster.RaftGroup, step cluster.Step) error {
+	if d.requested = append(d.requested, step.Replica); len(d.requested) <= d.losses {
 		return context.DeadlineExceeded
 	}
 	if d.heard != nil {
 		defer d.heard()
 	}
-	return d.paperNode.Change(ctx, group, step)
+	return d.simNode.Change(ctx, group, step)
 }
 
-func (*deafHeirs) After(time.Duration) <-chan time.Time {
+func (*lossyTransfers) After(time.Duration) <-chan time.Time {
 	passed := make(chan time.Time)
 	close(passed)
 	return passed
 }
 
-// startedHost notes which replicas it is asked to run.
+// startedHost records which replicas it is told to run.
 type startedHost struct {
-	*paperNode
+	*simNode
 	started map[cluster.RaftGroup]cluster.ReplicaID
 }
 
 func (h *startedHost) Start(ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
 	h.started[group] = id
-	return h.paperNode.Start(ctx, group, id, founding)
+	return h.simNode.Start(ctx, group, id, founding)
 }
 
 // TestADepartingReplicaRunsAfterARestart: its group may need its vote.
@@ -375,7 +375,7 @@ func TestADepartingReplicaRunsAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.view.Update(state)
-	restarted := &startedHost{paperNode: n, started: map[cluster.RaftGroup]cluster.ReplicaID{}}
+	restarted := &startedHost{simNode: n, started: map[cluster.RaftGroup]cluster.ReplicaID{}}
 	if err := member.NewReplicaSync(n.node().ID(), n.view, restarted, n, n, states.Failures(func(string, error) {})).Reconcile(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -115,8 +115,8 @@ func TestANodeThatNeverReportedGetsNothing(t *testing.T) {
 	}
 }
 
-// newBalancer returns a balancer that leads the meta group of state, whose proposals proposer answers, and the
-// clock that it reads.
+// newBalancer returns a balancer that leads the meta group of state and proposes to proposer, and the clock that it
+// reads.
 func newBalancer(t *testing.T, state *cluster.State, proposer *outboundmock.MockMetaGroup) (d *lead.Balancer, clock *time.Duration) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
@@ -174,7 +174,7 @@ func moveOf(t *testing.T, command []byte) cluster.Move {
 	return *c.Move
 }
 
-// outcomeOf is what the meta group answers to a command that led to err.
+// outcomeOf is the meta group's outcome for a command that led to err.
 func outcomeOf(err error) []byte {
 	f := fault.From(err)
 	if f == nil {
@@ -183,7 +183,7 @@ func outcomeOf(err error) []byte {
 	return fmt.Appendf(nil, `{"format":1,"kind":%d,"code":%q}`, f.Kind(), f.Code())
 }
 
-// TestARejectedMoveKeepsNoOtherWaiting has the first move of each round refused.
+// TestARejectedMoveKeepsNoOtherWaiting has the first move of each round rejected.
 func TestARejectedMoveKeepsNoOtherWaiting(t *testing.T) {
 	s := draining(t)
 	proposer := outboundmock.NewMockMetaGroup(gomock.NewController(t))
@@ -192,16 +192,16 @@ func TestARejectedMoveKeepsNoOtherWaiting(t *testing.T) {
 		t.Fatal(err)
 	}
 	reports(t, d, s)
-	var asked []cluster.Move
+	var proposed []cluster.Move
 	proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, command []byte) ([]byte, error) {
-		asked = append(asked, moveOf(t, command))
-		if len(asked) == 1 {
+		proposed = append(proposed, moveOf(t, command))
+		if len(proposed) == 1 {
 			return outcomeOf(fault.New(fault.Conflict, "placement_changed", "")), nil
 		}
 		return outcomeOf(nil), nil
 	}).Times(2)
-	if err := d.Round(t.Context()); err != nil || len(asked) != 2 || asked[0].Group == asked[1].Group {
-		t.Fatalf("moves %+v, %v, want the second too", asked, err)
+	if err := d.Round(t.Context()); err != nil || len(proposed) != 2 || proposed[0].Group == proposed[1].Group {
+		t.Fatalf("moves %+v, %v, want the second too", proposed, err)
 	}
 	proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(nil, outbound.ErrAmbiguous)
 	if err := d.Round(t.Context()); !errors.Is(err, outbound.ErrAmbiguous) {
@@ -261,7 +261,7 @@ func TestMovesWithoutProgressGiveTheirPlacesBack(t *testing.T) {
 	}
 }
 
-// TestANodeThatCouldNotStartHereIsNoMember: it would take copies and never come up.
+// TestANodeThatCouldNotStartHereIsNoMember: it would take replicas and never come up.
 func TestANodeThatCouldNotStartHereIsNoMember(t *testing.T) {
 	w := trio(t)
 	n := w.start(worker3, cluster.Worker)
@@ -291,7 +291,7 @@ func TestAFounderRejectsANodeThatCouldNotStart(t *testing.T) {
 	n.wantRejections(t, 1, want)
 }
 
-// TestARepairThatDoesNotEndIsTold has a node die that no other can stand in for.
+// TestARepairThatDoesNotEndIsTold has a node die that no other can replace.
 func TestARepairThatDoesNotEndIsTold(t *testing.T) {
 	w := trio(t)
 	w.nodes[worker2].alive = false

@@ -32,11 +32,11 @@ func TestRetentionIsChangedThroughAnyNode(t *testing.T) {
 			t.Fatalf("the same again through %s: %v, epoch %d after %d", name, err, w.nodes[name].view.Epoch(), epoch)
 		}
 		w.turns(2)
-		for asked, n := range w.nodes {
+		for name, n := range w.nodes {
 			got, err := n.admin.Policy(ctx)
 			overview, _ := n.admin.Overview(ctx)
 			if err != nil || !got.Equal(want) || !overview.Retention.Equal(want) {
-				t.Fatalf("%s has %v (%v), overview %v, want %v", asked, got, err, overview.Retention, want)
+				t.Fatalf("%s has %v (%v), overview %v, want %v", name, got, err, overview.Retention, want)
 			}
 		}
 	}

@@ -25,34 +25,34 @@ import (
 )
 
 // world is a simulated cluster: the real use cases of every node over a simulated network, consensus and clock. In each
-// turn, every living node takes one round of each of its loops. A scenario starts nodes, takes turns until the cluster is
+// turn, every live node takes one round of each of its loops. A scenario starts nodes, takes turns until the cluster is
 // quiet, breaks something, and checks the state after more turns. No time passes and no goroutine runs, so it is
 // deterministic.
 type world struct {
 	t      *testing.T
 	now    time.Duration
 	order  []string
-	nodes  map[string]*paperNode
-	groups map[cluster.RaftGroup]*paperGroup
+	nodes  map[string]*simNode
+	groups map[cluster.RaftGroup]*simGroup
 	log    []inbound.Entry // the meta group's
 
 	relocated int // addresses that leaders have corrected
 }
 
-// paperGroup is a Raft group's true configuration.
-type paperGroup struct {
+// simGroup is a Raft group's true configuration.
+type simGroup struct {
 	members []cluster.Member
 	leader  cluster.ReplicaID
 }
 
-type paperNode struct {
+type simNode struct {
 	w           *world
 	name        string
 	role        cluster.Role
 	incarnation cluster.Incarnation
 	hosts       []string
 	alive       bool
-	deaf        bool          // it hears no refusals
+	deaf        bool          // it hears no rejections
 	skew        time.Duration // by which its clock runs ahead
 	settings    cluster.Settings
 
@@ -84,12 +84,12 @@ type paperNode struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	return &world{t: t, nodes: map[string]*paperNode{}, groups: map[cluster.RaftGroup]*paperGroup{}}
+	return &world{t: t, nodes: map[string]*simNode{}, groups: map[cluster.RaftGroup]*simGroup{}}
 }
 
-func (w *world) start(name string, role cluster.Role, hosts ...string) *paperNode {
+func (w *world) start(name string, role cluster.Role, hosts ...string) *simNode {
 	w.t.Helper()
-	n := &paperNode{w: w, name: name, role: role, hosts: hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
+	n := &simNode{w: w, name: name, role: role, hosts: hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
 	n.incarnation = cluster.Incarnation(len(w.order) + 1)
 	w.nodes[name] = n
 	w.order = append(w.order, name)
@@ -98,16 +98,16 @@ func (w *world) start(name string, role cluster.Role, hosts ...string) *paperNod
 }
 
 // wipe ends a node and starts it with an empty disk.
-func (w *world) wipe(name string) *paperNode {
+func (w *world) wipe(name string) *simNode {
 	old := w.nodes[name]
-	n := &paperNode{w: w, name: name, role: old.role, hosts: old.hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
+	n := &simNode{w: w, name: name, role: old.role, hosts: old.hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
 	n.incarnation = old.incarnation + 1000
 	w.nodes[name] = n
 	n.waitForCluster()
 	return n
 }
 
-func (n *paperNode) node() cluster.Node {
+func (n *simNode) node() cluster.Node {
 	id, _, _ := strings.Cut(n.name, ":")
 	node, err := cluster.NewNode(mustID(n.w.t, id), n.role, n.name, n.incarnation)
 	if err != nil {
@@ -116,7 +116,7 @@ func (n *paperNode) node() cluster.Node {
 	return node
 }
 
-func (n *paperNode) waitForCluster() {
+func (n *simNode) waitForCluster() {
 	if n.role != cluster.Control {
 		return
 	}
@@ -129,7 +129,7 @@ func (n *paperNode) waitForCluster() {
 }
 
 // begin starts the loops of a member.
-func (n *paperNode) begin(founding []byte, state *cluster.State) {
+func (n *simNode) begin(founding []byte, state *cluster.State) {
 	w, t := n.w, n.w.t
 	n.clusterID, n.founding, n.founder = state.Blueprint().ClusterID, founding, nil
 	n.view = meta.NewView(state)
@@ -267,8 +267,8 @@ func (w *world) isQuiet(s *cluster.State) bool {
 	return len(s.Plan(cluster.Liveness{Lost: dead, Unreachable: dead}, 10)) == 0
 }
 
-// holder returns the living node that holds replica id of the group.
-func (w *world) holder(group cluster.RaftGroup, id cluster.ReplicaID) *paperNode {
+// holder returns the live node that holds replica id of the group.
+func (w *world) holder(group cluster.RaftGroup, id cluster.ReplicaID) *simNode {
 	for _, n := range w.nodes {
 		if n.alive && n.replicas[group] == id && n.damaged[group] != id {
 			return n
@@ -278,14 +278,14 @@ func (w *world) holder(group cluster.RaftGroup, id cluster.ReplicaID) *paperNode
 }
 
 // damage makes the group's replica on n one that does nothing any more.
-func (n *paperNode) damage(group cluster.RaftGroup) {
+func (n *simNode) damage(group cluster.RaftGroup) {
 	if n.damaged == nil {
 		n.damaged = map[cluster.RaftGroup]cluster.ReplicaID{}
 	}
 	n.damaged[group] = n.replicas[group]
 }
 
-func (n *paperNode) Corrupt() []cluster.RaftGroup {
+func (n *simNode) Corrupt() []cluster.RaftGroup {
 	var groups []cluster.RaftGroup
 	for group, id := range n.damaged {
 		if n.replicas[group] == id {
@@ -296,7 +296,7 @@ func (n *paperNode) Corrupt() []cluster.RaftGroup {
 }
 
 // elect gives a group a leader while a majority of its voters is alive.
-func (w *world) elect(g *paperGroup) {
+func (w *world) elect(g *simGroup) {
 	group := w.groupOf(g)
 	var live []cluster.ReplicaID
 	voters := 0
@@ -320,7 +320,7 @@ func (w *world) elect(g *paperGroup) {
 	}
 }
 
-func (w *world) groupOf(g *paperGroup) cluster.RaftGroup {
+func (w *world) groupOf(g *simGroup) cluster.RaftGroup {
 	for group, candidate := range w.groups {
 		if candidate == g {
 			return group
@@ -329,7 +329,7 @@ func (w *world) groupOf(g *paperGroup) cluster.RaftGroup {
 	return cluster.RaftGroup{}
 }
 
-func (n *paperNode) catchUp() {
+func (n *simNode) catchUp() {
 	g := n.w.groups[cluster.MetaGroup()]
 	id := n.replicas[cluster.MetaGroup()]
 	if g == nil || id == 0 || !slices.ContainsFunc(g.members, func(m cluster.Member) bool { return m.ID == id }) {
@@ -344,10 +344,10 @@ func (n *paperNode) catchUp() {
 
 // ReplicaManager, GroupController, MetaGroup, StateStore.
 
-func (n *paperNode) Start(_ context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
+func (n *simNode) Start(_ context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
 	n.replicas[group] = id
 	if n.w.groups[group] == nil {
-		g := &paperGroup{}
+		g := &simGroup{}
 		for _, voter := range founding {
 			g.members = append(g.members, cluster.Member{ID: voter})
 		}
@@ -356,7 +356,7 @@ func (n *paperNode) Start(_ context.Context, group cluster.RaftGroup, id cluster
 	return nil
 }
 
-func (n *paperNode) Destroy(_ context.Context, group cluster.RaftGroup) error {
+func (n *simNode) Destroy(_ context.Context, group cluster.RaftGroup) error {
 	delete(n.replicas, group)
 	if group.Meta {
 		n.saved = outbound.AppliedState{Machine: n.founding}
@@ -364,11 +364,11 @@ func (n *paperNode) Destroy(_ context.Context, group cluster.RaftGroup) error {
 	return nil
 }
 
-func (n *paperNode) Replicas() map[cluster.RaftGroup]cluster.ReplicaID {
+func (n *simNode) Replicas() map[cluster.RaftGroup]cluster.ReplicaID {
 	return maps.Clone(n.replicas)
 }
 
-func (n *paperNode) Configuration(group cluster.RaftGroup) (cluster.Configuration, bool) {
+func (n *simNode) Configuration(group cluster.RaftGroup) (cluster.Configuration, bool) {
 	g := n.w.groups[group]
 	if g == nil || g.leader == 0 || g.leader != n.replicas[group] {
 		return cluster.Configuration{}, false
@@ -377,7 +377,7 @@ func (n *paperNode) Configuration(group cluster.RaftGroup) (cluster.Configuratio
 	return cluster.Configuration{Leader: g.leader, Members: slices.Clone(g.members)}, g.leader != 0
 }
 
-func (n *paperNode) Change(_ context.Context, group cluster.RaftGroup, step cluster.Step) error {
+func (n *simNode) Change(_ context.Context, group cluster.RaftGroup, step cluster.Step) error {
 	g := n.w.groups[group]
 	switch step.Kind {
 	case cluster.StepAddLearner:
@@ -398,12 +398,12 @@ func (n *paperNode) Change(_ context.Context, group cluster.RaftGroup, step clus
 	return nil
 }
 
-func (n *paperNode) LeadsMeta() bool {
+func (n *simNode) LeadsMeta() bool {
 	g := n.w.groups[cluster.MetaGroup()]
 	return g != nil && g.leader != 0 && g.leader == n.replicas[cluster.MetaGroup()]
 }
 
-func (n *paperNode) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
+func (n *simNode) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
 	if !n.LeadsMeta() {
 		return nil, outbound.ErrNotProposed
 	}
@@ -415,61 +415,61 @@ func (n *paperNode) ProposeMeta(ctx context.Context, command []byte) ([]byte, er
 	return outcomes[0], nil
 }
 
-func (n *paperNode) SaveMeta(_ context.Context, s outbound.AppliedState) error {
+func (n *simNode) SaveMeta(_ context.Context, s outbound.AppliedState) error {
 	n.saved = s
 	return nil
 }
 
-func (n *paperNode) SaveState(encoded []byte) error {
+func (n *simNode) SaveState(encoded []byte) error {
 	n.stored = encoded
 	return nil
 }
 
-func (n *paperNode) LoadMeta(context.Context) (outbound.AppliedState, error) { return n.saved, nil }
+func (n *simNode) LoadMeta(context.Context) (outbound.AppliedState, error) { return n.saved, nil }
 
-func (n *paperNode) DurableMeta(uint64) {}
+func (n *simNode) DurableMeta(uint64) {}
 
 // Peers, Recruiter, Clock, Timer.
 
-func (n *paperNode) At(to cluster.NodeID) outbound.Node {
+func (n *simNode) At(to cluster.NodeID) outbound.Node {
 	if to == n.node().ID() {
-		return paperSelf{paper: n}
+		return simSelf{paper: n}
 	}
-	return &paperPeer{from: n, to: to}
+	return &simPeer{from: n, to: to}
 }
 
-// paperSelf is a node as it asks itself.
-type paperSelf struct {
+// simSelf is a node as it calls itself.
+type simSelf struct {
 	outbound.Node
-	paper *paperNode
+	paper *simNode
 }
 
-func (p paperSelf) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
+func (p simSelf) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
 	return p.paper.locator.Report(ctx, r)
 }
 
-func (p paperSelf) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
+func (p simSelf) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
 	return p.paper.balancer.Reports(ctx)
 }
 
-func (p paperSelf) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
+func (p simSelf) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
 	return p.paper.ProposeMeta(ctx, command)
 }
 
-func (p paperSelf) Shards(context.Context) ([]outbound.ShardStatus, error) {
+func (p simSelf) Shards(context.Context) ([]outbound.ShardStatus, error) {
 	return p.paper.Shards(), nil
 }
 
-// paperPeer is a node as another one reaches it.
-type paperPeer struct {
+// simPeer is a node as another one reaches it.
+type simPeer struct {
 	outbound.Node
-	from *paperNode
+	from *simNode
 	to   cluster.NodeID
 }
 
 var errUnheard = fault.New(fault.Unavailable, "unreachable", "no answer")
 
-func (p *paperPeer) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
+func (p *simPeer) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
 	peer := p.from.peer(p.to)
 	if peer == nil || !peer.alive || peer.balancer == nil {
 		return outbound.ReportReply{}, errUnheard
@@ -478,7 +478,7 @@ func (p *paperPeer) Report(ctx context.Context, r outbound.NodeReport) (outbound
 	return peer.locator.Report(ctx, r)
 }
 
-func (n *paperNode) Introduce(_ context.Context, address string) (outbound.Introduction, error) {
+func (n *simNode) Introduce(_ context.Context, address string) (outbound.Introduction, error) {
 	peer := n.w.nodes[address]
 	if peer == nil || !peer.alive {
 		return outbound.Introduction{}, fault.New(fault.Unavailable, outbound.ErrNoNode.Code(), "does not answer")
@@ -488,7 +488,7 @@ func (n *paperNode) Introduce(_ context.Context, address string) (outbound.Intro
 	return outbound.Introduction{Node: peer.node().ID(), Role: peer.role, Incarnation: peer.incarnation, ClusterID: peer.clusterID, Settings: settings}, nil
 }
 
-func (n *paperNode) Adopt(_ context.Context, address string, a outbound.Adoption) error {
+func (n *simNode) Adopt(_ context.Context, address string, a outbound.Adoption) error {
 	peer := n.w.nodes[address]
 	state, err := meta.DecodeState(a.State)
 	if err != nil {
@@ -501,7 +501,7 @@ func (n *paperNode) Adopt(_ context.Context, address string, a outbound.Adoption
 	return nil
 }
 
-func (n *paperNode) Reject(_ context.Context, address, reason string) error {
+func (n *simNode) Reject(_ context.Context, address, reason string) error {
 	peer := n.w.nodes[address]
 	if peer.deaf {
 		return fault.New(fault.Timeout, "timeout", "does not listen")
@@ -511,7 +511,7 @@ func (n *paperNode) Reject(_ context.Context, address, reason string) error {
 }
 
 // Shards shows every replica as one that has applied what its leader committed, but learners.
-func (n *paperNode) Shards() []outbound.ShardStatus {
+func (n *simNode) Shards() []outbound.ShardStatus {
 	var list []outbound.ShardStatus
 	for i := range 8 {
 		group := cluster.ShardGroup(shard.ID(i))
@@ -531,7 +531,7 @@ func (n *paperNode) Shards() []outbound.ShardStatus {
 	return list
 }
 
-func (p *paperPeer) Shards(context.Context) ([]outbound.ShardStatus, error) {
+func (p *simPeer) Shards(context.Context) ([]outbound.ShardStatus, error) {
 	peer := p.from.peer(p.to)
 	if peer == nil || !peer.alive || peer.view == nil {
 		return nil, errUnheard
@@ -540,7 +540,7 @@ func (p *paperPeer) Shards(context.Context) ([]outbound.ShardStatus, error) {
 }
 
 // ProposeMeta implements outbound.Node. What is proposed from afar is known here at once.
-func (p *paperPeer) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
+func (p *simPeer) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) {
 	peer := p.from.peer(p.to)
 	if peer == nil || !peer.alive || peer.view == nil {
 		return nil, outbound.ErrNotProposed
@@ -552,7 +552,7 @@ func (p *paperPeer) ProposeMeta(ctx context.Context, command []byte) ([]byte, er
 	return outcome, err
 }
 
-func (p *paperPeer) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
+func (p *simPeer) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
 	peer := p.from.peer(p.to)
 	if peer == nil || !peer.alive || peer.view == nil {
 		return nil, errUnheard
@@ -560,11 +560,11 @@ func (p *paperPeer) Reports(ctx context.Context) ([]outbound.HeardReport, error)
 	return peer.balancer.Reports(ctx)
 }
 
-func (n *paperNode) Now() time.Time { return time.Unix(0, 0).Add(n.w.now + n.skew) }
+func (n *simNode) Now() time.Time { return time.Unix(0, 0).Add(n.w.now + n.skew) }
 
-func (n *paperNode) Monotonic() time.Duration { return n.w.now }
+func (n *simNode) Monotonic() time.Duration { return n.w.now }
 
-func (n *paperNode) After(time.Duration) <-chan time.Time { return n.wakeups }
+func (n *simNode) After(time.Duration) <-chan time.Time { return n.wakeups }
 
 // soon is a timer for which all time has passed.
 type soon struct{}
@@ -585,7 +585,7 @@ func mustID(t *testing.T, text string) cluster.NodeID {
 }
 
 // byID returns the node of this id, wherever it is.
-func (w *world) byID(id cluster.NodeID) *paperNode {
+func (w *world) byID(id cluster.NodeID) *simNode {
 	for _, n := range w.nodes {
 		if n.node().ID() == id {
 			return n
@@ -594,8 +594,8 @@ func (w *world) byID(id cluster.NodeID) *paperNode {
 	return nil
 }
 
-// peer returns the node that answers where n calls the node of this id, or nil.
-func (n *paperNode) peer(id cluster.NodeID) *paperNode {
+// peer returns the node that responds where n calls the node of this id, or nil.
+func (n *simNode) peer(id cluster.NodeID) *simNode {
 	address, _ := n.locator.Address(id)
 	if peer := n.w.nodes[address]; peer != nil && !peer.walled && peer.node().ID() == id {
 		return peer
@@ -605,7 +605,7 @@ func (n *paperNode) peer(id cluster.NodeID) *paperNode {
 }
 
 // Probe implements outbound.MemberProber.
-func (n *paperNode) Probe(_ context.Context, id cluster.NodeID, address string) error {
+func (n *simNode) Probe(_ context.Context, id cluster.NodeID, address string) error {
 	peer := n.w.nodes[address]
 	if peer == nil || !peer.alive || peer.walled || peer.view == nil || peer.node().ID() != id {
 		return fault.New(fault.Unavailable, "unreachable", "no answer")
@@ -615,9 +615,9 @@ func (n *paperNode) Probe(_ context.Context, id cluster.NodeID, address string) 
 }
 
 // Uint64 implements outbound.Entropy.
-func (n *paperNode) Uint64() uint64 { return uint64(n.incarnation) }
+func (n *simNode) Uint64() uint64 { return uint64(n.incarnation) }
 
-func (n *paperNode) Shard(id shard.ID) (outbound.ShardStatus, bool) {
+func (n *simNode) Shard(id shard.ID) (outbound.ShardStatus, bool) {
 	for _, s := range n.Shards() {
 		if s.Shard == id {
 			return s, true

@@ -25,7 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files again")
 
 // vectors are commands and outcomes whose bytes must never change.
 func vectors() (names []string, data [][]byte) {
@@ -222,8 +222,8 @@ func TestVersion3(t *testing.T) {
 	}
 }
 
-// TestVersion2 reads what version 2 wrote: as today, but for cut-offs without an epoch, and writes that leave out what
-// is too old.
+// TestVersion2 reads what version 2 wrote: as today, except for cut-offs without an epoch, and writes that drop expired
+// samples.
 func TestVersion2(t *testing.T) {
 	names, now := vectors()
 	for name, data := range golden(t, "v2.txt") {

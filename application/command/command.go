@@ -1,9 +1,9 @@
-// Package command defines the commands in a shard's log and their binary format. Gateways encode commands and
-// propose them. The state machine (package apply) decodes them on every replica and answers with outcomes.
+// Package command defines the commands in a shard's log and their binary format. Gateways encode commands and propose
+// them. The state machine (package apply) decodes them on every replica and returns outcomes.
 //
-// A Frame encodes one command: an Encode method writes the body, Seal puts the header before it. DecodeHeader
-// splits a command into its header and body; the body is read by the Decode function of its Kind, or by a Decoder
-// for a Write. AppendOutcome and DecodeOutcome do the same for outcomes.
+// A Frame encodes one command: an Encode method writes the body, Seal puts the header before it. DecodeHeader splits a
+// command into its header and body; the body is read by the Decode function of its Kind, or by a Decoder for a Write.
+// AppendOutcome and DecodeOutcome do the same for outcomes.
 //
 // Commands of older versions may still be in a log after an upgrade, so they stay readable. Golden files in testdata
 // pin every version.
@@ -32,12 +32,12 @@ const (
 	WindowMax = 4096
 )
 
-// Kind says what a command asks for. The numbers are part of the format.
+// Kind is the type of a command. The numbers are part of the format.
 type Kind uint8
 
 // The kinds.
 const (
-	// Register asks for a new session. Like Mark it stands outside sessions.
+	// Register opens a new session. Like Mark it belongs to no session.
 	Register Kind = 1
 	// Write stores samples.
 	Write Kind = 2
@@ -47,13 +47,12 @@ const (
 	Finish Kind = 4
 	// Mark changes nothing. It names a place in the log, so that replicas can be compared there.
 	Mark Kind = 5
-	// Delete forgets samples of a metric.
+	// Delete deletes samples of a metric.
 	Delete Kind = 6
-	// Retain moves cut-offs. Applying it again changes nothing, so it stands outside sessions.
-	// Those of release 301cb36 have no epoch.
+	// Retain moves cut-offs. It is idempotent, so it belongs to no session. Those of release 301cb36 have no epoch.
 	Retain Kind = 7
 	// RemoveEmpty removes the series without samples. Applying it again removes what is without samples then, so it
-	// stands outside sessions. Nodes of release 03c388b send each other requests of kind 8, which are never in a log.
+	// belongs to no session. Nodes of release 03c388b send each other requests of kind 8, which are never in a log.
 	RemoveEmpty Kind = 9
 )
 
@@ -72,8 +71,8 @@ type Header struct {
 	Lowest uint64
 }
 
-// DropsExpired reports that a Write leaves out samples behind their cut-off, as those of release 301cb36 do. A
-// replica that applies such a command late must do what the others did.
+// DropsExpired reports whether a Write drops samples before their cut-off, as those of release 301cb36 do. A replica
+// that applies such a command late must do what the others did.
 func (h Header) DropsExpired() bool { return h.Version < 3 }
 
 // Identity names a write that a Begin of release 301cb36 has opened, so that each shard applies its part once however often the client
@@ -114,23 +113,24 @@ type Opening struct {
 	Received metric.Timestamp // what observations without a timestamp have, for retries too
 	// Whole says that the command has all samples of the request. Otherwise other shards get parts with the same Opening.
 	Whole bool
-	// OnlyKnown refuses the samples as Expired unless the key is recorded.
+	// OnlyKnown rejects the samples as Expired unless the key is recorded.
 	OnlyKnown bool
 	// Also is another id under which the same request may have been recorded; zero: none. Since format level 3.
 	Also KeyID
 }
 
-// Claim asks whether a request may use a key. It is no command: the key's registrar answers it, with an outcome.
+// Claim checks whether a request may use a key. It is not a command: the key's registrar responds to it with an
+// outcome.
 type Claim struct {
 	Key    KeyID
 	Digest Digest
 	Also   KeyID // as in Opening
 }
 
-// BeginBody is what a Begin asks to record.
+// BeginBody is what a Begin records.
 type BeginBody struct {
 	Key      KeyID
-	Digest   [32]byte         // of the raw request: another one under the same key is refused
+	Digest   [32]byte         // of the raw request: another one under the same key is rejected
 	Received metric.Timestamp // what observations without a timestamp take, for retries too
 }
 
@@ -138,5 +138,5 @@ type BeginBody struct {
 type FinishBody struct {
 	Key    KeyID
 	Number uint64 // of the Begin
-	Stored uint64 // samples, for the answer to a retry
+	Stored uint64 // samples, for the response to a retry
 }

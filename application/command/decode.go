@@ -23,13 +23,13 @@ func DecodeHeader(data []byte) (Header, []byte, error) {
 		return Header{}, nil, ErrMalformed
 	}
 	h.Lowest = h.Sequence - gap
-	if !h.makesSense(gap, len(r.Rest)) {
+	if !h.isValid(gap, len(r.Rest)) {
 		return Header{}, nil, ErrMalformed
 	}
 	return h, r.Rest, nil
 }
 
-func (h Header) makesSense(gap uint64, bodyBytes int) bool {
+func (h Header) isValid(gap uint64, bodyBytes int) bool {
 	isOutside := h == Header{Version: h.Version, Kind: h.Kind}
 	switch h.Kind {
 	case Register:

@@ -15,7 +15,7 @@ import (
 //	from, to                        varint each: microseconds, both inclusive
 func (f *Frame) EncodeDelete(d outbound.Deletion) {
 	f.begin(Delete)
-	f.data = appendText(f.data, d.Metric.String())
+	f.data = appendString(f.data, d.Metric.String())
 	f.data = binary.AppendVarint(f.data, int64(d.Range.From()))
 	f.data = binary.AppendVarint(f.data, int64(d.Range.To()))
 }
@@ -23,7 +23,7 @@ func (f *Frame) EncodeDelete(d outbound.Deletion) {
 // DecodeDelete reads a Delete's body. The result does not share its memory.
 func DecodeDelete(body []byte) (outbound.Deletion, error) {
 	r := newReader(body)
-	text := r.text(metric.NameBytesMax)
+	text := r.string(metric.NameBytesMax)
 	from, to := metric.Timestamp(r.Varint()), metric.Timestamp(r.Varint())
 	if r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(from), 1) || !validTimestamp(int64(to), 1) {
 		return outbound.Deletion{}, ErrMalformed
@@ -53,7 +53,7 @@ func EncodeRetain(c metric.Cutoffs) []byte {
 	d = binary.AppendVarint(d, int64(c.Default))
 	d = binary.AppendUvarint(d, uint64(len(c.Rules)))
 	for _, rule := range c.Rules {
-		d = appendText(d, rule.Pattern)
+		d = appendString(d, rule.Pattern)
 		d = binary.AppendVarint(d, int64(rule.Before))
 	}
 	return d
@@ -72,7 +72,7 @@ func DecodeRetain(h Header, body []byte) (metric.Cutoffs, error) {
 		return metric.Cutoffs{}, ErrMalformed
 	}
 	for range rules {
-		rule := metric.CutoffRule{Pattern: r.text(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.Varint())}
+		rule := metric.CutoffRule{Pattern: r.string(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.Varint())}
 		if !validTimestamp(int64(rule.Before), 1) {
 			r.fail()
 		}
@@ -84,13 +84,13 @@ func DecodeRetain(h Header, body []byte) (metric.Cutoffs, error) {
 	return c, nil
 }
 
-func appendText(d []byte, text string) []byte {
+func appendString(d []byte, text string) []byte {
 	d = binary.AppendUvarint(d, uint64(len(text)))
 	return append(d, text...)
 }
 
-// text reads and copies a text of 1 to bytesMax bytes.
-func (r *reader) text(bytesMax uint64) string {
+// string reads and copies a string of 1 to bytesMax bytes.
+func (r *reader) string(bytesMax uint64) string {
 	n := r.Uvarint()
 	if n == 0 || n > bytesMax {
 		r.fail()

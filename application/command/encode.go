@@ -13,14 +13,14 @@ const headerBytesMax = 2 + 3*binary.MaxVarintLen64
 // memory. It is not safe for concurrent use.
 type Frame struct {
 	kind Kind
-	data []byte // headerBytesMax of room, then the body
+	data []byte // headerBytesMax bytes for the header, then the body
 }
 
 // Seal returns the command with h's session, sequence and lowest; the kind is that of the body. The bytes belong to
 // the frame and are valid until the next call of one of its methods.
 func (f *Frame) Seal(h Header) []byte {
-	var room [headerBytesMax]byte
-	head := append(room[:0], Version, byte(f.kind))
+	var scratch [headerBytesMax]byte
+	head := append(scratch[:0], Version, byte(f.kind))
 	head = binary.AppendUvarint(head, h.Session)
 	head = binary.AppendUvarint(head, h.Sequence)
 	head = binary.AppendUvarint(head, h.Sequence-h.Lowest)
@@ -43,7 +43,7 @@ func (f *Frame) begin(kind Kind) {
 	f.data = f.data[:headerBytesMax]
 }
 
-// EncodeRegister returns a command that asks for a session.
+// EncodeRegister returns a command that opens a session.
 func EncodeRegister() []byte { return outside(Register) }
 
 // EncodeMark returns a Mark with a number that identifies its position in the log.

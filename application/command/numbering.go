@@ -15,7 +15,7 @@ type SeriesNumbering struct {
 
 // Compact returns data or, if that is a Write with keys whose numbers are known, a new command with the numbers in their
 // place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does. Data that cannot be decoded
-// is returned as it is: the state machine refuses it.
+// is returned as it is: the state machine rejects it.
 func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, numbers []uint32)) []byte {
 	h, body, err := DecodeHeader(data)
 	if err != nil || h.Kind != Write {

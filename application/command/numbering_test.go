@@ -69,6 +69,6 @@ func TestCompactLeavesTheRest(t *testing.T) {
 	}
 	nothing := func(_ []string, numbers []uint32) { clear(numbers) }
 	if got := c.Compact(whole, nothing); &got[0] != &whole[0] {
-		t.Error("a write of unknown series was written anew")
+		t.Error("a write of unknown series was written again")
 	}
 }

@@ -13,8 +13,8 @@ import (
 // stored state.
 type Verdict uint8
 
-// The verdicts. They are numbers, not texts, so that replicas of different builds have equal state. Fault returns the
-// error for a refusal.
+// The verdicts. They are numbers, not strings, so that replicas of different builds have equal state. Fault returns the
+// error for a rejection.
 const (
 	// Applied: the command was applied now.
 	Applied Verdict = 1
@@ -31,27 +31,27 @@ const (
 	// Deleted is Applied for a Delete; the outcome has how many samples it deleted.
 	Deleted Verdict = 7
 
-	// Malformed refuses bytes that are not a command.
+	// Malformed rejects bytes that are not a command.
 	Malformed Verdict = 16
-	// SessionUnknown refuses a command whose session has expired or never existed.
+	// SessionUnknown rejects a command whose session has expired or never existed.
 	SessionUnknown Verdict = 17
-	// SequenceResolved refuses a sequence below the session's window. The gateway already has its outcome.
+	// SequenceResolved rejects a sequence below the session's window. The gateway already has its outcome.
 	SequenceResolved Verdict = 18
-	// SequenceAhead refuses a sequence above the session's window.
+	// SequenceAhead rejects a sequence above the session's window.
 	SequenceAhead Verdict = 19
-	// SessionsFull refuses a registration while too many sessions are open.
+	// SessionsFull rejects a registration while too many sessions are open.
 	SessionsFull Verdict = 20
-	// SeriesLimit refuses samples whose series would exceed the shard's limit.
+	// SeriesLimit rejects samples whose series would exceed the shard's limit.
 	SeriesLimit Verdict = 21
-	// KeyReused refuses a key that is recorded with another digest.
+	// KeyReused rejects a key that is recorded with another digest.
 	KeyReused Verdict = 22
-	// KeysFull refuses a key or an identity while too many are stored.
+	// KeysFull rejects a key or an identity while too many are stored.
 	KeysFull Verdict = 23
-	// KeyExpired refuses a write whose identity may have been applied, but is not stored any more.
+	// KeyExpired rejects a write whose identity may have been applied, but is not stored any more.
 	KeyExpired Verdict = 24
-	// Expired refuses samples if one is before its metric's cut-off.
+	// Expired rejects samples if one is before its metric's cut-off.
 	Expired Verdict = 25
-	// SeriesRemoved refuses the number of a series that was removed. The gateway proposes the same command with keys.
+	// SeriesRemoved rejects the number of a series that was removed. The gateway proposes the same command with keys.
 	SeriesRemoved Verdict = 26
 	// SeriesRejected is SeriesLimit with the series that do not fit.
 	SeriesRejected Verdict = 27
@@ -68,7 +68,7 @@ var rejections = map[Verdict]*fault.Error{
 	SessionsFull: fault.New(fault.Exhausted, "session_window_full", "the shard has too many open sessions; try again later").
 		WithRetryAfter(fullRetryAfter),
 	SeriesLimit: fault.New(fault.Unprocessable, "series_limit",
-		"a shard or metric has no room for new series; use fewer distinct tag values: GET /series/top shows who has most"),
+		"a shard or metric has reached its series limit; use fewer distinct tag values: GET /series/top shows who has most"),
 	SeriesRemoved: fault.New(fault.Unavailable, "series_removed", "a series was removed while samples of it were written; try again"),
 	KeyReused: fault.New(fault.Unprocessable, "idempotency_key_reused",
 		"the Idempotency-Key was used before with another body; use a new key for each write"),
@@ -81,9 +81,9 @@ var rejections = map[Verdict]*fault.Error{
 		"some samples are older than what is kept; send newer ones, or change the retention"),
 }
 
-var errVerdict = fault.New(fault.Internal, "unknown_outcome", "a replica answered what this node does not understand")
+var errVerdict = fault.New(fault.Internal, "unknown_outcome", "a replica returned an outcome that this node does not understand")
 
-// Fault returns the error of a refusal, or nil for success.
+// Fault returns the error of a rejection, or nil for success.
 func (v Verdict) Fault() *fault.Error {
 	switch v {
 	case Applied, Duplicate, Registered, KeyKnown, Absent, KeyHeld, Deleted:
@@ -109,10 +109,10 @@ type KeyRecord struct {
 	Stored uint64
 }
 
-// IsWhole reports whether the record is the answer to the request: no other shard has a part.
+// IsWhole reports whether the record covers the whole request: no other shard has a part.
 func (r KeyRecord) IsWhole() bool { return r.Finished && r.Stored > 0 }
 
-// Outcome is the state machine's answer to one command.
+// Outcome is the state machine's result for one command.
 type Outcome struct {
 	Verdict Verdict
 	Session uint64    // of Registered
@@ -120,7 +120,7 @@ type Outcome struct {
 	Home    shard.ID  // of KeyHeld: the shard that has the record
 	Samples uint64    // of Deleted
 	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRejected do not fit. Those of
-	// KeyKnown are not in the shard: they were refused when the write was applied.
+	// KeyKnown are not in the shard: they were rejected when the write was applied.
 	Missing []uint32
 }
 

@@ -24,7 +24,7 @@ var scales = [decimalsMax + 1]float64{1, 10, 100, 1_000, 10_000}
 //	decimal: the whole number - the previous one, which starts at 0   varint each
 //	raw: IEEE 754, little endian    8 bytes each
 //
-// From format level 2 on, values may be infinite or a NaN. Versions of level 1 refuse those.
+// From format level 2 on, values may be infinite or a NaN. Versions of level 1 reject those.
 func appendValues(d []byte, values []float64, decimals *int) ([]byte, byte) {
 	start := len(d)
 	for digits := digitsOf(values[0], *decimals); digits <= decimalsMax; digits++ {

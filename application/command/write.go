@@ -223,7 +223,7 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	return opening, !r.failed()
 }
 
-// origin reads what stands before the series of a Write, and sets Replace, KeepValues, Slot and Limits of c.
+// origin reads the fields before the series of a Write, and sets Replace, KeepValues, Slot and Limits of c.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
 	flags := r.Byte()
 	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace

@@ -1,15 +1,15 @@
-// Package compaction moves what shards have applied from memory to disk, and merges what was written.
+// Package compaction flushes what shards have applied from memory to disk, and compacts what was written.
 //
-// The main type is Maintainer: New, then Run until the node stops. A shard is flushed when it has many recent samples, when
-// they are an hour old, when writes wait for memory, and before the node stops. Each flush takes these steps:
+// The main type is Maintainer: New, then Run until the node stops. A shard is flushed when it has many recent samples,
+// when they are an hour old, when writes wait for memory, and before the node stops. Each flush takes these steps:
 //
 //  1. Machine.Cut freezes what the shard has applied; it may also have done so by itself.
 //  2. Flusher.Flush writes that to the shard's file.
 //  3. outbound.Replication removes the entries of the Raft log that the file now covers.
-//  4. Merger.Merge merges small runs of the file, one shard at a time.
+//  4. Compactor.Compact joins small runs of the file, one shard at a time.
 //
-// What fails is tried again, after longer and longer pauses. Flush does all of it at once, when an operator asks for it and
-// before replicas are compared. Read run.go next, which has the loop, then merge.go.
+// Failures are retried with backoff. Flush does all of it at once, at an operator's request and before replicas are
+// compared. Read run.go next, which has the loop, then compact.go.
 package compaction
 
 import (
@@ -40,13 +40,13 @@ const (
 	AgeMaxDefault = time.Hour
 	// FlushesMaxDefault bounds the flushes under way at once.
 	FlushesMaxDefault = 2
-	// mergesMax bounds the merges under way at once. One leaves the other core to writes and queries.
-	mergesMax = 1
+	// compactionsMax bounds concurrent compactions. One leaves the other core to writes and queries.
+	compactionsMax = 1
 	// StopTimeoutDefault bounds the flushes of a stop. With all else that a stop does it stays below the 30 seconds
 	// after which Kubernetes and our docker-compose.yml kill a process.
 	StopTimeoutDefault = 15 * time.Second
 
-	tickEvery = time.Second // between looks at ages and due retries
+	tickEvery = time.Second // between checks of ages and due retries
 )
 
 // retryBackoff is the delay after a failed flush or compaction of a shard.
@@ -56,7 +56,7 @@ var retryBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 type Options struct {
 	Machine     Machine
 	Flusher     outbound.ShardKeeper
-	Merger      outbound.ShardKeeper // nil: there is nothing to merge
+	Merger      outbound.ShardKeeper // nil: there is nothing to compact
 	Replication outbound.Replication // is told what is durable
 	// Short has a value when a write waits for memory that only a cut can free; nil: none ever does.
 	Short       <-chan struct{}
@@ -68,13 +68,13 @@ type Options struct {
 	Observer    outbound.Observer
 }
 
-// Maintainer flushes and merges a node's shards in the background.
+// Maintainer flushes and compacts a node's shards in the background.
 type Maintainer struct {
 	options  Options
 	requests chan request
 }
 
-// request asks Run to flush and merge everything; it answers once.
+// request makes Run flush and compact everything. done receives one result.
 type request struct{ done chan error }
 
 // New returns a Maintainer; Run does the work.
@@ -89,7 +89,7 @@ func New(o Options) *Maintainer {
 		o.StopTimeout = StopTimeoutDefault
 	}
 	if o.Merger == nil {
-		o.Merger = noMerger{}
+		o.Merger = noCompactor{}
 	}
 	return &Maintainer{options: o, requests: make(chan request)}
 }

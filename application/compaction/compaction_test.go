@@ -97,10 +97,10 @@ func (r *rig) flush(takes time.Duration) func(context.Context, shard.ID) (uint64
 
 func newRig(t *testing.T, shards int) *rig {
 	t.Helper()
-	return newMergingRig(t, shards, nil)
+	return newCompactingRig(t, shards, nil)
 }
 
-func newMergingRig(t *testing.T, shards int, merger outbound.ShardKeeper) *rig {
+func newCompactingRig(t *testing.T, shards int, compactor outbound.ShardKeeper) *rig {
 	t.Helper()
 	ctrl := gomock.NewController(t)
 	r := &rig{t: t, started: time.Now(), ended: make(chan error, 1), flusher: outboundmock.NewMockShardKeeper(ctrl)}
@@ -135,7 +135,7 @@ func newMergingRig(t *testing.T, shards int, merger outbound.ShardKeeper) *rig {
 		r.mu.unfinished += shards
 	})
 	r.Maintainer = compaction.New(compaction.Options{
-		Machine: r.machine, Flusher: r.flusher, Merger: merger, Clock: r, Timer: r,
+		Machine: r.machine, Flusher: r.flusher, Merger: compactor, Clock: r, Timer: r,
 		Replication: replication, Observer: observer,
 	})
 	go func() { r.ended <- r.Run(ctx) }()
@@ -411,7 +411,7 @@ func TestFlushOnRequest(t *testing.T) {
 	})
 }
 
-// TestRequestedFlushesTakeTurns asks for flushes of a second each, then again while another shard is full.
+// TestRequestedFlushesTakeTurns requests flushes of a second each, then again while another shard is full.
 func TestRequestedFlushesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 5)
@@ -456,8 +456,8 @@ func TestFlushOnRequestTellsWhatFailed(t *testing.T) {
 	})
 }
 
-// TestFlushOnRequestOutlastsFailures: what passes by itself is nobody's failure, what stays is returned with its
-// reason after the third time in a row, long before the time is up; the next caller gets it at once.
+// TestFlushOnRequestOutlastsFailures checks that a transient error fails no request, and that a permanent one is
+// returned after the third attempt, long before the deadline. The next caller gets it at once.
 func TestFlushOnRequestOutlastsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
@@ -522,7 +522,7 @@ func TestFlushOnRequestEnds(t *testing.T) {
 			}
 		}
 		if rejected == 0 || rejected == more {
-			t.Errorf("%d of %d flushes were refused, want some", rejected, more)
+			t.Errorf("%d of %d flushes were rejected, want some", rejected, more)
 		}
 		if err := r.Flush(ctx); err == nil {
 			t.Fatal("a flush succeeded after the end")

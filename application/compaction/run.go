@@ -15,22 +15,22 @@ import (
 // run is one Run under way. Only Run's goroutine touches it; flushes report over results.
 type run struct {
 	*Maintainer
-	shards  map[shard.ID]*progress
-	queue   []shard.ID // to be flushed, each at most once
-	running int
-	pressed bool // memory or a stop waits for the queue
-	results chan result
-	waiting []waiting
-	merges  merges
-	turned  time.Duration // monotonic: when a shard was last cut because of its age
+	shards      map[shard.ID]*progress
+	queue       []shard.ID // to be flushed, each at most once
+	running     int
+	pressed     bool // memory or a stop waits for the queue
+	results     chan result
+	waiting     []waiting
+	compactions compactions
+	turned      time.Duration // monotonic: when a shard was last cut because of its age
 }
 
 // waiting is a request under way.
 type waiting struct {
 	request
-	left  map[shard.ID]bool // to be flushed still, or once more
-	merge map[shard.ID]bool // to be merged behind that
-	errs  []error
+	left    map[shard.ID]bool // to be flushed still, or once more
+	compact map[shard.ID]bool // to be compacted after that
+	errs    []error
 }
 
 // progress is how far a shard's flushes have come.
@@ -52,16 +52,15 @@ type result struct {
 	err     error
 }
 
-// Run flushes until ctx ends, then cuts and flushes everything once more, within the stop timeout.
-// By then nothing may be applied any more. It returns what the last flushes failed with, joined. Flushes that the stop
-// timeout ends are no failure: the log has what they were to write, and Unfinished is called. It must run only once at a
-// time.
+// Run flushes until ctx ends, then cuts and flushes everything once more, within the stop timeout. By then nothing may
+// be applied any more. It returns the joined errors of the last flushes. Flushes that the stop timeout ends are not
+// failures: the log has their data, and Observer.FlushesAbandoned is called. It must run only once at a time.
 func (m *Maintainer) Run(ctx context.Context) error {
 	r := &run{
-		Maintainer: m,
-		shards:     make(map[shard.ID]*progress),
-		results:    make(chan result, m.options.FlushesMax),
-		merges:     newMerges(),
+		Maintainer:  m,
+		shards:      make(map[shard.ID]*progress),
+		results:     make(chan result, m.options.FlushesMax),
+		compactions: newCompactions(),
 	}
 	// Flushes outlive ctx: a stop finishes them.
 	flushes, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -69,7 +68,7 @@ func (m *Maintainer) Run(ctx context.Context) error {
 	tick := m.options.Timer.After(tickEvery)
 	for {
 		r.start(flushes)
-		r.startMerge(ctx)
+		r.startCompaction(ctx)
 		select {
 		case <-ctx.Done():
 			defer r.abandon()
@@ -82,10 +81,10 @@ func (m *Maintainer) Run(ctx context.Context) error {
 			}
 		case done := <-r.results:
 			r.finished(done)
-		case done := <-r.merges.results:
-			r.merged(done)
-		case asked := <-r.requests:
-			r.flushAll(asked)
+		case done := <-r.compactions.results:
+			r.compacted(done)
+		case req := <-r.requests:
+			r.flushAll(req)
 		case <-tick:
 			r.tick()
 			tick = m.options.Timer.After(tickEvery)
@@ -93,17 +92,18 @@ func (m *Maintainer) Run(ctx context.Context) error {
 	}
 }
 
-// Flush is that of outbound.Node. A shard whose merge fails, or whose flush has failed failuresTold times
-// in a row, is an error, though it will be tried again. It is answered while Run works: Unavailable (stopping) when that ends before all is on disk.
+// Flush is that of outbound.Node. It returns an error if a shard's compaction fails, or its flush has failed
+// failuresMax times in a row, although both are retried. Run serves the request: it returns Unavailable (stopping) if
+// Run ends before everything is on disk.
 func (m *Maintainer) Flush(ctx context.Context) error {
-	asked := request{done: make(chan error, 1)}
+	req := request{done: make(chan error, 1)}
 	select {
-	case m.requests <- asked:
+	case m.requests <- req:
 	case <-ctx.Done():
-		return fmt.Errorf("ask for a flush: %w", context.Cause(ctx))
+		return fmt.Errorf("request a flush: %w", context.Cause(ctx))
 	}
 	select {
-	case err := <-asked.done:
+	case err := <-req.done:
 		return err
 	case <-ctx.Done():
 		return fmt.Errorf("wait for a flush: %w", context.Cause(ctx))
@@ -112,12 +112,12 @@ func (m *Maintainer) Flush(ctx context.Context) error {
 
 // flushAll cuts every shard and has each flushed that holds a cut, for the request to wait for. A
 // flush under way may have begun before the cut, so it does not count.
-func (r *run) flushAll(asked request) {
+func (r *run) flushAll(req request) {
 	if len(r.waiting) >= waitingMax {
-		asked.done <- fault.New(fault.Exhausted, "flush_limit", "too many flushes are waited for; try again later")
+		req.done <- fault.New(fault.Exhausted, "flush_limit", "too many flushes are waited for; try again later")
 		return
 	}
-	w := waiting{request: asked, left: map[shard.ID]bool{}, merge: map[shard.ID]bool{}}
+	w := waiting{request: req, left: map[shard.ID]bool{}, compact: map[shard.ID]bool{}}
 	for _, id := range r.options.Machine.Shards() {
 		r.options.Machine.Cut(id)
 		r.enqueue(id)
@@ -125,12 +125,12 @@ func (r *run) flushAll(asked request) {
 	}
 	r.taken()
 	r.waiting = append(r.waiting, w)
-	r.answer()
+	r.respond()
 }
 
-// failuresTold is how many flushes of a shard fail in a row before waiting requests fail. What passes by itself
-// is over by then; what does not would keep them until their time is up, and with less to say.
-const failuresTold = 3
+// failuresMax is how many flushes of a shard fail in a row before waiting requests fail. A transient error is over by
+// then; a permanent one would otherwise end them with a less informative timeout.
+const failuresMax = 3
 
 // waitingMax bounds the requests that wait for flushes.
 const waitingMax = 64
@@ -147,16 +147,16 @@ func (r *run) settle(done result) {
 			w.errs = append(w.errs, fmt.Errorf("flush shard %v: %w", done.id, done.err))
 			continue
 		}
-		w.merge[done.id] = true
-		r.mergeAll(done.id)
+		w.compact[done.id] = true
+		r.compactAll(done.id)
 	}
-	r.answer()
+	r.respond()
 }
 
-// answer answers the requests that have nothing left to wait for.
-func (r *run) answer() {
+// respond completes the requests that have nothing left to wait for.
+func (r *run) respond() {
 	r.waiting = slices.DeleteFunc(r.waiting, func(w waiting) bool {
-		if len(w.left)+len(w.merge) > 0 {
+		if len(w.left)+len(w.compact) > 0 {
 			return false
 		}
 		w.done <- errors.Join(w.errs...)
@@ -164,7 +164,7 @@ func (r *run) answer() {
 	})
 }
 
-// abandon answers the requests that the end of Run leaves open.
+// abandon fails the requests that are still open when Run ends.
 func (r *run) abandon() {
 	for _, w := range r.waiting {
 		w.done <- errStopping
@@ -240,7 +240,7 @@ func (r *run) finished(done result) {
 		}
 		p.retryAfter = r.options.Clock.Monotonic() + pause
 		p.failures++
-		if p.broken || p.failures >= failuresTold {
+		if p.broken || p.failures >= failuresMax {
 			r.settle(done)
 		}
 		return
@@ -256,7 +256,7 @@ func (r *run) finished(done result) {
 	if again {
 		r.enqueue(done.id)
 	}
-	r.wantsMerge(done.id)
+	r.maybeCompact(done.id)
 }
 
 // tick queues the retries that are due and cuts the shards that have waited long enough.
@@ -269,7 +269,7 @@ func (r *run) tick() {
 			p.retryAfter = 0
 			r.enqueue(id)
 		}
-		r.wantsMerge(id)
+		r.maybeCompact(id)
 		switch {
 		case r.options.Machine.Applied(id) <= p.durable:
 			p.dirty = false
@@ -315,11 +315,11 @@ func (r *run) stop(ctx context.Context, cancel context.CancelFunc) error {
 	timeout := r.options.Timer.After(r.options.StopTimeout)
 	var failures []error
 	left := 0 // shards whose flushes the timeout ended or kept from beginning
-	// A running merge was canceled. Wait for it as for the flushes.
-	for r.start(ctx); r.running+r.merges.running > 0; r.start(ctx) {
+	// A running compaction was canceled. Wait for it as for the flushes.
+	for r.start(ctx); r.running+r.compactions.running > 0; r.start(ctx) {
 		select {
-		case <-r.merges.results:
-			r.merges.running--
+		case <-r.compactions.results:
+			r.compactions.running--
 		case done := <-r.results:
 			if done.err != nil && ctx.Err() != nil {
 				r.running--

@@ -11,7 +11,8 @@ import (
 // aheadShown bounds the metrics that a message names.
 const aheadShown = 3
 
-// SamplesAhead judges metrics with samples after a time that is far ahead of the cluster's, and says how to delete them.
+// SamplesAhead describes metrics with samples after a time that is far ahead of the cluster's, and says how to delete
+// them.
 func SamplesAhead(names []string, after metric.Timestamp) string {
 	if len(names) == 0 {
 		return ""

@@ -62,7 +62,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "log_shortened", Notification: true, Find: i.ofMember((*Member).findShortened)},
 		{Code: "under_replicated", After: ClusterAfter, Find: i.ofMember((*Member).findUnderReplicated)},
 		{Code: "copies_made", Notification: true, After: ClusterAfter, Find: i.ofMember((*Member).findCopying)},
-		{Code: "nodes_silent", After: ClusterAfter, Find: i.ofMember((*Member).findSilent)},
+		{Code: "nodes_silent", After: ClusterAfter, Find: i.ofMember((*Member).findUnreachable)},
 		{Code: "clock_offset", After: ClusterAfter, Find: i.ofMember((*Member).findClockOffset)},
 		{Code: "samples_ahead", Notification: true, Find: i.findAhead()},
 		{Code: "clock_jumped", After: ClusterAfter, Find: i.ofMember((*Member).findClockJump)},
@@ -76,7 +76,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "development_token_exposed", Find: i.findExposedToken},
 		{Code: "token_ends", Find: i.findTokenEnd},
 		{Code: "flush_failed", Find: i.ofMember((*Member).findFlushFailed)},
-		{Code: "merge_failed", Find: i.ofMember((*Member).findMergeFailed)},
+		{Code: "merge_failed", Find: i.ofMember((*Member).findCompactionFailed)},
 		{Code: "backup_failed", Find: i.ofMember((*Member).findBackupFailed)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: i.ofMember((*Member).findMixedVersions)},
 	}

@@ -10,7 +10,7 @@ import (
 // failuresShownMax bounds the failures that a message names.
 const failuresShownMax = 5
 
-// ConfigurationFails judges the parts of PROMETHEUS_CONFIG that fail on any node.
+// ConfigurationFails describes the parts of PROMETHEUS_CONFIG that fail on any node.
 func ConfigurationFails(failures []target.SharedFailure) string {
 	if len(failures) == 0 {
 		return ""
@@ -26,7 +26,7 @@ func ConfigurationFails(failures []target.SharedFailure) string {
 		strings.Join(shown, "; ")
 }
 
-// JobsWithoutTargets judges the jobs whose discovery works and leaves no target.
+// JobsWithoutTargets describes the jobs whose discovery works and leaves no target.
 func JobsWithoutTargets(jobs []string) string {
 	if len(jobs) == 0 {
 		return ""
@@ -34,7 +34,8 @@ func JobsWithoutTargets(jobs []string) string {
 	return "jobs have no target after discovery and relabeling: " + first(jobs)
 }
 
-// HeartbeatFails judges the last call of ALERT_HEARTBEAT_URL. A service that never got a call may never miss one.
+// HeartbeatFails describes a failed last call of ALERT_HEARTBEAT_URL. A service that never got a call may never miss
+// one.
 func HeartbeatFails(err error) string {
 	if err == nil {
 		return ""

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Failures knows the shards of which the last flush or merge failed. It is safe for concurrent use.
+// Failures tracks the shards whose last flush or compaction failed. It is safe for concurrent use.
 type Failures struct {
 	mu struct {
 		sync.Mutex
@@ -35,7 +35,7 @@ func (f *Failures) note(ctx context.Context, id shard.ID, err error) {
 }
 
 // Describe returns the shards with the error of the first, or "" if there are none. It forgets shards that this node no
-// longer has, because nothing is flushed or merged of them again.
+// longer has, because they are never flushed or compacted again.
 func (f *Failures) Describe(replicas outbound.ReplicaStatus) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,16 +69,16 @@ func (f flusher) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	return durable, err
 }
 
-type merger struct {
+type compactor struct {
 	outbound.ShardKeeper
 	failures *Failures
 }
 
-// Merger returns next with its failures noted.
-func (f *Failures) Merger(next outbound.ShardKeeper) outbound.ShardKeeper { return merger{next, f} }
+// Compactor wraps next and records its failed compactions.
+func (f *Failures) Merger(next outbound.ShardKeeper) outbound.ShardKeeper { return compactor{next, f} }
 
-// Merge implements outbound.ShardKeeper.
-func (m merger) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
+// Compact implements outbound.ShardKeeper.
+func (m compactor) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	more, err := m.ShardKeeper.Merge(ctx, id, all)
 	m.failures.note(ctx, id, err)
 	return more, err

@@ -1,13 +1,14 @@
 // Package health reports the condition of the node: whether it is starting, serving or stopping, which shards it cannot
 // reach, and which problems need an operator.
 //
-// The main type is Reporter, whose Health answers /health and /readyz. Package bootstrap reports the phases of the node to
-// it, in this order: Waits while no cluster has accepted the node, Joined, Opened once its replicas are open, Stopping.
-// Meanwhile Watch looks at a list of checks every second and turns what they find into problems. Raise and Clear are for
-// conditions that cannot be looked up.
+// The main type is Reporter, whose Health serves /health and /readyz. Package bootstrap reports the phases of the node
+// to it, in this order: Waits while no cluster has accepted the node, Joined, Opened once its replicas are open,
+// Stopping. Meanwhile Watch runs a list of checks every second and turns what they find into problems. Raise and Clear
+// are for conditions that cannot be polled.
 //
-// rules.go says what is a problem, and what to do. Failures and Forecast remember what rules need: failed flushes and merges,
-// and how fast the disk fills. Inspector has the table of checks, which gives the rules their values.
+// rules.go says what is a problem, and what to do. Failures and Forecast keep the history that rules need: failed
+// flushes and compactions, and how fast the disk fills. Inspector has the table of checks, which gives the rules their
+// values.
 package health
 
 import (
@@ -44,8 +45,8 @@ type Node struct {
 	Version string // of the program
 }
 
-// Surroundings is what a member knows of the rest of its cluster. All methods return at once.
-type Surroundings interface {
+// ClusterStatus is what a member knows of the rest of its cluster. All methods return at once.
+type ClusterStatus interface {
 	// Cluster returns the cluster's id.
 	Cluster() string
 	// Rejection returns the reason why the cluster no longer accepts this node as a member, or "".
@@ -59,8 +60,8 @@ type Surroundings interface {
 	ShardCount() int
 	// UnderReplicated returns the shards with fewer live replicas than wanted.
 	UnderReplicated() []shard.ID
-	// Overdue returns the shards of which copies have been missing, or on their way, for longer than a
-	// repair takes, and since when.
+	// Overdue returns the shards whose replicas have been missing, or in transfer, for longer than a repair takes, and
+	// since when.
 	Overdue() ([]shard.ID, time.Time)
 }
 
@@ -72,7 +73,7 @@ type Reporter struct {
 	mu    struct {
 		sync.Mutex
 		waiting  func() string          // nil: the node does not wait
-		around   Surroundings           // nil on a node without a cluster
+		around   ClusterStatus          // nil on a node without a cluster
 		replicas outbound.ReplicaStatus // nil until the node has opened its data
 		problems []inbound.Problem      // oldest first, each code once
 	}
@@ -83,7 +84,7 @@ func New(node Node, clock outbound.Clock) *Reporter {
 	return &Reporter{node: node, clock: clock}
 }
 
-// Raise adds a problem for which nothing is refused, or changes the message of the one that has this code. It stays until
+// Raise adds a problem for which nothing is rejected, or changes the message of the one that has this code. It stays until
 // Clear. Conditions that can be looked up are better found by a Check.
 func (r *Reporter) Raise(code, message string) {
 	r.raise(inbound.Problem{Code: code, Message: message})
@@ -147,7 +148,7 @@ func (r *Reporter) statuses() []outbound.ShardStatus {
 }
 
 // Joined marks the node as a member of a cluster, which around describes.
-func (r *Reporter) Joined(around Surroundings) {
+func (r *Reporter) Joined(around ClusterStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.waiting, r.mu.around = nil, around
@@ -217,16 +218,16 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 func isWrong(p inbound.Problem) bool { return !p.Notification }
 
 // overdue returns the problem of a repair that does not end.
-func overdue(around Surroundings) []inbound.Problem {
+func overdue(around ClusterStatus) []inbound.Problem {
 	ids, since := around.Overdue()
 	if len(ids) == 0 {
 		return nil
 	}
-	return []inbound.Problem{{Code: "repair_overdue", Since: since, Message: "copies are missing, or do not reach their nodes, of " + NameShards(ids) +
-		"; GET /cluster shows which nodes do not answer: start them again, remove them, or add others"}}
+	return []inbound.Problem{{Code: "repair_overdue", Since: since, Message: "replicas are missing, or do not reach their nodes, of " + NameShards(ids) +
+		"; GET /cluster shows which nodes are unreachable: start them again, remove them, or add others"}}
 }
 
-// NameShards names shards for people, such as "shards 1, 4", at most shardsShownMax of them.
+// NameShards formats shards for a message, such as "shards 1, 4", at most shardsShownMax of them.
 func NameShards(ids []shard.ID) string {
 	numbers := make([]uint32, len(ids))
 	for i, id := range ids {

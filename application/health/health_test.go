@@ -221,21 +221,21 @@ func TestAnOverdueRepairIsTold(t *testing.T) {
 
 // findings are what the checks of a test find.
 type findings struct {
-	mu    sync.Mutex
-	texts map[string]string
+	mu       sync.Mutex
+	messages map[string]string
 }
 
 func (f *findings) set(code, text string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.texts[code] = text
+	f.messages[code] = text
 }
 
 func (f *findings) check(code string, after time.Duration) health.Check {
 	return health.Check{Code: code, After: after, Rejects: code == "full", Notification: code == "odd", Find: func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return f.texts[code]
+		return f.messages[code]
 	}}
 }
 
@@ -246,7 +246,7 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 		r := health.New(health.Node{ID: "a", Role: "worker"}, wall{began: time.Now()})
 		r.Attach(observer)
 		r.Opened()
-		found := &findings{texts: map[string]string{}}
+		found := &findings{messages: map[string]string{}}
 		var log []string
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan struct{})
@@ -266,7 +266,7 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 				got = append(got, p.Code)
 			}
 			if !slices.Equal(got, codes) || h.Rejects != rejects {
-				t.Errorf("problems %v, refuses %v, want %v, %v", got, h.Rejects, codes, rejects)
+				t.Errorf("problems %v, rejects %v, want %v, %v", got, h.Rejects, codes, rejects)
 			}
 		}
 		look(false)

@@ -21,7 +21,7 @@ const aheadMax = 24 * time.Hour
 
 // Membership is what a member knows of its cluster from its heartbeat. All methods return at once.
 type Membership interface {
-	Surroundings
+	ClusterStatus
 	outbound.LeaderReplies
 	// SilentNodes returns the members that are unreachable.
 	SilentNodes() []cluster.NodeID
@@ -86,7 +86,7 @@ func (m *Member) findCopying() string {
 	if !m.isGrowing() {
 		return ""
 	}
-	return CopiesMade(m.Cluster.UnderReplicated(), m.Cluster.ShardCount())
+	return ReplicasAdded(m.Cluster.UnderReplicated(), m.Cluster.ShardCount())
 }
 
 func (m *Member) findUnderReplicated() string {
@@ -96,7 +96,7 @@ func (m *Member) findUnderReplicated() string {
 	return UnderReplicated(m.Cluster.UnderReplicated(), m.Cluster.HasLeader(), m.RepairAfter)
 }
 
-func (m *Member) findSilent() string {
+func (m *Member) findUnreachable() string {
 	var silent []cluster.Node
 	for _, id := range m.Cluster.SilentNodes() {
 		if err, ok := errors.AsType[outbound.AdviceError](m.Locator.Failure(id)); ok && err.Advice() != "" {
@@ -106,7 +106,7 @@ func (m *Member) findSilent() string {
 			silent = append(silent, n)
 		}
 	}
-	return NodesSilent(silent, m.Cluster.HasLeader())
+	return NodesUnreachable(silent, m.Cluster.HasLeader())
 }
 
 // findMixedVersions finds something on the leader of the meta group only, which gets the reports of all nodes.
@@ -187,9 +187,9 @@ func (m *Member) findFlushFailed() string {
 	return ""
 }
 
-func (m *Member) findMergeFailed() string {
+func (m *Member) findCompactionFailed() string {
 	if failed := m.CompactionFailures.Describe(m.Replicas); failed != "" {
-		return "files can't be merged, and expired samples keep their space: " + failed
+		return "files can't be compacted, and expired samples keep their space: " + failed
 	}
 	return ""
 }

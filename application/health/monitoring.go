@@ -11,14 +11,14 @@ import (
 // behindLeast is how many evaluations of a group must be due before it is behind: one may be running.
 const behindLeast = 2
 
-// RulesBehind judges the groups that this node evaluates.
+// RulesBehind checks the groups that this node evaluates.
 func RulesBehind(groups []rule.GroupStatus) string {
-	behind, missing, leftOut := []string(nil), 0, 0
+	behind, missing, skipped := []string(nil), 0, 0
 	for _, g := range groups {
 		if g.Node == "" {
 			continue
 		}
-		if leftOut += g.Skipped; g.Missing >= behindLeast {
+		if skipped += g.Skipped; g.Missing >= behindLeast {
 			behind, missing = append(behind, g.Name+" in "+g.File), missing+g.Missing
 		}
 	}
@@ -26,13 +26,13 @@ func RulesBehind(groups []rule.GroupStatus) string {
 	case len(behind) > 0:
 		return fmt.Sprintf("the evaluation of rules is behind: %d evaluations are due, of %s; a longer interval or less expensive expressions help if it does not catch up",
 			missing, first(behind))
-	case leftOut > 0:
-		return fmt.Sprintf("%d evaluations of rules were left out, since they were due for too long; alerts go on from their last state", leftOut)
+	case skipped > 0:
+		return fmt.Sprintf("%d evaluations of rules were skipped, since they were due for too long; alerts continue from their last state", skipped)
 	}
 	return ""
 }
 
-// RulesFailing judges the last evaluation of each rule on this node.
+// RulesFailing checks the last evaluation of each rule on this node.
 func RulesFailing(groups []rule.GroupStatus) string {
 	var failing []string
 	for _, g := range groups {
@@ -48,7 +48,7 @@ func RulesFailing(groups []rule.GroupStatus) string {
 	return "rules fail, so they record nothing and their alerts do not change: " + first(failing)
 }
 
-// TargetsDown judges the targets that this node scrapes.
+// TargetsDown checks the targets that this node scrapes.
 func TargetsDown(targets []target.Status) string {
 	var down []string
 	for _, t := range targets {
@@ -85,5 +85,5 @@ func ConfigIgnored(parts []string) string {
 	if len(parts) > ignoredMax {
 		parts, more = parts[:ignoredMax], "; the log has all of them"
 	}
-	return "parts of PROMETHEUS_CONFIG are left out: " + strings.Join(parts, "; ") + more
+	return "parts of PROMETHEUS_CONFIG are ignored: " + strings.Join(parts, "; ") + more
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// The rules below say what is wrong and what to do, or "" while all is well. Each gets what it judges as values, and returns at
-// once. The table in checks.go says where the values come from.
+// Each rule below returns what is wrong and what to do, or "" if there is no problem. It takes its inputs as values,
+// and returns at once. The table in checks.go says where the values come from.
 
 const (
 	// diskLeastLeft is how long the disk's free space must last at the pace of the last hours.
@@ -32,25 +32,25 @@ const (
 	clockJumpMost = 2 * time.Hour
 )
 
-// DiskFull judges the free bytes of a disk of which least must stay free.
+// DiskFull checks the free bytes of a disk of which least must stay free.
 func DiskFull(free, least int64) string {
 	if free >= least {
 		return ""
 	}
-	return fmt.Sprintf("writes are refused: the disk of DATA_DIR has %s free, less than the %s that must stay free; free some space", size(free), size(least))
+	return fmt.Sprintf("writes are rejected: the disk of DATA_DIR has %s free, less than the %s that must stay free; free some space", size(free), size(least))
 }
 
-// DiskFilling judges the free bytes at a monotonic time, and remembers them in f.
+// DiskFilling checks the free bytes at a monotonic time, and remembers them in f.
 func (f *Forecast) DiskFilling(now time.Duration, free, least int64) string {
 	f.Add(now, free)
 	left, shrinks := f.Left(free, least)
 	switch {
 	case free < least: // DiskFull says so
 	case shrinks && left < diskLeastLeft:
-		return fmt.Sprintf("at the pace of the last hours writes will be refused in %v: the disk of DATA_DIR has %s free; free some space or keep samples for a shorter time",
+		return fmt.Sprintf("at the pace of the last hours writes will be rejected in %v: the disk of DATA_DIR has %s free; free some space or keep samples for a shorter time",
 			left.Round(time.Hour), size(free))
 	case free < 2*least:
-		return fmt.Sprintf("the disk of DATA_DIR has %s free, and writes are refused below %s; free some space", size(free), size(least))
+		return fmt.Sprintf("the disk of DATA_DIR has %s free, and writes are rejected below %s; free some space", size(free), size(least))
 	}
 	return ""
 }
@@ -63,7 +63,7 @@ func size(bytes int64) string {
 	return strconv.FormatInt(bytes>>20, 10) + "MiB"
 }
 
-// ShardsUnavailable judges the shards that this node can't read or write. severed are those of them whose leaders only other
+// ShardsUnavailable checks the shards that this node can't read or write. severed are those of them whose leaders only other
 // nodes reach.
 func ShardsUnavailable(ids []shard.ID, severed map[shard.ID]cluster.NodeID) string {
 	if len(ids) == 0 {
@@ -74,13 +74,13 @@ func ShardsUnavailable(ids []shard.ID, severed map[shard.ID]cluster.NodeID) stri
 		for _, node := range severed {
 			leaders[node.String()] = true
 		}
-		return "this node can't write " + NameShards(slices.Sorted(maps.Keys(severed))) + ": it gets no answer from " +
-			strings.Join(slices.Sorted(maps.Keys(leaders)), ", ") + ", which other nodes reach; mend the network between them. Until then /readyz is 503"
+		return "this node can't write " + NameShards(slices.Sorted(maps.Keys(severed))) + ": it gets no response from " +
+			strings.Join(slices.Sorted(maps.Keys(leaders)), ", ") + ", which other nodes reach; fix the network between them. Until then /readyz is 503"
 	}
-	return "this node can't read or write " + NameShards(ids) + ": no leader is known or reached; GET /cluster shows which nodes do not answer: start them again, or use raftmetrics recover if most copies are lost for good"
+	return "this node can't read or write " + NameShards(ids) + ": no leader is known or reached; GET /cluster shows which nodes are unreachable: start them again, or use raftmetrics recover if most replicas are lost for good"
 }
 
-// NotAMember judges the reason for which the cluster does not accept this node.
+// NotAMember checks the reason for which the cluster does not accept this node.
 func NotAMember(why string) string {
 	if why == "" {
 		return ""
@@ -88,7 +88,7 @@ func NotAMember(why string) string {
 	return "the cluster does not accept this node as a member: " + why
 }
 
-// ReplicaCorrupt judges replicas that are corrupt or have lost entries, and those that alone have acknowledged samples.
+// ReplicaCorrupt checks replicas that are corrupt or have lost entries, and those that alone have acknowledged samples.
 func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 	if len(apart) > 0 {
 		names := make([]string, len(apart))
@@ -96,16 +96,16 @@ func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 			names[i] = g.String()
 		}
 		slices.Sort(names)
-		return "most copies have lost what was acknowledged, as when disks are set back, and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
+		return "most replicas have lost what was acknowledged, as when disks are set back, and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
 			": stop it, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes a single node of the kept one, from which raftmetrics export reads the samples"
 	}
 	if len(corrupt) > 0 {
-		return fmt.Sprintf("%d replicas on this node are corrupt or have lost entries, the first of %v: a cluster replaces them while most copies are whole; otherwise stop all nodes and use raftmetrics recover; a single node needs a backup", len(corrupt), corrupt[0])
+		return fmt.Sprintf("%d replicas on this node are corrupt or have lost entries, the first of %v: a cluster replaces them while most replicas are intact; otherwise stop all nodes and use raftmetrics recover; a single node needs a backup", len(corrupt), corrupt[0])
 	}
 	return ""
 }
 
-// LogShortened judges replicas whose log had lost its end when the node started. It says so until the next start: nobody can
+// LogShortened checks replicas whose log had lost its end when the node started. It says so until the next start: nobody can
 // bring the samples back.
 func LogShortened(groups []cluster.RaftGroup) string {
 	if len(groups) == 0 {
@@ -115,28 +115,29 @@ func LogShortened(groups []cluster.RaftGroup) string {
 		"send them again if you can, and see that the disk keeps what it reports as written", len(groups), groups[0])
 }
 
-// UnderReplicated judges shards with too few live copies. New ones are made once a node was silent for repairAfter.
+// UnderReplicated checks for shards with too few live replicas. New ones are created once a node has been unreachable
+// for repairAfter.
 func UnderReplicated(ids []shard.ID, hasLeader bool, repairAfter time.Duration) string {
 	switch {
 	case len(ids) == 0:
 		return ""
 	case !hasLeader:
-		return fmt.Sprintf("there are too few live copies of %s, and none are made while the cluster has no leader", NameShards(ids))
+		return fmt.Sprintf("there are too few live replicas of %s, and none are made while the cluster has no leader", NameShards(ids))
 	}
-	return fmt.Sprintf("there are too few live copies of %s; new ones are made once a node was silent for %v; start it again, or add another", NameShards(ids), repairAfter)
+	return fmt.Sprintf("there are too few live replicas of %s; new ones are made once a node has been unreachable for %v; start it again, or add another", NameShards(ids), repairAfter)
 }
 
-// CopiesMade reports on shards that get more copies, out of all.
-func CopiesMade(ids []shard.ID, all int) string {
+// ReplicasAdded reports the progress of shards that are getting more replicas.
+func ReplicasAdded(ids []shard.ID, all int) string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("copies are being made: %d of %d shards have all of theirs", all-len(ids), all)
+	return fmt.Sprintf("replicas are being added: %d of %d shards have all of theirs", all-len(ids), all)
 }
 
-// NodesSilent judges nodes that do not answer. If all have moved, no node leads, and none knows where another one is until
-// somebody says it.
-func NodesSilent(nodes []cluster.Node, hasLeader bool) string {
+// NodesUnreachable describes nodes that do not respond. If all have moved, no node leads, and none finds another until
+// an operator supplies the addresses.
+func NodesUnreachable(nodes []cluster.Node, hasLeader bool) string {
 	if len(nodes) == 0 {
 		return ""
 	}
@@ -145,13 +146,13 @@ func NodesSilent(nodes []cluster.Node, hasLeader bool) string {
 		names[i], places[i] = n.ID().String(), n.ID().String()+" at "+n.Address()
 	}
 	if !hasLeader {
-		return "this node hears of no leader, and gets no answer from " + strings.Join(places, ", ") +
+		return "this node hears of no leader, and gets no response from " + strings.Join(places, ", ") +
 			"; start them again; if they have new addresses, name all of these in WORKER_HOSTS of a control node and start it again, or each with raftmetrics node add HOST:PORT"
 	}
 	return "the cluster does not hear of " + strings.Join(names, ", ") + "; start it again, or remove it: raftmetrics node rm " + names[0]
 }
 
-// MixedVersions judges the versions that nodes report.
+// MixedVersions checks the versions that nodes report.
 func MixedVersions(reports []outbound.HeardReport) string {
 	versions := map[string]bool{}
 	for _, r := range reports {
@@ -165,7 +166,7 @@ func MixedVersions(reports []outbound.HeardReport) string {
 	return "nodes run different versions: " + strings.Join(slices.Sorted(maps.Keys(versions)), ", ") + "; finish the upgrade"
 }
 
-// ClockOffset judges by how much this node's clock differs from the cluster's.
+// ClockOffset checks by how much this node's clock differs from the cluster's.
 func ClockOffset(offset time.Duration) string {
 	if offset.Abs() <= clockOffsetMax {
 		return ""
@@ -173,7 +174,7 @@ func ClockOffset(offset time.Duration) string {
 	return fmt.Sprintf("this node's clock differs from the cluster's by %v; let NTP set it", offset.Round(time.Second/10))
 }
 
-// ClockJumped judges by how much the retention time is behind now, the time of the cluster's clocks.
+// ClockJumped checks by how much the retention time is behind now, the time of the cluster's clocks.
 func ClockJumped(now metric.Timestamp, behind time.Duration) string {
 	const remedy = "; set the clocks right, or if they are, run raftmetrics retention confirm"
 	switch {
@@ -186,15 +187,15 @@ func ClockJumped(now metric.Timestamp, behind time.Duration) string {
 	return ""
 }
 
-// MemtableFull judges the memory of recent samples.
+// MemtableFull checks the memory of recent samples.
 func MemtableFull(used, limit int64) string {
 	if used < limit/100*95 {
 		return ""
 	}
-	return fmt.Sprintf("writes wait or are refused: recent samples take all of their %s of memory; send less, or raise MEMTABLE_MEMORY_LIMIT", size(limit))
+	return fmt.Sprintf("writes wait or are rejected: recent samples take all of their %s of memory; send less, or raise MEMTABLE_MEMORY_LIMIT", size(limit))
 }
 
-// SeriesOfMetric judges the metric with most series in a shard.
+// SeriesOfMetric checks the metric with most series in a shard.
 func SeriesOfMetric(name metric.Metric, in shard.ID, series, limit int) string {
 	when := rejection(series, limit)
 	if when == "" {
@@ -204,7 +205,7 @@ func SeriesOfMetric(name metric.Metric, in shard.ID, series, limit int) string {
 		name, when, in, series)
 }
 
-// SeriesOfShard judges the shard with most series.
+// SeriesOfShard checks the shard with most series.
 func SeriesOfShard(id shard.ID, series, limit int) string {
 	when := rejection(series, limit)
 	if when == "" {
@@ -213,18 +214,18 @@ func SeriesOfShard(id shard.ID, series, limit int) string {
 	return fmt.Sprintf("new series %s: shard %v has %d; GET /series/top shows who has most; delete metrics, or send tags with fewer different values", when, id, series)
 }
 
-// rejection says whether something is refused because there are so many of it, or will be soon.
+// rejection says whether something is rejected because there are so many of it, or will be soon.
 func rejection(count, limit int) string {
 	switch {
 	case count >= limit:
-		return "are refused"
+		return "are rejected"
 	case float64(count) >= nearLimit*float64(limit):
-		return fmt.Sprintf("will be refused at %d", limit)
+		return fmt.Sprintf("will be rejected at %d", limit)
 	}
 	return ""
 }
 
-// KeysFull judges the part of the idempotency keys that a shard can remember and does.
+// KeysFull checks the part of the idempotency keys that a shard can remember and does.
 func KeysFull(id shard.ID, used float64) string {
 	if used < nearLimit {
 		return ""
@@ -236,14 +237,14 @@ func KeysFull(id shard.ID, used float64) string {
 	return fmt.Sprintf("writes with an Idempotency-Key %s 429: shard %v remembers %.0f %% of the keys that it can; send larger batches, each with one key, or go on in an hour, when keys are forgotten", when, id, 100*used)
 }
 
-// CertificateExpires judges when the certificate for clients expires.
+// CertificateExpires checks when the certificate for clients expires.
 func CertificateExpires(now, expiry time.Time) string {
 	left := expiry.Sub(now)
 	switch {
 	case left <= 0:
-		return fmt.Sprintf("clients refuse the certificate in TLS_CERT_FILE, which expired on %s; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
+		return fmt.Sprintf("clients reject the certificate in TLS_CERT_FILE, which expired on %s; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
 	case left < EndsSoon:
-		return fmt.Sprintf("the certificate in TLS_CERT_FILE expires on %s, then clients refuse it; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
+		return fmt.Sprintf("the certificate in TLS_CERT_FILE expires on %s, then clients reject it; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
 	}
 	return ""
 }
@@ -254,7 +255,7 @@ type TokenEnd struct {
 	At   time.Time
 }
 
-// TokenEnds judges tokens that have ended or end soon, the first one first. It names them by their lines: everybody with the
+// TokenEnds checks tokens that have ended or end soon, the first one first. It names them by their lines: everybody with the
 // scope read sees it.
 func TokenEnds(now time.Time, ends []TokenEnd) string {
 	if len(ends) == 0 {
@@ -265,15 +266,15 @@ func TokenEnds(now time.Time, ends []TokenEnd) string {
 		lines[i] = strconv.Itoa(e.Line)
 	}
 	first := ends[0].At.UTC().Format(time.DateOnly)
-	when := "ends on " + first + ", then its clients are refused"
+	when := "ends on " + first + ", then its clients are rejected"
 	if ends[0].At.Before(now) {
-		when = "ended on " + first + ", so its clients are refused"
+		when = "ended on " + first + ", so its clients are rejected"
 	}
 	return fmt.Sprintf("the token in line %d of TOKENS_FILE %s; write a later day or another token, or remove the line (this concerns the lines %s)",
 		ends[0].Line, when, strings.Join(lines, ", "))
 }
 
-// NotificationsFail judges what receivers of notifications answered last; nil: they took them.
+// NotificationsFail checks the last response of each receiver of notifications; nil means accepted.
 func NotificationsFail(results []error) string {
 	var reasons []string
 	for _, err := range results {
@@ -284,5 +285,5 @@ func NotificationsFail(results []error) string {
 	if len(reasons) == 0 {
 		return ""
 	}
-	return "people may miss alerts: " + strings.Join(reasons, "; ") + "; see that it answers, or change its address, and try it with raftmetrics alerts test"
+	return "people may miss alerts: " + strings.Join(reasons, "; ") + "; make sure that it is reachable, or change its address, and try it with raftmetrics alerts test"
 }

@@ -32,18 +32,18 @@ func TestRules(t *testing.T) {
 	w2 := states.ID(t, "w2")
 	f(ShardsUnavailable(nil, nil), none)
 	f(ShardsUnavailable([]shard.ID{1}, nil), "can't read or write shard 1: no leader")
-	f(ShardsUnavailable([]shard.ID{1, 3}, map[shard.ID]cluster.NodeID{3: w2, 1: w2}), "can't write shards 1, 3: it gets no answer from w2, which")
+	f(ShardsUnavailable([]shard.ID{1, 3}, map[shard.ID]cluster.NodeID{3: w2, 1: w2}), "can't write shards 1, 3: it gets no response from w2, which")
 	groups := []cluster.RaftGroup{cluster.ShardGroup(2), cluster.ShardGroup(1)}
 	f(ReplicaCorrupt(nil, nil), none)
 	f(ReplicaCorrupt(groups, nil), "2 replicas on this node are corrupt")
 	f(ReplicaCorrupt(groups, groups), "of shard 1, shard 2: stop it, keep its DATA_DIR")
 	f(LogShortened(nil), none)
 	f(LogShortened(groups), "seen at 2 replicas")
-	f(CopiesMade(nil, 8), none)
-	f(CopiesMade([]shard.ID{4, 5}, 8), "6 of 8 shards")
+	f(ReplicasAdded(nil, 8), none)
+	f(ReplicasAdded([]shard.ID{4, 5}, 8), "6 of 8 shards")
 	f(UnderReplicated(nil, false, 0), none)
 	f(UnderReplicated([]shard.ID{4}, false, 0), "while the cluster has no leader")
-	f(UnderReplicated([]shard.ID{4}, true, time.Minute), "silent for 1m0s")
+	f(UnderReplicated([]shard.ID{4}, true, time.Minute), "unreachable for 1m0s")
 	f(ClockOffset(-time.Second), none)
 	f(ClockOffset(-2*time.Second), "differs from the cluster's by -2s")
 	f(ClockJumped(0, 2*time.Hour), none)
@@ -52,8 +52,8 @@ func TestRules(t *testing.T) {
 	f(MemtableFull(94, 100), none)
 	f(MemtableFull(95, 100), "raise MEMTABLE_MEMORY_LIMIT")
 	f(SeriesOfShard(3, 79, 100), none)
-	f(SeriesOfShard(3, 80, 100), "will be refused at 100: shard 3 has 80")
-	f(SeriesOfShard(3, 100, 100), "are refused: shard 3 has 100")
+	f(SeriesOfShard(3, 80, 100), "will be rejected at 100: shard 3 has 80")
+	f(SeriesOfShard(3, 100, 100), "are rejected: shard 3 has 100")
 	f(KeysFull(3, 0.79), none)
 	f(KeysFull(3, 0.85), "will soon get 429: shard 3 remembers 85 %")
 	f(KeysFull(3, 1), "Idempotency-Key get 429")
@@ -72,20 +72,20 @@ func TestRules(t *testing.T) {
 	f(CertificateExpires(now, now), "expired on 2026-03-01")
 	f(TokenEnds(now, nil), none)
 	f(TokenEnds(now, []TokenEnd{{4, now.Add(time.Hour)}, {2, now.Add(24 * time.Hour)}}), "line 4 of TOKENS_FILE ends on 2026-03-01")
-	f(TokenEnds(now, []TokenEnd{{4, now.Add(-time.Hour)}}), "ended on 2026-03-01, so its clients are refused")
+	f(TokenEnds(now, []TokenEnd{{4, now.Add(-time.Hour)}}), "ended on 2026-03-01, so its clients are rejected")
 }
 
 // TestSilentNodesGetACommandThatWorks reads the command as it is typed.
 func TestSilentNodesGetACommandThatWorks(t *testing.T) {
 	nodes := states.New(t, "w1", "w2").Nodes()
-	if got := NodesSilent(nil, true) + NodesSilent(nil, false); got != "" {
+	if got := NodesUnreachable(nil, true) + NodesUnreachable(nil, false); got != "" {
 		t.Errorf("%q without silent nodes", got)
 	}
-	got := NodesSilent(nodes, true)
+	got := NodesUnreachable(nodes, true)
 	if _, command, _ := strings.Cut(got, "raftmetrics "); !strings.Contains(got, "w1, w2") || command != "node rm w1" {
 		t.Errorf("%q, want the names and a command as it is typed", got)
 	}
-	got = NodesSilent(nodes, false)
+	got = NodesUnreachable(nodes, false)
 	for _, want := range []string{"w1 at " + nodes[0].Address() + ", w2 at " + nodes[1].Address(), "WORKER_HOSTS", "raftmetrics node add"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in %q", want, got)

@@ -8,14 +8,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// watchInterval is the time between two looks at all checks.
+// watchInterval is the time between two runs of all checks.
 const watchInterval = time.Second
 
 // Check finds one lasting condition that needs an operator's attention.
 type Check struct {
 	Code         string        // of the problem
-	Rejects      bool          // requests are refused while it lasts
-	Notification bool          // it may be as somebody wants it
+	Rejects      bool          // requests are rejected while it lasts
+	Notification bool          // it may be intended
 	After        time.Duration // how long it must last before it is a problem
 	// Find returns at once what is wrong and what to do, or "".
 	Find func() string

@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// stub answers proposals at once.
+// stub completes proposals at once.
 type stub struct{ outbound.ShardWriter }
 
 var (
@@ -32,10 +32,10 @@ func (stub) Propose(_ context.Context, _ shard.ID, data []byte) ([]byte, error) 
 	return stubApplied, nil
 }
 
-func (s stub) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (s stub) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	for i, c := range commands {
 		outcome, err := s.Propose(ctx, c.Shard, c.Command)
-		answered(i, outcome, err)
+		onResult(i, outcome, err)
 	}
 }
 

@@ -90,7 +90,7 @@ func (c *call) act(ctx context.Context) (Event, bool) {
 		case e.Kind == Encode:
 			e.Task.Encode()
 			return Event{Kind: Encoded, Task: e.Task}, true
-		case c.contextEnded && e.Kind.asks():
+		case c.contextEnded && e.Kind.awaitsOutcome():
 			return Event{Kind: Proposed, Task: e.Task, Err: errTooLate}, true
 		case c.contextEnded:
 		case alone:
@@ -138,15 +138,15 @@ func (c *call) proposeTogether(ctx context.Context) {
 }
 
 // grow enlarges the inbox. It may only be called while no task is running.
-func (c *call) grow(room int) {
-	if cap(c.inbox) < room {
-		c.inbox = make(chan message, room)
+func (c *call) grow(size int) {
+	if cap(c.inbox) < size {
+		c.inbox = make(chan message, size)
 	}
 }
 
-// do asks another node or pauses, and returns the resulting event. It returns false if the context ended a pause.
+// do calls another node or pauses, and returns the resulting event. It returns false if the context ended a pause.
 func (c *call) do(ctx context.Context, e Effect) (Event, bool) {
-	if e.Kind.asks() {
+	if e.Kind.awaitsOutcome() {
 		ev := Event{Kind: Proposed, Task: e.Task, Err: errTooLate}
 		switch {
 		case ctx.Err() != nil:
@@ -199,7 +199,7 @@ func (c *call) end(ctx context.Context) {
 	g.Lock()
 	defer g.Unlock()
 	for len(c.inbox) > 0 {
-		if m := <-c.inbox; m.effect.Kind.asks() {
+		if m := <-c.inbox; m.effect.Kind.awaitsOutcome() {
 			c.stepLocked(Event{Kind: Proposed, Task: m.effect.Task, Err: errTooLate})
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 var _ inbound.Recorder = (*Recorder)(nil)
 
-// Delete implements inbound.Recorder. It goes the way of a write, so that each shard forgets once,
-// however often the deletion had to be proposed: one that came late would forget what was written after.
+// Delete implements inbound.Recorder. It takes the path of a write, so that each shard applies the deletion once,
+// however often it was proposed: a late duplicate would delete what was written after it.
 func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply inbound.DeleteReply, err error) {
 	if req.Metric.IsZero() {
 		return reply, fault.Field("metric_name", "is empty", "a metric name")
@@ -43,7 +43,7 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	return reply, nil
 }
 
-// Retain moves a shard's cut-offs and returns once they are durable on a majority and applied. It is
+// Retain moves a shard's cut-offs and returns once they are durable on a quorum and applied. It is
 // idempotent, so callers retry it after an error.
 func (r *Recorder) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
 	return r.proposeOutside(ctx, id, command.EncodeRetain(cutoffs))
@@ -55,7 +55,7 @@ func (r *Recorder) RemoveEmptySeries(ctx context.Context, id shard.ID) error {
 	return r.proposeOutside(ctx, id, command.EncodeRemoveEmpty())
 }
 
-// proposeOutside proposes a command that stands outside sessions.
+// proposeOutside proposes a command that belongs to no session.
 func (r *Recorder) proposeOutside(ctx context.Context, id shard.ID, encoded []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
 	defer cancel()

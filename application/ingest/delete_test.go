@@ -27,7 +27,7 @@ func metricName(t *testing.T, text string) metric.Metric {
 	return name
 }
 
-func TestDeleteAsksEveryShardOfTheMetricOnce(t *testing.T) {
+func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 	n := newNode(t, 16)
 	name := metricName(t, "m")
 	ids := n.shards.OfMetric(name)
@@ -50,7 +50,7 @@ func TestDeleteAsksEveryShardOfTheMetricOnce(t *testing.T) {
 		case slices.Contains(ids, id) && (len(got) != 1 || got[0] != want):
 			t.Errorf("shard %v had to delete %v, want %v once", id, got, want)
 		case !slices.Contains(ids, id) && got != nil:
-			t.Errorf("shard %v, which cannot have the metric, was asked", id)
+			t.Errorf("shard %v, which cannot have the metric, was called", id)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func TestDeleteSaysHowMany(t *testing.T) {
 	})
 	reply, err = n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name})
 	if err != nil || reply.Counted || !lost {
-		t.Errorf("Delete=%+v, %v, want no count after an answer was lost", reply, err)
+		t.Errorf("Delete=%+v, %v, want no count after a response was lost", reply, err)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestDeleteOfWhatIsNotThere(t *testing.T) {
 	wantFault(t, err, fault.Invalid, "invalid_argument")
 }
 
-func TestDeleteTellsWhichShardsDidNotAnswer(t *testing.T) {
+func TestDeleteNamesUnreachableShards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 8)
 		name := metricName(t, "m")

@@ -13,7 +13,7 @@ const (
 	Prepared
 	// Encoded: the driver has called the task's Encode.
 	Encoded
-	// Proposed: what a Propose or Claim effect asked for has ended, with Outcome or Err.
+	// Proposed: the call of a Propose or Claim effect has ended, with Outcome or Err.
 	Proposed
 	// TimerFired: the pause of a Wait effect has passed.
 	TimerFired
@@ -42,7 +42,7 @@ const (
 	Encode
 	// Propose: propose Command in the log of the task's shard, then report Proposed.
 	Propose
-	// Claim: have the registrar of the task's shard answer Command, then report Proposed.
+	// Claim: send Command to the registrar of the task's shard, then report Proposed.
 	Claim
 	// Wait: report TimerFired when Wait has passed.
 	Wait
@@ -50,8 +50,8 @@ const (
 	Done
 )
 
-// asks reports whether the effect waits for an outcome.
-func (k EffectKind) asks() bool { return k == Propose || k == Claim }
+// awaitsOutcome reports whether the effect waits for an outcome.
+func (k EffectKind) awaitsOutcome() bool { return k == Propose || k == Claim }
 
 // Effect is an action that the driver of Write must carry out. It may belong to another write than the event that
 // caused it.

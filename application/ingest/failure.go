@@ -22,23 +22,23 @@ const levelRetryAfter = 30 * time.Second
 var (
 	// ErrTimeout is the error of a write whose deadline passed.
 	ErrTimeout = fault.New(fault.Unavailable, "write_timeout",
-		"the write's deadline passed before the shard's replicas answered; try again").WithRetryAfter(retryAfter)
+		"the write's deadline passed before the shard's replicas responded; try again").WithRetryAfter(retryAfter)
 	// ErrTooManyWrites is the error of a write beyond Options.WritesMax.
 	ErrTooManyWrites = fault.New(fault.Exhausted, "writes_in_flight",
 		"too many writes are in flight on this node; try again").WithRetryAfter(retryAfter)
 	errNoLeader = fault.New(fault.Unavailable, "no_leader",
 		"a shard has had no leader that takes writes; try again").WithRetryAfter(retryAfter)
 	errUnheard = fault.New(fault.Unavailable, "no_leader",
-		"this node does not hear from the cluster's leader, so it may miss what others have stored under this Idempotency-Key; try again, or ask another node").
+		"this node does not hear from the cluster's leader, so it may miss what others have stored under this Idempotency-Key; try again, or use another node").
 		WithRetryAfter(retryAfter)
 	errCanceled = fault.New(fault.Canceled, "canceled", "the client canceled the write")
 	errLevel    = fault.New(fault.Unavailable, "format_level",
-		"the cluster still writes the formats of an earlier version, which have no room for these samples; once all nodes run this version, "+
+		"the cluster still writes the formats of an earlier version, which cannot hold these samples; once all nodes run this version, "+
 			"send POST /cluster/upgrade").WithRetryAfter(levelRetryAfter)
 	// errTooLate is the error of a proposal that was not made because the write's time was over.
 	errTooLate  = outbound.ErrNotProposed.WithCause(errTimeOver)
 	errTimeOver = errors.New("the write's time was over")
-	// errKeyedPart refuses to store a part under a key, because a retry could not repeat the answer.
+	// errKeyedPart rejects a partial write under a key, because a retry could not repeat the response.
 	errKeyedPart = fault.New(fault.Internal, "keyed_part", "a write with an Idempotency-Key is stored as a whole or not at all")
 	errUnknown   = fault.New(fault.Unavailable, "outcome_unknown",
 		"the write's outcome was not seen").WithRetryAfter(retryAfter)
@@ -118,8 +118,8 @@ func (w *Write) reducedBefore(stored int) *fault.Error {
 	return w.counted(command.SeriesLimit.Fault(), stored, len(w.request.Observations)-stored, 0, adviceReduced)
 }
 
-// adviceReduced is the advice after samples of new series were refused.
-const adviceReduced = "those of known series are stored; send only the others again, once there is room for them"
+// adviceReduced is the advice after samples of new series were rejected.
+const adviceReduced = "those of known series are stored; send only the others again, once they fit the series limit"
 
 // deletionFailure is the error of a deletion if some shards have not confirmed it.
 func (w *Write) deletionFailure(why *fault.Error, shards []uint32) error {

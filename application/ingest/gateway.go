@@ -106,13 +106,13 @@ func (s *stepper) unpark(l *lane) {
 	}
 }
 
-// claim asks the registrar whether the write may use its key.
+// claim checks with the registrar whether the write may use its key.
 func (s *stepper) claim(w *Write) {
 	t := &w.control
 	if t.command == nil {
 		t.command = command.EncodeClaim(command.Claim{Key: w.key, Digest: command.DigestOf(w.request.Idempotency.Digest), Also: w.also})
 	}
-	t.state = asking
+	t.state = claimingKey
 	s.effects = append(s.effects, Effect{Kind: Claim, Write: w, Task: t, Command: t.command})
 }
 
@@ -135,7 +135,7 @@ func (s *stepper) proposed(t *Task, data []byte, err error) {
 		s.removed(t)
 		return
 	}
-	if t.state != registering && t.state != proposing && t.state != asking {
+	if t.state != registering && t.state != proposing && t.state != claimingKey {
 		return
 	}
 	var outcome command.Outcome
@@ -148,7 +148,7 @@ func (s *stepper) proposed(t *Task, data []byte, err error) {
 	case t.state == registering:
 		s.registered(t, outcome)
 	default:
-		s.answered(t, outcome)
+		s.handleOutcome(t, outcome)
 	}
 }
 
@@ -201,15 +201,15 @@ func (s *stepper) registered(t *Task, o command.Outcome) {
 	}
 }
 
-// answered handles the outcome of a task's command.
-func (s *stepper) answered(t *Task, o command.Outcome) {
+// handleOutcome handles the outcome of a task's command.
+func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
 	if o.Verdict == command.SessionUnknown && t.session != 0 {
 		s.expired(t)
 		return
 	}
 	t.outcome = o
 	switch rejection := o.Verdict.Fault(); {
-	case o.Verdict == command.SeriesRejected && (s.makeRoom(t) || s.reduce(t, o.Missing)),
+	case o.Verdict == command.SeriesRejected && (s.pruneSeries(t) || s.reduce(t, o.Missing)),
 		o.Verdict == command.SeriesLimit && s.repeat(t),
 		o.Verdict == command.SeriesRemoved && s.renameSeries(t):
 	case rejection == nil:

@@ -50,7 +50,7 @@ type node struct {
 		replace bool              // of the latest columns
 		removed func()            // called when series without samples are removed
 		columns func(outbound.Columns)
-		// fail is asked before (applied false) and after each proposal; an error is its answer.
+		// fail is called before (applied false) and after each proposal; its error becomes the proposal's.
 		fail func(ctx context.Context, id shard.ID, command []byte, applied bool) error
 	}
 }
@@ -192,18 +192,18 @@ func (n *node) NumberSeries(id shard.ID, keys []string, numbers []uint32) uint32
 	return 1
 }
 
-func (n *node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (n *node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	n.batches.Add(1)
-	proposeEach(ctx, n, commands, answered)
+	proposeEach(ctx, n, commands, onResult)
 }
 
 // proposeEach proposes commands at the same time.
-func proposeEach(ctx context.Context, to outbound.Proposer, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func proposeEach(ctx context.Context, to outbound.Proposer, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	var work sync.WaitGroup
 	for i, c := range commands {
 		work.Go(func() {
 			outcome, err := to.Propose(ctx, c.Shard, c.Command)
-			answered(i, outcome, err)
+			onResult(i, outcome, err)
 		})
 	}
 	work.Wait()

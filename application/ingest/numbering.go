@@ -36,12 +36,12 @@ func (c *Numberer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byt
 }
 
 // ProposeEach implements outbound.BatchProposer.
-func (c *Numberer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (c *Numberer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	numbered := make([]outbound.ShardCommand, len(commands))
 	for i, one := range commands {
 		numbered[i] = outbound.ShardCommand{Shard: one.Shard, Command: c.numbered(one.Shard, one.Command)}
 	}
-	c.BatchProposer.ProposeEach(ctx, numbered, answered)
+	c.BatchProposer.ProposeEach(ctx, numbered, onResult)
 }
 
 func (c *Numberer) numbered(id shard.ID, data []byte) []byte {

@@ -125,8 +125,8 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	return reply, err
 }
 
-// admit waits until there is room for the samples. A quarter of the write's time is left for the rest: a write that is
-// admitted at the last moment would end with a part of it stored, one that is refused can be sent again.
+// admit waits until there is memory for the samples. A quarter of the write's timeout is left for the rest: a write
+// that is admitted at the last moment would end partly stored, whereas a rejected one can be retried.
 func (r *Recorder) admit(ctx context.Context, req inbound.RecordRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout-r.options.Timeout/4)
 	defer cancel()

@@ -58,7 +58,7 @@ type catalog struct {
 	mu      sync.Mutex
 	epoch   uint32
 	numbers map[string]uint32
-	asked   int
+	lookups int
 }
 
 func (c *catalog) SeriesEpoch(shard.ID) uint32 {
@@ -71,15 +71,15 @@ func (c *catalog) NumberSeries(_ shard.ID, keys []string, numbers []uint32) uint
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, key := range keys {
-		c.asked++
+		c.lookups++
 		numbers[i] = c.numbers[key]
 	}
 	return c.epoch
 }
 
-// TestSeriesAreToldByNumber: commands identify what the node has applied by number, which is looked up once a handle and
-// era if there is one; samples of a series stand together in the order in which they came, whatever their handles.
-func TestSeriesAreToldByNumber(t *testing.T) {
+// TestSeriesAreIdentifiedByNumber checks that commands identify applied series by number, which is looked up once per
+// handle and epoch, and that the samples of a series are adjacent and in arrival order, whatever their handles.
+func TestSeriesAreIdentifiedByNumber(t *testing.T) {
 	n := newNode(t, 1)
 	known := &catalog{epoch: 1, numbers: map[string]uint32{}}
 	options := n.options()
@@ -93,14 +93,14 @@ func TestSeriesAreToldByNumber(t *testing.T) {
 	}
 	handles, twins := observations(t, 3), observations(t, 3)
 	batch := []metric.Observation{handles[0], handles[1], twins[0], handles[2], twins[1], handles[0]}
-	record := func(keys []string, numbers []uint32, asked int) {
+	record := func(keys []string, numbers []uint32, lookups int) {
 		t.Helper()
-		known.asked = 0
+		known.lookups = 0
 		if _, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil {
 			t.Fatal(err)
 		}
-		if !slices.Equal(got.Keys, keys) || !slices.Equal(got.Numbers, numbers) || known.asked != asked {
-			t.Fatalf("keys %q, numbers %d, %d asked for; want %q %d %d", got.Keys, got.Numbers, known.asked, keys, numbers, asked)
+		if !slices.Equal(got.Keys, keys) || !slices.Equal(got.Numbers, numbers) || known.lookups != lookups {
+			t.Fatalf("keys %q, numbers %d, %d lookups; want %q %d %d", got.Keys, got.Numbers, known.lookups, keys, numbers, lookups)
 		}
 		if !slices.Equal(got.Series, []uint32{0, 0, 0, 1, 1, 2}) || !slices.Equal(got.Values, []float64{0, 0, 0, 1, 1, 2}) {
 			t.Fatalf("series %d values %v", got.Series, got.Values)
@@ -200,7 +200,7 @@ func TestRequestsAreChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := ingest.New(ingest.Options{Shards: shards, Proposer: outboundmock.NewMockBatchProposer(ctrl)}) // is not asked
+	r := ingest.New(ingest.Options{Shards: shards, Proposer: outboundmock.NewMockBatchProposer(ctrl)}) // is not called
 	f := func(req inbound.RecordRequest, kind fault.Kind, code string, details ...fault.Detail) {
 		t.Helper()
 		_, err := r.Record(t.Context(), req)
@@ -229,11 +229,11 @@ func TestGateRejects(t *testing.T) {
 		return full
 	})
 	o := n.options()
-	o.WriteGate, o.Proposer = gate, outboundmock.NewMockBatchProposer(ctrl) // is not asked
+	o.WriteGate, o.Proposer = gate, outboundmock.NewMockBatchProposer(ctrl) // is not called
 	_, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 10)})
 	wantFault(t, err, fault.DiskFull, "disk_full")
 	if bytes < 160 || bytes > 1600 {
-		t.Fatalf("asked for %d bytes for 10 samples", bytes)
+		t.Fatalf("requested %d bytes for 10 samples", bytes)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestAdmittedTooLate(t *testing.T) {
 	for _, samples := range []int{1, 100} { // of one shard, and of several
 		n := newNode(t, 4)
 		o := n.options()
-		o.Proposer = outboundmock.NewMockBatchProposer(ctrl) // is not asked
+		o.Proposer = outboundmock.NewMockBatchProposer(ctrl) // is not called
 		ctx, cancel := context.WithTimeout(t.Context(), 0)
 		_, err := ingest.New(o).Record(ctx, inbound.RecordRequest{Observations: observations(t, samples)})
 		cancel()
@@ -356,7 +356,7 @@ func TestPartialWriteWithoutKey(t *testing.T) {
 	if !strings.Contains(err.Error(), "may count samples twice") {
 		t.Fatalf("the message does not warn of a retry: %v", err)
 	}
-	// A write of which nothing was stored is refused without such details.
+	// A write of which nothing was stored is rejected without such details.
 	_, err = n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:1]})
 	wantFault(t, err, fault.Unprocessable, "series_limit")
 }
@@ -372,7 +372,7 @@ func TestDefiniteRejectionOfAProposal(t *testing.T) {
 	wantFault(t, err, fault.TooLarge, "command_too_large")
 }
 
-func TestIdleSessionIsOpenedAnew(t *testing.T) {
+func TestIdleSessionIsReopened(t *testing.T) {
 	n := newNode(t, 2)
 	batch := observations(t, 20)
 	for range 3 {

@@ -5,39 +5,39 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// A shard refuses a write as a whole if some of its new series do not fit, and names these. The task then has the shard
-// remove its series without samples, which may make room, and proposes the command again. If series are refused once more,
-// it proposes the rest. It also proposes again if a series was removed after the command had named it by its number. In both cases the
-// driver encodes another command, see the effect Encode.
+// A shard rejects a write as a whole if some of its new series do not fit, and names these. The task then has the shard
+// remove its series without samples, which may free capacity, and proposes the command again. If series are rejected
+// once more, it proposes the rest. It also proposes again if a series was removed after the command had named it by its
+// number. In both cases the driver encodes another command, see the effect Encode.
 
-// reductionsMax bounds how often a command is encoded anew. Each time needs others to add or remove series meanwhile, or
-// a replica of an earlier version, which does not name what it refuses.
+// reductionsMax bounds how often a command is re-encoded. Each time needs others to add or remove series meanwhile, or
+// a replica of an earlier version, which does not name what it rejects.
 const reductionsMax = 8
 
 // reduction says how a task's command differs from what Prepare encoded.
 type reduction struct {
-	count int
-	room  bool     // series without samples were removed
-	keyed bool     // all series are named by their keys
-	left  []uint32 // if some were refused: the series that are left, as indexes in the keys of the write's part, ascending
-	lost  int      // number of samples of refused series
+	count  int
+	pruned bool     // series without samples were removed
+	keyed  bool     // all series are named by their keys
+	left   []uint32 // if some were rejected: the series that are left, as indexes in the keys of the write's part, ascending
+	lost   int      // number of samples of rejected series
 }
 
-// makeRoom removes the shard's series without samples, once for each task. Otherwise a client that has just deleted series
-// could not write others until prune.Pruner removes them. It returns false if that was done already.
-func (s *stepper) makeRoom(t *Task) bool {
-	if t.reduction.room {
+// pruneSeries removes the shard's series without samples, once for each task. Otherwise a client that has just deleted
+// series could not write others until retention.Pruner removes them. It returns false if that was done already.
+func (s *stepper) pruneSeries(t *Task) bool {
+	if t.reduction.pruned {
 		return false
 	}
-	t.reduction.room = true
+	t.reduction.pruned = true
 	s.propose(t, removing, removeEmptyCommand)
 	return true
 }
 
-// removed proposes the task's command again. If the removal failed, its series are refused again.
-func (s *stepper) removed(t *Task) { s.encodeAnew(t) }
+// removed proposes the task's command again. If the removal failed, its series are rejected again.
+func (s *stepper) removed(t *Task) { s.reencode(t) }
 
-// reduce proposes the rest of a command after missing series were refused. It returns false if nothing is left, or after
+// reduce proposes the rest of a command after missing series were rejected. It returns false if nothing is left, or after
 // too many attempts.
 func (s *stepper) reduce(t *Task, missing []uint32) bool {
 	left := t.without(missing)
@@ -45,22 +45,22 @@ func (s *stepper) reduce(t *Task, missing []uint32) bool {
 		return false
 	}
 	t.reduction.left = left
-	s.encodeAnew(t)
+	s.reencode(t)
 	return true
 }
 
-// repeat proposes a command again after its refusal was answered without the refused series. Only the first answer names
+// repeat proposes a command again after a rejection that did not name the rejected series. Only the first outcome names
 // them, and that may be lost.
 func (s *stepper) repeat(t *Task) bool {
 	if t.write.deletion != nil || !t.inDoubt || t.reduction.count >= reductionsMax {
 		return false
 	}
-	s.encodeAnew(t)
+	s.reencode(t)
 	return true
 }
 
-// encodeAnew has a refused command encoded as another one. The shard remembers the refusal under the old sequence.
-func (s *stepper) encodeAnew(t *Task) {
+// reencode has a rejected command encoded as a new one. The shard remembers the rejection under the old sequence.
+func (s *stepper) reencode(t *Task) {
 	s.lane(t).resolve(t.session, t.sequence)
 	t.session, t.sequence, t.command, t.inDoubt = 0, 0, nil, false
 	s.encode(t)
@@ -102,7 +102,7 @@ func (s *stepper) encode(t *Task) {
 	s.effects = append(s.effects, Effect{Kind: Encode, Write: t.write, Task: t})
 }
 
-// encoded proposes a command that the driver has encoded anew.
+// encoded proposes a command that the driver has re-encoded.
 func (s *stepper) encoded(t *Task) {
 	if t.state != encoding {
 		return
@@ -118,7 +118,7 @@ func (s *stepper) encoded(t *Task) {
 // columns returns the samples of the task before any reduction.
 func (t *Task) columns() outbound.Columns { return t.write.splitter.parts[t.part].columns }
 
-// Encode encodes the task's command anew, as the effect Encode asks. Drivers call it without a lock.
+// Encode re-encodes the task's command, for the effect Encode. Drivers call it without a lock.
 func (t *Task) Encode() {
 	columns := t.columns()
 	if t.reduction.keyed {
@@ -154,7 +154,7 @@ func only(c outbound.Columns, series []uint32) outbound.Columns {
 	return kept
 }
 
-// lost returns the number of samples that a task has not stored although it succeeded: their series were refused.
+// lost returns the number of samples that a task has not stored although it succeeded: their series were rejected.
 func (t *Task) lost() (lost int) {
 	if t.result != succeeded || t.reduction.lost == 0 && len(t.outcome.Missing) == 0 {
 		return 0
@@ -168,7 +168,7 @@ func (t *Task) lost() (lost int) {
 	return lost
 }
 
-// rejectedSeries returns for each series in the keys of the task's part whether it was refused because of a limit.
+// rejectedSeries returns for each series in the keys of the task's part whether it was rejected because of a limit.
 func (t *Task) rejectedSeries() []bool {
 	rejected := make([]bool, len(t.columns().Keys))
 	if left := t.reduction.left; left != nil || t.result != succeeded {
@@ -196,7 +196,7 @@ func (t *Task) isFull() bool {
 	return t.result == rejected && t.outcome.Verdict == command.SeriesRejected && t.reduction.count < reductionsMax
 }
 
-// noteRejections adds the samples of refused series to the request's refusals, and returns how many there are.
+// noteRejections adds the samples of rejected series to the request's Rejections, and returns how many there are.
 func (w *Write) noteRejections() int {
 	s := &w.splitter
 	var rejected []bool // by entry; nil while there is none

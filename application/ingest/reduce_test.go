@@ -20,7 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// rejectHosts makes the storage of n refuse new series of some hosts.
+// rejectHosts makes the storage of n reject new series of some hosts.
 func (n *node) rejectHosts(hosts ...string) {
 	n.mu.appends = func(_ shard.ID, keys []string) error {
 		var rejected outbound.RejectedSeriesError
@@ -44,7 +44,7 @@ func without(batch []metric.Observation, hosts ...string) []metric.Observation {
 	})
 }
 
-// TestKnownSeriesAtTheLimit writes samples of known and of refused series, with a proposal whose outcome was not seen.
+// TestKnownSeriesAtTheLimit writes samples of known and of rejected series, with a proposal whose outcome was not seen.
 func TestKnownSeriesAtTheLimit(t *testing.T) {
 	for name, doubt := range map[string]bool{"answered": false, "in doubt": true} {
 		t.Run(name, func(t *testing.T) {
@@ -72,8 +72,8 @@ func TestKnownSeriesAtTheLimit(t *testing.T) {
 	}
 }
 
-// TestRoomOfDeletedSeries writes new series to a shard that is full of series whose samples were deleted.
-func TestRoomOfDeletedSeries(t *testing.T) {
+// TestDeletedSeriesFreeCapacity writes new series to a shard that is full of series whose samples were deleted.
+func TestDeletedSeriesFreeCapacity(t *testing.T) {
 	n := newNode(t, 1)
 	batch := observations(t, 60)
 	n.rejectHosts("h3", "h8")
@@ -84,7 +84,8 @@ func TestRoomOfDeletedSeries(t *testing.T) {
 	n.wantSamples(t, batch, 1)
 }
 
-// TestRetryOfAReducedWrite repeats a write with an Idempotency-Key: the answer stays, even when there is room.
+// TestRetryOfAReducedWrite repeats a write with an Idempotency-Key: the response is the same, even once there is
+// capacity.
 func TestRetryOfAReducedWrite(t *testing.T) {
 	n := newNode(t, 1)
 	batch := observations(t, 40)
@@ -135,11 +136,11 @@ func TestRejectionsAreNoted(t *testing.T) {
 			reply, err := n.recorder.Record(t.Context(), req)
 			left := without(batch, hosts...)
 			if err != nil || reply.Stored != len(left) || len(req.Rejections.Observations) != len(batch)-len(left) {
-				t.Fatalf("Record=%+v, %v, refused %v", reply, err, req.Rejections)
+				t.Fatalf("Record=%+v, %v, rejected %v", reply, err, req.Rejections)
 			}
 			for _, i := range req.Rejections.Observations {
 				if host, _ := batch[i].Series().Tags().Get("host"); !slices.Contains(hosts, host) {
-					t.Errorf("sample %d of %s is noted as refused", i, host)
+					t.Errorf("sample %d of %s is noted as rejected", i, host)
 				}
 			}
 			if fault.From(req.Rejections.First).Code() != "series_limit" {

@@ -36,7 +36,7 @@ func (n *node) countCommands() *int {
 	return count
 }
 
-// claimless is a node without a registrar, which a write without a key does not ask.
+// claimless is a node without a registrar, which a write without a key does not need.
 type claimless struct{ *node }
 
 func (claimless) Claim(context.Context, shard.ID, []byte) ([]byte, error) { panic("unexpected claim") }
@@ -120,8 +120,9 @@ func TestOneOfManyBodiesAtOnceIsStored(t *testing.T) {
 	}
 }
 
-// TestOnlyKnownKeysAreAnswered: a retry of what is too old by now gets its answer, any other write is refused whole.
-func TestOnlyKnownKeysAreAnswered(t *testing.T) {
+// TestExpiredWriteNeedsAKnownKey checks that a retry of samples that have expired since gets its first response, and
+// that any other such write is rejected as a whole.
+func TestExpiredWriteNeedsAKnownKey(t *testing.T) {
 	n := newNode(t, 8)
 	batch := observations(t, 50)
 	for i, batch := range [][]metric.Observation{batch[:1], batch} {

@@ -132,12 +132,12 @@ func (p proposer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte
 	return p.by(ctx, id, data)
 }
 
-func (p proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
-	proposeEach(ctx, p, commands, answered)
+func (p proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+	proposeEach(ctx, p, commands, onResult)
 }
 
-// answer is a proposer that gives every command of a kind the same verdict.
-func answer(n *node, kind command.Kind, v command.Verdict) proposer {
+// withVerdict returns a proposer that gives every command of a kind the same verdict.
+func withVerdict(n *node, kind command.Kind, v command.Verdict) proposer {
 	return proposer{n, func(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
 		if kindOf(data) == kind {
 			return command.AppendOutcome(nil, command.Outcome{Verdict: v}), nil
@@ -152,7 +152,7 @@ func TestVerdictsBecomeErrors(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNode(t, 1)
 			o := n.options()
-			o.Proposer = answer(n, kind, v)
+			o.Proposer = withVerdict(n, kind, v)
 			req := inbound.RecordRequest{Observations: observations(t, 2), Idempotency: &inbound.Idempotency{Key: "k"}}
 			_, err := ingest.New(o).Record(t.Context(), req)
 			wantFault(t, err, want, code, details...)
@@ -184,7 +184,7 @@ func TestDoubtBesideOtherShards(t *testing.T) {
 			}
 		}
 		if not == 0 || inDoubt+not == len(batch) {
-			t.Fatalf("choose other series: %d in doubt, %d refused", inDoubt, not)
+			t.Fatalf("choose other series: %d in doubt, %d rejected", inDoubt, not)
 		}
 		n.onPropose(func(_ context.Context, id shard.ID, data []byte, applied bool) error {
 			switch {
@@ -276,8 +276,8 @@ func TestRegistrationIsHandedOver(t *testing.T) {
 	})
 }
 
-// TestWindowBoundsASession stalls the first command of a session: the others fill the window, the
-// rest waits until there is room, or fails at its deadline without having been proposed.
+// TestWindowBoundsASession stalls the first command of a session: the others fill the window, and the rest wait for a
+// free slot or fail at their deadline without having been proposed.
 func TestWindowBoundsASession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 1)

@@ -228,7 +228,7 @@ func (s *splitter) partOf(id shard.ID, numberer outbound.ShardWriter) uint32 {
 }
 
 // number returns the number of a series as outbound.Columns has it. If a memo is attached to the series, it caches the
-// result: the era in the upper half, the number in the lower half.
+// result: the epoch in the upper half, the number in the lower half.
 func (s *splitter) number(id shard.ID, numberer outbound.ShardWriter, series metric.Series) uint32 {
 	epoch := s.ofShard[id].epoch
 	if epoch == 0 {

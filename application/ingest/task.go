@@ -26,7 +26,7 @@ type Task struct {
 	command  []byte // the sealed command, while it has a session
 	attempts int    // number of failed attempts
 
-	// inDoubt is set once a proposal of the command ended without a definite answer.
+	// inDoubt is set once a proposal of the command ended without a definite outcome.
 	inDoubt bool
 	result  taskResult
 	outcome command.Outcome
@@ -45,10 +45,10 @@ const (
 	parked                // in its lane's queue
 	registering           // is registering a session
 	proposing             // is proposing its command
-	asking                // is asking the registrar
+	claimingKey           // is waiting for the registrar
 	waiting               // for a timer
 	removing              // is proposing to remove series without samples
-	encoding              // its command is being encoded anew
+	encoding              // its command is being re-encoded
 	over
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// TestShardsAreProposedTogether has some shards of a write refuse it at first.
+// TestShardsAreProposedTogether has some shards of a write reject it at first.
 func TestShardsAreProposedTogether(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, 8)

@@ -22,9 +22,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// world drives gateways and state machines from one heap of events in virtual time. Proposals may
-// be refused, lost, answered late or not at all, and applied long after their proposer learned that
-// nobody knows. What happens is drawn by rapid, which shrinks a failure to the shortest history.
+// world drives gateways and state machines from one heap of events in virtual time. Proposals may be rejected or lost,
+// get a late outcome or none, and be applied long after their proposer gave up. What happens is drawn by rapid, which
+// shrinks a failure to the shortest history.
 type world struct {
 	outbound.ShardWriter
 	outbound.ShardKeeper
@@ -96,7 +96,7 @@ func (w *world) Uint64() uint64                      { return rapid.Uint64().Dra
 func (w *world) WantsCut(shard.ID) bool              { return false }
 func (w *world) Cut(shard.ID, outbound.AppliedState) {}
 
-// NumberSeries knows every series: none is refused or removed.
+// NumberSeries knows every series: none is rejected or removed.
 func (w *world) NumberSeries(_ shard.ID, _ []string, numbers []uint32) uint32 {
 	for i := range numbers {
 		numbers[i] = 1
@@ -156,7 +156,7 @@ func (w *world) step(ev ingest.Event) {
 
 // propose decides a proposal's fate.
 func (w *world) propose(e ingest.Effect) {
-	answer := func(d time.Duration, outcome []byte, err error) {
+	respond := func(d time.Duration, outcome []byte, err error) {
 		w.after(d, func() {
 			w.step(ingest.Event{Kind: ingest.Proposed, Task: e.Task, Outcome: outcome, Err: err})
 		})
@@ -166,31 +166,31 @@ func (w *world) propose(e ingest.Effect) {
 		fate = rapid.IntRange(0, 7).Draw(w.t, "fate")
 		delay = time.Duration(rapid.IntRange(1, 3000).Draw(w.t, "delay")) * time.Millisecond
 	}
-	data, ask := slices.Clone(e.Command), w.Propose
+	data, send := slices.Clone(e.Command), w.Propose
 	if e.Kind == ingest.Claim {
-		ask = w.keys.Claim
+		send = w.keys.Claim
 	}
 	switch fate {
 	case 1:
-		answer(delay, nil, fmt.Errorf("propose: %w", outbound.ErrNotProposed))
+		respond(delay, nil, fmt.Errorf("propose: %w", outbound.ErrNotProposed))
 	case 2:
-		answer(delay, nil, fmt.Errorf("propose: %w", outbound.ErrAmbiguous))
-	case 3, 4: // the answer is lost; the command may be applied before or after that is known
-		answer(delay, nil, outbound.ErrAmbiguous)
+		respond(delay, nil, fmt.Errorf("propose: %w", outbound.ErrAmbiguous))
+	case 3, 4: // the response is lost; the command may be applied before or after that is known
+		respond(delay, nil, outbound.ErrAmbiguous)
 		late := time.Duration(rapid.IntRange(1, 9000).Draw(w.t, "late")) * time.Millisecond
-		w.after(late, func() { w.apply(ask, e.Task.Shard(), data) })
+		w.after(late, func() { w.apply(send, e.Task.Shard(), data) })
 	case 5:
-		answer(delay, nil, fault.New(fault.Exhausted, "proposal_queue_full", "full"))
+		respond(delay, nil, fault.New(fault.Exhausted, "proposal_queue_full", "full"))
 	default:
-		w.after(delay, func() { answer(time.Millisecond, w.apply(ask, e.Task.Shard(), data), nil) })
+		w.after(delay, func() { respond(time.Millisecond, w.apply(send, e.Task.Shard(), data), nil) })
 	}
 }
 
-func (w *world) apply(ask func(context.Context, shard.ID, []byte) ([]byte, error), id shard.ID, data []byte) []byte {
+func (w *world) apply(send func(context.Context, shard.ID, []byte) ([]byte, error), id shard.ID, data []byte) []byte {
 	if w.faults && rapid.IntRange(0, 9).Draw(w.t, "skew") == 0 {
 		w.skew += worldLimits.SessionIdleMax // sessions expire under retries, too
 	}
-	outcome, err := ask(context.Background(), id, data)
+	outcome, err := send(context.Background(), id, data)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -292,7 +292,7 @@ func TestAnyWritesAreExact(t *testing.T) {
 			case err == nil && (fewest != 1 || reply.Stored != len(s.batch)):
 				t.Fatalf("acknowledged %+v, stored %d of %d", reply, total, len(s.batch))
 			case err != nil && stored+notStored+unknown == 0 && total != 0:
-				t.Fatalf("refused as nothing stored (%v), but %d are", err, total)
+				t.Fatalf("rejected as nothing stored (%v), but %d are", err, total)
 			case err != nil && (total < stored || total > stored+unknown):
 				t.Fatalf("%v, but %d are stored", err, total)
 			case err != nil && stored+unknown > 0 && stored+notStored+unknown != len(s.batch):
@@ -303,7 +303,7 @@ func TestAnyWritesAreExact(t *testing.T) {
 }
 
 // TestAnyKeyedWritesAreExact retries writes under their keys, also concurrently and while the format level rises, until
-// they are acknowledged: then each sample is stored once, and every answer says the same.
+// they are acknowledged: then each sample is stored once, and every response says the same.
 func TestAnyKeyedWritesAreExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t, rapid.IntRange(1, 3).Draw(t, "shards"))

@@ -10,9 +10,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Write is one request that a Gateway processes. Its stages are preparing and storing. With an Idempotency-Key the first is
-// claiming (ask the key's registrar). If the time of receipt matters to several shards, one part is stored before the
-// others, which settles it for all attempts. A deletion is a write without a key to every shard that may have its metric.
+// Write is one request that a Gateway processes. Its stages are preparing and storing. With an Idempotency-Key they are
+// preceded by claiming the key at its registrar. If the time of receipt matters to several shards, one part is stored
+// before the others, which fixes that time for all attempts. A deletion is a write without a key to every shard that
+// may have its metric.
 type Write struct {
 	// Owner is for the driver; the gateway does not use it.
 	Owner any
@@ -137,7 +138,7 @@ func (s *stepper) taskOver(t *Task) {
 	}
 }
 
-// claimed continues after the registrar's answer: with a new key, or with what is recorded of it.
+// claimed continues after the registrar's response: with a new key, or with what is recorded of it.
 func (s *stepper) claimed(w *Write) {
 	t := &w.control
 	switch {
@@ -251,7 +252,7 @@ func (s *stepper) abandon(t *Task) {
 		t.write.escaped = true
 		s.finish(t, unknown)
 	default:
-		t.write.escaped = t.write.escaped || t.state == asking
+		t.write.escaped = t.write.escaped || t.state == claimingKey
 		s.finish(t, rejected)
 	}
 }

@@ -37,7 +37,7 @@ func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *R
 // Partials implements outbound.ShardQuerier. In addition to its errors and those of storage it returns Timeout
 // (query_timeout) and Canceled (query_canceled).
 func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (table aggregate.Table, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
+	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return table, err
 	}
@@ -52,7 +52,7 @@ func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate
 
 // Samples implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (result rawdata.Result, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
+	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 
 // Pushdown implements outbound.ShardQuerier, with the same errors as Partials.
 func (l *Local) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
-	memory, release, err := l.pool.allowance(ctx, q.MemoryBudget())
+	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (l *Local) ListSeries(ctx context.Context, read consistency.Read, listing m
 // catchUpMax bounds CatchUp.
 const catchUpMax = time.Second
 
-// CatchUp lets the replicas here apply all that was acknowledged, as far as their leaders answer soon.
+// CatchUp lets the replicas here apply all that was acknowledged, as far as their leaders respond soon.
 func (l *Local) CatchUp(ctx context.Context) {
 	var shards []shard.ID
 	for _, status := range l.replicas.Shards() {
@@ -139,7 +139,7 @@ func (l *Local) run(ctx context.Context, read consistency.Read, compute func() e
 	return nil
 }
 
-// hosts returns an error if a shard has no replica here. The caller then asks another node.
+// hosts returns an error if a shard has no replica here. The caller then tries another node.
 func (l *Local) hosts(shards []shard.ID) error {
 	var missing []uint32
 	for _, id := range shards {
@@ -150,7 +150,7 @@ func (l *Local) hosts(shards []shard.ID) error {
 	if missing == nil {
 		return nil
 	}
-	return fault.Newf(fault.Unavailable, "no_replica", "the node that was asked holds no replica of shards %v; try again", missing).
+	return fault.Newf(fault.Unavailable, "no_replica", "the called node holds no replica of shards %v; try again", missing).
 		WithDetail("shards", missing)
 }
 

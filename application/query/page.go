@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// pageWindows are the windows in which samples are counted to find the end of a page. The search begins with narrow ones
-// within a short reach, and goes on to wider ones, which rollups answer. So a page costs little more than what it has,
-// however much comes after it.
+// pageWindows are the windows in which samples are counted to find the end of a page. The search begins with narrow
+// ones within a short range, and goes on to wider ones, which rollups serve. So a page costs little more than its own
+// samples, however many follow it.
 var pageWindows = []struct {
 	text  string
 	reach metric.Timestamp // 0: only for a closer look into a wider window

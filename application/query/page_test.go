@@ -21,8 +21,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// reading is one sample that a page has, or should have.
-type reading struct {
+// pageSample is one sample that a page has, or should have.
+type pageSample struct {
 	at    metric.Timestamp
 	key   string
 	value float64
@@ -86,7 +86,7 @@ func (s *pagedStore) append(tb testing.TB, key string, times []int64, values []f
 }
 
 // page reads one page, and checks that its series are in order.
-func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []reading, next inbound.Page) {
+func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []pageSample, next inbound.Page) {
 	tb.Helper()
 	page, release, err := s.SamplesPage(context.Background(), req)
 	if err != nil {
@@ -99,16 +99,16 @@ func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []readi
 	for _, series := range page.Series {
 		for _, c := range series.Columns {
 			for i, value := range c.Values() {
-				found = append(found, reading{at: metric.Timestamp(c.At(i)), key: series.Series.Key(), value: value})
+				found = append(found, pageSample{at: metric.Timestamp(c.At(i)), key: series.Series.Key(), value: value})
 			}
 		}
 	}
 	return found, page
 }
 
-// inOrder sorts readings by time, then by series. Those of a series at one time keep their order.
-func inOrder(found []reading) []reading {
-	slices.SortStableFunc(found, func(a, b reading) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
+// inOrder sorts samples by time, then by series. Those of a series at one time keep their order.
+func inOrder(found []pageSample) []pageSample {
+	slices.SortStableFunc(found, func(a, b pageSample) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
 	return found
 }
 
@@ -127,7 +127,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var want []reading
+		var want []pageSample
 		for host := range rapid.IntRange(0, 5).Draw(rt, "hosts") {
 			key := fmt.Sprintf(`cpu{host="%d"}`, host)
 			times := rapid.SliceOfN(rapid.Custom(func(rt *rapid.T) int64 {
@@ -138,14 +138,14 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 				if values[i] = float64(i); rapid.IntRange(0, 9).Draw(rt, "stale") == 0 {
 					values[i] = metric.StaleMarker
 				} else if span.Contains(metric.Timestamp(times[i])) {
-					want = append(want, reading{at: metric.Timestamp(times[i]), key: key, value: values[i]})
+					want = append(want, pageSample{at: metric.Timestamp(times[i]), key: key, value: values[i]})
 				}
 			}
 			s.append(t, key, times, values)
 		}
 		limit := rapid.IntRange(1, 50).Draw(rt, "limit")
 		req := inbound.PageRequest{Selector: rawdata.Selector{Metric: cpu(t), Range: span}, Limit: limit, Requirement: linearizable}
-		var got []reading
+		var got []pageSample
 		for more := true; more; {
 			found, page := s.page(t, req)
 			if len(found) > limit || page.More && len(found) < limit {

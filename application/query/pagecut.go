@@ -60,7 +60,7 @@ func countBefore(found []rawdata.Series, at int64) (samples int) {
 // pageCut cuts a page out of series, one after the other.
 type pageCut struct {
 	begin, end int64
-	skip       int // samples at begin still to be left out
+	skip       int // samples at begin still to be skipped
 	atEnd      int // samples at end still to be taken
 }
 

@@ -1,11 +1,11 @@
-// Package query answers queries: the newest sample of a metric, aggregations over its samples, and listings of series.
+// Package query serves queries: the newest sample of a metric, aggregations over its samples, and listings of series.
 //
-// Service is the use case that clients call. For an aggregation it runs an aggregate.Search: each round needs one
-// table of partial results, which the service reads from all shards of the metric through outbound.ShardQuerier.
-// Behind that interface, package route sends the query to the nodes that hold the shards, and Local answers it from
-// the replicas on this node. Local waits first until the replicas are as fresh as the query requires.
+// Service is the use case that clients call. For an aggregation it runs an aggregate.Search: each round needs one table
+// of partial results, which the service reads from all shards of the metric through outbound.ShardQuerier. Behind that
+// interface, package route sends the query to the nodes that hold the shards, and Local serves it from the replicas on
+// this node. Local first waits until the replicas are as fresh as the query requires.
 //
-// Room bounds the memory of all queries on a node.
+// ResultMemory bounds the memory of all queries on a node.
 package query
 
 import (
@@ -41,18 +41,18 @@ const (
 // ErrTooManyQueries and ErrTimeout are the errors of queries that exceed a limit.
 var (
 	ErrTooManyQueries = fault.Newf(fault.Exhausted, "query_limit",
-		"more than %d queries are waiting; try again later or ask less often", InFlightMax).
+		"more than %d queries are waiting; try again later or query less often", InFlightMax).
 		WithDetail("limit", InFlightMax).WithRetryAfter(retryAfter)
 	ErrTimeout = fault.New(fault.Timeout, "query_timeout",
 		"the query did not finish in time; narrow its range or tags, or raise QUERY_TIMEOUT")
 )
 
-// errCalendar refuses windows that nodes of 03c388b do not know.
+// errCalendar rejects windows that nodes of 03c388b do not know.
 var errCalendar = fault.New(fault.Unavailable, "format_level",
 	"some nodes may run an earlier version, which knows no windows of time zones, months and years; once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
-// Service answers queries. It is safe for concurrent use and owns no goroutine.
+// Service serves queries. It is safe for concurrent use and owns no goroutine.
 type Service struct {
 	placement shard.Map
 	shards    outbound.ShardQuerier
@@ -61,7 +61,7 @@ type Service struct {
 	features  outbound.Features
 }
 
-// New returns a service over the shards of placement. shards reads them on whatever node they are. Answers take their
+// New returns a service over the shards of placement. shards reads them on whatever node they are. Results take their
 // memory from pool.
 func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory, features outbound.Features) *Service {
 	return &Service{placement: placement, shards: shards, pool: pool, features: features, inFlight: make(chan struct{}, InFlightMax)}
@@ -76,7 +76,7 @@ func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 		if err != nil {
 			return err
 		}
-		if result, err = s.answer(ctx, req, memory); err != nil {
+		if result, err = s.compute(ctx, req, memory); err != nil {
 			memory.close()
 			return err
 		}
@@ -86,8 +86,8 @@ func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 	return result, err
 }
 
-// answer computes an answer; memory accounts for what it takes.
-func (s *Service) answer(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
+// compute computes a result and charges its memory to memory.
+func (s *Service) compute(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
 	query := req.Request
 	query.Query = query.Query.WithMemoryBudget(memory)
 	// Nodes of release 03c388b know neither lead steps nor calendars, so all nodes omit the steps while one of them may run.
@@ -136,7 +136,7 @@ func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (resu
 	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
 		var memory aggregate.MemoryBudget
-		if memory, release, err = s.pool.allowance(ctx, req.Query.MemoryBudget()); err != nil {
+		if memory, release, err = s.pool.budget(ctx, req.Query.MemoryBudget()); err != nil {
 			return err
 		}
 		if result, err = s.shards.Samples(ctx, read, req.Query.WithMemoryBudget(memory)); err != nil {
@@ -162,7 +162,7 @@ func (s *Service) Pushdown(ctx context.Context, req inbound.PushdownRequest) (re
 
 // Reserve implements inbound.Queries.
 func (s *Service) Reserve(ctx context.Context) (memory aggregate.MemoryBudget, release func(), err error) {
-	return s.pool.allowance(ctx, nil)
+	return s.pool.budget(ctx, nil)
 }
 
 const (
@@ -170,7 +170,7 @@ const (
 	listedSeriesBytes, listedNameBytes = 512, 64
 	// listingShare: a listing waits for at most 1/listingShare of the pool before it begins.
 	listingShare = 8
-	stringBytes  = 16 // of a string without its text
+	stringBytes  = 16 // size of a string header
 )
 
 // ListSeries implements inbound.Queries, with the same errors as Aggregate.
@@ -193,7 +193,7 @@ func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (list
 		if req.Memory != nil {
 			return list(req.Memory)
 		}
-		memory, err := s.pool.openWith(running, min(each*int64(limit), s.pool.most/listingShare))
+		memory, err := s.pool.openWith(running, min(each*int64(limit), s.pool.limit/listingShare))
 		if err != nil {
 			return err
 		}
@@ -214,9 +214,9 @@ func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (list
 	return listed, nil
 }
 
-// bytesOf returns the memory that texts take.
-func bytesOf(texts []string) (bytes int64) {
-	for _, text := range texts {
+// bytesOf returns the memory that strings take.
+func bytesOf(items []string) (bytes int64) {
+	for _, text := range items {
 		bytes += int64(len(text)) + stringBytes
 	}
 	return bytes
@@ -306,12 +306,12 @@ func classify(ctx context.Context, err error) error {
 	return fault.From(err)
 }
 
-// NotFound returns the error of a question about a metric without series, or without those that matchers select.
+// NotFound returns the error of a query about a metric without series, or without those that matchers select.
 func NotFound(name metric.Metric, matchers metric.Matchers) error {
 	if matchers.IsZero() {
 		return fault.Newf(fault.NotFound, "metric_not_found",
 			"metric %q has no series; check the name, or record a sample of it first", name)
 	}
 	return fault.Newf(fault.NotFound, "metric_not_found",
-		"metric %q has no series with these tags; check the name and the tags, or leave tags out", name)
+		"metric %q has no series with these tags; check the name and the tags, or omit tags", name)
 }

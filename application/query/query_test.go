@@ -94,7 +94,7 @@ func cpu(t *testing.T) metric.Metric {
 	return name
 }
 
-// tableOf returns what storage answers for values without grouping.
+// tableOf returns storage's table for values without grouping.
 func tableOf(values ...float64) aggregate.Table {
 	var p aggregate.Partial
 	for _, v := range values {
@@ -109,18 +109,18 @@ func (r rig) aggregate(ctx context.Context, need consistency.Requirement) (aggre
 	})
 }
 
-// only returns the values of an answer without groups and windows.
+// only returns the values of a result without groups and windows.
 func only(t *testing.T, result aggregate.Result) []aggregate.Value {
 	t.Helper()
 	r := result.Read()
 	if result.CellCount != 1 || !r.NextGroup() || !r.NextWindow() {
-		t.Fatalf("the answer has %d groups and windows, want one", result.CellCount)
+		t.Fatalf("the response has %d groups and windows, want one", result.CellCount)
 	}
 	return r.Values
 }
 
-// asks matches q, wherever it takes its memory from.
-func asks(q aggregate.Query) gomock.Matcher {
+// sameQuery matches q, whatever its memory budget.
+func sameQuery(q aggregate.Query) gomock.Matcher {
 	return gomock.Cond(func(got aggregate.Query) bool { return reflect.DeepEqual(got.WithMemoryBudget(nil), q) })
 }
 
@@ -135,7 +135,7 @@ func TestAggregateFencesThenReads(t *testing.T) {
 	r := newRig(t)
 	gomock.InOrder(
 		r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Call,
-		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1, 2, 6), nil).Call,
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(tableOf(1, 2, 6), nil).Call,
 	)
 	result, err := r.aggregate(t.Context(), linearizable)
 	if err != nil {
@@ -154,7 +154,7 @@ func TestAggregateFencesThenReads(t *testing.T) {
 
 func TestLevelNoneSkipsTheFence(t *testing.T) {
 	r := newRig(t)
-	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1), nil)
+	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(tableOf(1), nil)
 	if _, err := r.aggregate(t.Context(), none); err != nil {
 		t.Errorf("Aggregate: %v", err)
 	}
@@ -174,9 +174,9 @@ func TestFreshnessIsLookedAtBeforeReading(t *testing.T) {
 		return r.replicas.EXPECT().Freshness(id).Return(age, known).Call
 	}
 	gomock.InOrder(
-		at(r.shards[0], 5*time.Second, true), at(r.shards[1], 0, true), // no need to ask the leaders
+		at(r.shards[0], 5*time.Second, true), at(r.shards[1], 0, true), // no need to contact the leaders
 		at(r.shards[0], 5*time.Second, true), at(r.shards[1], 0, true),
-		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1), nil).Call,
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(tableOf(1), nil).Call,
 	)
 	if _, err := r.aggregate(t.Context(), need); err != nil {
 		t.Errorf("Aggregate: %v", err)
@@ -185,7 +185,7 @@ func TestFreshnessIsLookedAtBeforeReading(t *testing.T) {
 		at(r.shards[0], 6*time.Second, true), at(r.shards[1], 0, true),
 		r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Call,
 		at(r.shards[0], 0, true), at(r.shards[1], 0, true),
-		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1), nil).Call,
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(tableOf(1), nil).Call,
 	)
 	if _, err := r.aggregate(t.Context(), need); err != nil {
 		t.Errorf("Aggregate after the leaders confirmed: %v", err)
@@ -236,7 +236,7 @@ func TestLatestReturnsTheSample(t *testing.T) {
 	}
 }
 
-// TestSamplesAreReadFromAllShardsOfTheirMetrics also checks that an answer keeps its memory until it is released.
+// TestSamplesAreReadFromAllShardsOfTheirMetrics also checks that a result keeps its memory until it is released.
 func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 	r := newRig(t)
 	mem, err := metric.New("mem")
@@ -258,7 +258,7 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 	request := inbound.SamplesRequest{Query: q, Requirement: none}
 	result, release, err := r.Samples(t.Context(), request)
 	if err != nil || len(result) != 3 || len(result[1]) != 1 {
-		t.Fatalf("answer=%v, %v, want %v", result, err, want)
+		t.Fatalf("response=%v, %v, want %v", result, err, want)
 	}
 	_, _, err = r.Samples(t.Context(), request)
 	wantFault(t, err, fault.Exhausted, "question_memory")
@@ -359,7 +359,7 @@ func TestNotFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(3)
-	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(aggregate.Table{}, nil)
+	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{}, nil)
 	r.store.EXPECT().Latest(gomock.Any(), r.shards, cpu(t), gomock.Any()).Return(metric.Sample{}, false, nil).Times(2)
 	_, err = r.aggregate(t.Context(), linearizable)
 	wantFault(t, err, fault.NotFound, "metric_not_found")
@@ -372,7 +372,7 @@ func TestNotFound(t *testing.T) {
 func TestKnownMetricWithoutSamplesInRangeIsNoError(t *testing.T) {
 	r := newRig(t)
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil)
-	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(aggregate.Table{SeriesKnown: true}, nil)
+	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{SeriesKnown: true}, nil)
 	result, err := r.aggregate(t.Context(), linearizable)
 	if err != nil {
 		t.Fatal(err)
@@ -398,7 +398,7 @@ func TestErrorsKeepTheirKind(t *testing.T) {
 			r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(c.err)
 			_, err := r.aggregate(t.Context(), linearizable)
 			wantFault(t, err, c.kind, c.code)
-			r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(aggregate.Table{}, c.err)
+			r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{}, c.err)
 			_, err = r.aggregate(t.Context(), none)
 			wantFault(t, err, c.kind, c.code)
 			if !errors.Is(err, c.err) {
@@ -410,12 +410,12 @@ func TestErrorsKeepTheirKind(t *testing.T) {
 
 func TestOverflowIsRejected(t *testing.T) {
 	r := newRig(t)
-	r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Return(tableOf(1e308, 1e308), nil)
+	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(tableOf(1e308, 1e308), nil)
 	_, err := r.aggregate(t.Context(), none)
 	wantFault(t, err, fault.Unprocessable, "overflow")
 }
 
-// hang waits for ctx's end, as a fence without a leader's answer does.
+// hang waits for ctx's end, as a fence without a leader's response does.
 func hang(ctx context.Context, _ []shard.ID) error {
 	<-ctx.Done()
 	return context.Cause(ctx)
@@ -476,7 +476,7 @@ func TestComputingIsBoundedAndWaitsInTurn(t *testing.T) {
 			running += d
 			most = max(most, running)
 		}
-		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).AnyTimes().DoAndReturn(
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).AnyTimes().DoAndReturn(
 			func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
 				count(1)
 				<-release
@@ -508,7 +508,7 @@ func TestComputingIsBoundedAndWaitsInTurn(t *testing.T) {
 	})
 }
 
-// TestDeadlineElsewhere has another node's adapter report a timeout with its own code: the question's
+// TestDeadlineElsewhere has another node's adapter report a timeout with its own code: the query's
 // code is the same as for this node's replicas.
 func TestDeadlineElsewhere(t *testing.T) {
 	f := func(elsewhere error, kind fault.Kind, code string) {
@@ -534,7 +534,7 @@ func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		release := make(chan struct{})
-		r.store.EXPECT().Partials(gomock.Any(), r.shards, asks(r.query)).Times(query.ComputingMax).DoAndReturn(
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Times(query.ComputingMax).DoAndReturn(
 			func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
 				<-release
 				return tableOf(1), nil
@@ -558,8 +558,9 @@ func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
 	})
 }
 
-// TestOldNodesAreNotAskedForLeads: a node of 03c388b does not know them, and its answer would not fit with those of others.
-func TestOldNodesAreNotAskedForLeads(t *testing.T) {
+// TestLeadStepsAreOmittedWithOldNodes covers nodes of 03c388b, which do not know lead steps: their results could not be
+// merged with those of others.
+func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
 	for _, old := range []bool{true, false} {
 		r := newRig(t)
 		*r.upgraded = !old

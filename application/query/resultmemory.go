@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	// shareBytesMin is what a question holds from the beginning: enough for most, so that they wait before they
-	// compute and do not fail later.
-	shareBytesMin = 64 << 10
+	// reservationBytesMin is what a query reserves at its start: enough for most, so that they wait before they compute
+	// instead of failing later.
+	reservationBytesMin = 64 << 10
 	// othersShare: a node in use always has small queries, which hold up to 1/othersShare of the memory. A query that
 	// fails because it needs that, too, would fail again.
 	othersShare = 16
-	// roomWaitMax bounds the wait for it.
-	roomWaitMax = 2 * time.Second
+	// reserveWaitMax bounds the wait for the initial reservation.
+	reserveWaitMax = 2 * time.Second
 )
 
-// ErrTableTooLarge is the error of a question that needs more memory than a node's ResultMemory has, ErrNoRoom of one that needs
-// memory which other questions use.
+// ErrTableTooLarge is the error of a query that needs more memory than a node's ResultMemory has, ErrMemoryInUse of one
+// that needs memory which other queries use.
 var (
 	ErrTableTooLarge = fault.New(fault.Unprocessable, "question_too_large",
 		"the query needs more memory than QUERY_MEMORY_LIMIT allows; select fewer series, groups, windows or steps")
@@ -29,11 +29,11 @@ var (
 		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").WithRetryAfter(retryAfter)
 )
 
-// ResultMemory is the memory that the tables of all questions on a node share, from when they are computed until their answers
-// are sent. It is safe for concurrent use.
+// ResultMemory is the memory budget for the tables of all queries on a node, from when they are computed until their
+// results are sent. It is safe for concurrent use.
 type ResultMemory struct {
-	most int64
-	mu   struct {
+	limit int64
+	mu    struct {
 		sync.Mutex
 		free  int64
 		freed chan struct{} // closed when free grows; nil when nobody waits
@@ -42,12 +42,12 @@ type ResultMemory struct {
 
 // NewResultMemory returns memory of so many bytes, of which nothing is taken.
 func NewResultMemory(bytes int64) *ResultMemory {
-	r := &ResultMemory{most: bytes}
+	r := &ResultMemory{limit: bytes}
 	r.mu.free = bytes
 	return r
 }
 
-// reservation is what one question holds of it.
+// reservation is one query's part of a ResultMemory.
 type reservation struct {
 	pool *ResultMemory
 	held int64 // both under the pool's lock
@@ -56,8 +56,8 @@ type reservation struct {
 
 var _ aggregate.MemoryBudget = (*reservation)(nil)
 
-// allowance returns where a query takes memory from: given, or else a new reservation, which release closes.
-func (r *ResultMemory) allowance(ctx context.Context, given aggregate.MemoryBudget) (_ aggregate.MemoryBudget, release func(), err error) {
+// budget returns the memory budget of a query: given, or else a new reservation, which release closes.
+func (r *ResultMemory) budget(ctx context.Context, given aggregate.MemoryBudget) (_ aggregate.MemoryBudget, release func(), err error) {
 	if given != nil {
 		return given, func() {}, nil
 	}
@@ -70,17 +70,17 @@ func (r *ResultMemory) allowance(ctx context.Context, given aggregate.MemoryBudg
 
 // open returns an empty reservation, for which it waits a little. It must be closed.
 func (r *ResultMemory) open(ctx context.Context) (*reservation, error) {
-	return r.openWith(ctx, shareBytesMin)
+	return r.openWith(ctx, reservationBytesMin)
 }
 
-// openWith is open for a question that will need about so many bytes.
+// openWith is open for a query that will need about so many bytes.
 func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation, error) {
 	s := &reservation{pool: r}
 	wait := s.grow(bytes)
 	if wait == nil {
 		return s, nil
 	}
-	short, cancel := context.WithTimeout(ctx, roomWaitMax)
+	short, cancel := context.WithTimeout(ctx, reserveWaitMax)
 	defer cancel()
 	for wait != nil {
 		select {
@@ -96,7 +96,7 @@ func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation,
 	return s, nil
 }
 
-// grow makes the reservation hold so many bytes more, or returns what is closed once there may be room for them.
+// grow enlarges the reservation by bytes, or returns a channel that is closed once they may be available.
 func (s *reservation) grow(bytes int64) (wait <-chan struct{}) {
 	mu := &s.pool.mu
 	mu.Lock()
@@ -119,8 +119,8 @@ func (s *reservation) Take(bytes int64) error {
 	defer mu.Unlock()
 	missing := s.used + bytes - s.held
 	switch {
-	case s.used+bytes > s.pool.most, missing > mu.free && s.used+bytes > s.pool.most-s.pool.most/othersShare:
-		return ErrTableTooLarge.WithDetail("limit", s.pool.most)
+	case s.used+bytes > s.pool.limit, missing > mu.free && s.used+bytes > s.pool.limit-s.pool.limit/othersShare:
+		return ErrTableTooLarge.WithDetail("limit", s.pool.limit)
 	case missing > mu.free:
 		return ErrNoRoom
 	case missing > 0:
@@ -129,21 +129,21 @@ func (s *reservation) Take(bytes int64) error {
 	}
 	s.used += bytes
 	if bytes < 0 {
-		s.release(s.held - max(s.used, shareBytesMin))
+		s.release(s.held - max(s.used, reservationBytesMin))
 	}
 	return nil
 }
 
-// settle says that the question uses so many bytes now.
+// settle says that the query uses so many bytes now.
 func (s *reservation) settle(bytes int64) {
 	mu := &s.pool.mu
 	mu.Lock()
 	defer mu.Unlock()
 	s.used = bytes
-	s.release(s.held - max(bytes, shareBytesMin))
+	s.release(s.held - max(bytes, reservationBytesMin))
 }
 
-// shrink releases what the question does not use.
+// shrink releases what the query does not use.
 func (s *reservation) shrink() {
 	mu := &s.pool.mu
 	mu.Lock()

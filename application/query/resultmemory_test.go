@@ -18,9 +18,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TestTenLargeQueriesShareOneRoom asks ten questions that each need a third of the memory there is, and holds on to
-// their answers: as many get one as fit, whatever their answers are made of.
-func TestTenLargeQueriesShareOneRoom(t *testing.T) {
+// TestTenLargeQueriesShareOneBudget runs ten queries that each need a third of the memory, and holds their results: as
+// many succeed as fit, whatever their results are made of.
+func TestTenLargeQueriesShareOneBudget(t *testing.T) {
 	const groups = 50_000 // some 20 MB
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).AnyTimes().DoAndReturn(
@@ -43,7 +43,7 @@ func TestTenLargeQueriesShareOneRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	var results []aggregate.Result
-	ask := func() error {
+	run := func() error {
 		result, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
 			Request: aggregate.Request{Query: grouped, Aggregations: aggregate.DefaultAggregations(), Limit: 1}, Requirement: none,
 		})
@@ -53,23 +53,23 @@ func TestTenLargeQueriesShareOneRoom(t *testing.T) {
 		return err
 	}
 	for range 10 {
-		if err := ask(); err != nil {
+		if err := run(); err != nil {
 			wantFault(t, err, fault.Exhausted, "question_memory")
 		}
 	}
 	if len(results) != 3 {
-		t.Errorf("%d questions of some 20 MB each were answered within %d bytes, want 3", len(results), poolBytes)
+		t.Errorf("%d queries of some 20 MB each were returned within %d bytes, want 3", len(results), poolBytes)
 	}
 	for i := range results {
 		results[i].Release()
 	}
-	if err := ask(); err != nil {
+	if err := run(); err != nil {
 		t.Errorf("after the others were read: %v", err)
 	}
 }
 
-// TestListingsShareTheRoom: what was listed counts until the request that listed it is over.
-func TestListingsShareTheRoom(t *testing.T) {
+// TestListingsShareTheBudget checks that a listing counts until its request is over.
+func TestListingsShareTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.store.EXPECT().ListSeries(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return([]string{strings.Repeat("a", poolBytes*2/5)}, nil)
@@ -94,7 +94,7 @@ func TestListingsShareTheRoom(t *testing.T) {
 	})
 }
 
-func TestQueriesLargerThanTheRoomAreRejected(t *testing.T) {
+func TestQueriesLargerThanTheBudgetAreRejected(t *testing.T) {
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
@@ -107,8 +107,8 @@ func TestQueriesLargerThanTheRoomAreRejected(t *testing.T) {
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
 }
 
-// TestQueriesWaitALittleForMemory fills the pool: of two that come then, one is refused after a while, and the
-// other, which comes later, is answered once there is room.
+// TestQueriesWaitALittleForMemory fills the pool: of two further queries, one is rejected after a while, and the later
+// one is served once memory is free.
 func TestQueriesWaitALittleForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -121,16 +121,16 @@ func TestQueriesWaitALittleForMemory(t *testing.T) {
 			})
 		r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).After(first.Call).Return(tableOf(1), nil)
 		done := make(chan error)
-		ask := func() {
+		run := func() {
 			result, err := r.aggregate(t.Context(), none)
 			result.Release()
 			done <- err
 		}
-		go ask()
+		go run()
 		synctest.Wait()
-		go ask()
+		go run()
 		wantFault(t, <-done, fault.Exhausted, "question_memory")
-		go ask()
+		go run()
 		synctest.Wait()
 		close(release)
 		for range 2 {

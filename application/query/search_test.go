@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// manyValues answers as storage does, over values of one series.
+// manyValues returns tables as storage does, over values of one series.
 func manyValues(t *testing.T, values []float64) func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
 	t.Helper()
 	series, err := metric.ParseSeriesKey("cpu")
@@ -49,12 +49,12 @@ func TestQuantilesTakeRounds(t *testing.T) {
 		values[i] = float64(i * 7919 % len(values))
 	}
 	var details []aggregate.Detail
-	answer := manyValues(t, values)
+	respond := manyValues(t, values)
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).MinTimes(2).Return(nil) // each round sees what is acknowledged
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).MinTimes(2).DoAndReturn(
 		func(ctx context.Context, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
 			details = append(details, q.Detail())
-			return answer(ctx, shards, q)
+			return respond(ctx, shards, q)
 		})
 	got, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
 		Request: aggregate.Request{Query: r.query, Aggregations: functions(t, "p50,p99,stddev")}, Requirement: linearizable,
@@ -73,14 +73,14 @@ func TestQuantilesTakeRounds(t *testing.T) {
 
 func TestAnErrorEndsTheRounds(t *testing.T) {
 	r := newRig(t)
-	answer := manyValues(t, []float64{1, 2, 3, 4})
+	respond := manyValues(t, []float64{1, 2, 3, 4})
 	calls := 0
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(ctx context.Context, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
 			if calls++; calls > 1 {
 				return aggregate.Table{}, aggregate.ErrTooManySamples
 			}
-			return answer(ctx, shards, q)
+			return respond(ctx, shards, q)
 		})
 	_, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
 		Request: aggregate.Request{Query: r.query, Aggregations: functions(t, "p50")}, Requirement: none,

@@ -46,8 +46,9 @@ type AdminConfig struct {
 	Selectors SelectorParser
 }
 
-// Admin is the part of inbound.Cluster that concerns retention. It changes it so that all shards go by it once the change is answered. A Keeper would get there too,
-// but a moment later, and until then shards refuse what is to be kept from now on.
+// Admin is the part of inbound.Cluster that concerns retention. A change is in effect on all shards when it is
+// acknowledged. A Keeper would apply it too, but a moment later, and until then shards would reject samples that the
+// new policy keeps.
 type Admin struct {
 	config   AdminConfig
 	mistaken atomic.Pointer[string] // see MistakenPattern
@@ -102,8 +103,7 @@ func (a *Admin) apply(ctx context.Context) error {
 	}
 }
 
-// CutoffAge returns how old a sample of a metric that no rule names may be, in seconds, as cut-offs stand
-// at whole hours; 0 while nothing is forgotten.
+// CutoffAge returns the age in seconds of the default cut-off, which is a whole hour, or 0 if nothing expires.
 func (a *Admin) CutoffAge() float64 {
 	now, ok := a.config.Heartbeat.Times().Earliest()
 	if !ok {

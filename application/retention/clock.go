@@ -14,16 +14,16 @@ const (
 	agreeLeast = 30 * time.Minute
 	// agreePart is how many samples have to agree with the clocks for each one that does not.
 	agreePart = 3
-	// catchUpPace is how much faster than real time it catches up: an hour makes up for a day.
+	// catchUpPace is how much faster than real time it catches up: a day in an hour.
 	catchUpPace = 24
-	// lookMax bounds the time between two looks at the clocks over which it does.
+	// lookMax bounds the time between two calls of Advance that counts for catching up.
 	lookMax = 10 * time.Second
 	// slack is the part of real time by which the retention time may always run faster. So the seconds that restarts
 	// take do not add up. Monotonic clocks are about as exact.
 	slack = 1000
 	// newMax is how long the clocks of a new cluster may be corrected backwards. It deletes nothing by schedule before.
 	newMax = time.Hour
-	// doubtMax is how long they may be if clients' samples were refused as too old and none has agreed with the clocks since:
+	// doubtMax is how long they may be if clients' samples were rejected as too old and none has agreed with the clocks since:
 	// these may be ahead.
 	doubtMax = 24 * time.Hour
 	// made is when this program already existed: the beginning of 2026. A clock that shows less was never set.

@@ -19,7 +19,7 @@ const (
 	began metric.Timestamp = 1_800_000_000_000_000
 )
 
-// timeline drives a retention clock, which is asked once a second, as by heartbeats.
+// timeline drives a retention clock, which is read once a second, as by heartbeats.
 type timeline struct {
 	clock   *retention.Clock
 	now     time.Duration    // monotonic

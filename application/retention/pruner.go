@@ -20,7 +20,7 @@ const (
 
 // PruneProposer removes the empty series of a shard through its leader.
 type PruneProposer interface {
-	// RemoveEmptySeries returns once it is durable on a majority and applied. Repeating it is harmless.
+	// RemoveEmptySeries returns once it is durable on a quorum and applied. Repeating it is harmless.
 	RemoveEmptySeries(ctx context.Context, id shard.ID) error
 }
 
@@ -38,7 +38,7 @@ type PrunerConfig struct {
 // Run it on every node.
 type Pruner struct{ config PrunerConfig }
 
-// NewPruner returns a cleaner; Run does its work.
+// NewPruner returns a pruner; Run does its work.
 func NewPruner(c PrunerConfig) *Pruner { return &Pruner{config: c} }
 
 // Run works until ctx ends.

@@ -50,7 +50,7 @@ func (s *pruneStore) RemoveEmptySeries(_ context.Context, id shard.ID) error {
 	return nil
 }
 
-// virtualClock is the time under synctest, and no chance.
+// virtualClock is synctest's clock, with fixed entropy.
 type virtualClock struct{}
 
 func (virtualClock) After(d time.Duration) <-chan time.Time { return time.After(d) }

@@ -1,11 +1,13 @@
 // Package retention deletes samples that are older than the cluster's retention policy allows.
 //
-// The main type is Keeper. It runs on every node and works on the leader of the meta group, which has the retention time:
-// Clock keeps that from following clocks that are wrong, with what Witness sees of clients' timestamps. About once a minute, and after each change of the policy, it computes the cut-offs of the metrics and has each shard apply
-// them. From then on questions do not see older samples; merges remove them from the files later.
+// The main type is Keeper. It runs on every node and works on the leader of the meta group, which has the retention
+// time: Clock keeps that from following clocks that are wrong, with what Witness sees of clients' timestamps. About
+// once a minute, and after each change of the policy, it computes the cut-offs of the metrics and has each shard apply
+// them. From then on queries do not see older samples; compactions remove them from the files later.
 //
-// Admin shows and changes the policy, and returns once all shards go by it. Cleaner removes series that have no samples left.
-// Package intake keeps samples out that are too old. domain/metric has the policy and computes cut-offs; adapters/storage applies them.
+// Admin shows and changes the policy, and returns once all shards follow it. Pruner removes series that have no samples
+// left. Package intake rejects samples that are too old. domain/metric has the policy and computes cut-offs;
+// adapters/storage applies them.
 package retention
 
 import (
@@ -21,9 +23,8 @@ import (
 )
 
 const (
-	// roundLeast and roundSpread bound the time between two looks at the cut-offs: a round comes at least
-	// roundLeast after the one before, and up to roundSpread later, so that the nodes of many clusters do
-	// not all forget at the stroke of the hour.
+	// roundLeast and roundSpread bound the time between two rounds: a round comes at least roundLeast after the one
+	// before, and up to roundSpread later, so that the nodes of many clusters do not all delete at the full hour.
 	roundLeast  = time.Minute
 	roundSpread = 15 * time.Second
 	// firstWait is the pause before a leader's first round, and before another try when not all shards
@@ -37,7 +38,7 @@ const (
 
 // Proposer sets the cut-offs of a shard through its leader.
 type Proposer interface {
-	// Retain returns once the cut-offs are durable on a majority and applied. Repeating it is harmless, and so is
+	// Retain returns once the cut-offs are durable on a quorum and applied. Repeating it is harmless, and so is
 	// one that comes after those of a later epoch.
 	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
 }

@@ -242,8 +242,9 @@ func TestNoRetentionNoProposals(t *testing.T) {
 	}
 }
 
-// TestAChangeHoldsOnceItIsAnswered asks the administration, on a node that does not lead, what shards know by then.
-func TestAChangeHoldsOnceItIsAnswered(t *testing.T) {
+// TestAChangeIsInEffectOnceAcknowledged changes the policy through a follower and checks what the shards know on
+// return.
+func TestAChangeIsInEffectOnceAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(metric.RetentionPolicy{})
 		r.leads = false // it has just started, and does not know the time
@@ -292,7 +293,7 @@ func TestAChangeHoldsOnceItIsAnswered(t *testing.T) {
 		rejection := errors.New("no leader")
 		next.EXPECT().SetRetention(gomock.Any(), gomock.Any()).Return(rejection)
 		if err := admin.SetRetention(t.Context(), parse(t, "2d")); !errors.Is(err, rejection) || len(r.taken) > 0 {
-			t.Fatalf("a change that was refused: %v, %v", err, r.taken)
+			t.Fatalf("a change that was rejected: %v, %v", err, r.taken)
 		}
 		next.EXPECT().Retention(gomock.Any()).Return(parse(t, "2d"), nil)
 		if got, err := admin.Retention(t.Context()); err != nil || !got.Equal(parse(t, "2d")) {

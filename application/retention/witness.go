@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// nearMost is by how much the time of a new sample may differ from that of its arrival: clients collect and repeat.
+	// nearMost is the tolerance between a new sample's timestamp and its arrival time: clients batch and retry.
 	nearMost = 10 * time.Minute
 	// witnessSpan is how long samples count, at least; the longest is twice that.
 	witnessSpan = 5 * time.Minute
-	// looksMax bounds the samples of a write that are looked at.
+	// looksMax bounds how many samples of a write are inspected.
 	looksMax = 16
 )
 
-// Witness looks at the timestamps that clients give their samples. It finds out whether their clocks show
-// what the cluster's show. It is safe for concurrent use.
+// Witness compares the timestamps of clients' samples with the cluster time, to find out whether their clocks agree. It
+// is safe for concurrent use.
 type Witness struct {
 	config WitnessConfig
 	mu     struct {
@@ -41,7 +41,7 @@ type WitnessConfig struct {
 // NewWitness returns a witness that has seen nothing.
 func NewWitness(c WitnessConfig) *Witness { return &Witness{config: c} }
 
-// Look counts some of the observations of a write that arrives now, for all of them.
+// Look inspects some observations of an arriving write and extrapolates the counts to all of them.
 func (w *Witness) Look(observations []metric.Observation, times outbound.Times) {
 	now := times.Cluster
 	if now == 0 {
@@ -62,8 +62,8 @@ func (w *Witness) Look(observations []metric.Observation, times outbound.Times) 
 	w.note(seen, now)
 }
 
-// Rejected notes samples that were refused as too old. In a new cluster they differ: its retention time may be ahead of the true
-// one, and then nothing else says so.
+// Rejected records samples that were rejected as too old. In a new cluster they count as disagreeing: its retention
+// time may be ahead of the true time, and nothing else would reveal that.
 func (w *Witness) Rejected(samples int) {
 	if times := w.config.Replies.Times(); times.Cluster != 0 && times.Retention.Young {
 		w.note(outbound.Witness{Differ: uint64(samples)}, times.Cluster)
@@ -79,7 +79,8 @@ func (w *Witness) note(seen outbound.Witness, now metric.Timestamp) {
 	w.mu.recent.Differ += seen.Differ
 }
 
-// turn forgets what has counted for long enough, and everything after the cluster time has jumped. The caller holds the lock.
+// turn rotates the counters when their span ends, and resets them after the cluster time has jumped. The caller holds
+// the lock.
 func (w *Witness) turn(now metric.Timestamp) {
 	monotonic := w.config.Clock.Monotonic()
 	offset := now - micros(monotonic)
@@ -93,7 +94,7 @@ func (w *Witness) turn(now metric.Timestamp) {
 	}
 }
 
-// Seen returns what clients have said of the cluster time in the last minutes.
+// Seen returns how many samples of the last minutes agreed and disagreed with the cluster time.
 func (w *Witness) Seen() outbound.Witness {
 	now := w.config.Replies.Times().Cluster
 	w.mu.Lock()

@@ -7,7 +7,7 @@ import (
 
 var _ outbound.Peers = Peers{}
 
-// Peers finds this node, and all others. It is the one place that asks which of them it is.
+// Peers resolves a node ID to this node or a remote one. It is the only place that distinguishes the two.
 type Peers struct {
 	Self   cluster.NodeID
 	Own    outbound.Node // this one

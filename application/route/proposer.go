@@ -14,8 +14,8 @@ import (
 
 var _ outbound.BatchProposer = (*Proposer)(nil)
 
-// offerMax bounds one offer to another node. A node that froze is noticed by its connections only after
-// seconds; by then the shard has another leader, which the caller's next attempt reaches.
+// offerMax bounds one proposal to another node. Connections detect a frozen node only after seconds; by then the shard
+// has another leader, which the caller's next attempt reaches.
 const offerMax = 1500 * time.Millisecond
 
 // Proposer sends commands and claims to the leader of their shard, on this node or another.
@@ -39,18 +39,18 @@ func (p *Proposer) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte
 	return p.send(ctx, p.where.writers(id), id, claim, outbound.Node.Claim)
 }
 
-// method is what a node is asked by.
+// method is the Node method that carries a command or claim.
 type method func(node outbound.Node, ctx context.Context, id shard.ID, data []byte) (outcome []byte, err error)
 
-// send offers data to the likeliest leader of nodes and, while nobody can have taken it, to each other one once: that a leader is being
-// elected is for the caller to wait for, who knows how long it may.
+// send offers data to the likeliest leader among nodes and, as long as it was certainly not proposed, to each other
+// node once. Waiting for an election is left to the caller, which knows its deadline.
 func (p *Proposer) send(ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method) ([]byte, error) {
 	err := error(outbound.ErrNotProposed)
 	for _, node := range nodes {
 		bounded, end := p.bound(ctx, node)
 		var outcome []byte
 		outcome, err = by(p.peers.At(node), bounded, id, data)
-		again, result := p.judge(ctx, bounded, node, id, err)
+		again, result := p.handleResponse(ctx, bounded, node, id, err)
 		if end(); !again {
 			return outcome, result
 		}
@@ -58,8 +58,8 @@ func (p *Proposer) send(ctx context.Context, nodes []cluster.NodeID, id shard.ID
 	return nil, err
 }
 
-// share is those commands of a batch whose likeliest leader is one node.
-type share struct {
+// leaderBatch holds the commands of a batch that have the same likeliest leader.
+type leaderBatch struct {
 	node     cluster.NodeID
 	commands []outbound.ShardCommand
 	indexes  []int              // in the batch
@@ -67,44 +67,44 @@ type share struct {
 }
 
 // ProposeEach implements outbound.BatchProposer. What a node does not take is offered to others as by Propose.
-func (p *Proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
-	var shares []share
+func (p *Proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+	var batches []leaderBatch
 	for i, c := range commands {
 		nodes := p.where.writers(c.Shard)
 		if len(nodes) == 0 {
-			answered(i, nil, outbound.ErrNotProposed)
+			onResult(i, nil, outbound.ErrNotProposed)
 			continue
 		}
-		k := slices.IndexFunc(shares, func(s share) bool { return s.node == nodes[0] })
+		k := slices.IndexFunc(batches, func(s leaderBatch) bool { return s.node == nodes[0] })
 		if k < 0 {
-			k, shares = len(shares), append(shares, share{node: nodes[0]})
+			k, batches = len(batches), append(batches, leaderBatch{node: nodes[0]})
 		}
-		s := &shares[k]
+		s := &batches[k]
 		s.commands, s.indexes, s.others = append(s.commands, c), append(s.indexes, i), append(s.others, nodes[1:])
 	}
 	var work sync.WaitGroup
 	defer work.Wait()
-	for k, s := range shares {
-		if k == len(shares)-1 {
-			p.offerShare(ctx, s, &work, answered)
+	for k, s := range batches {
+		if k == len(batches)-1 {
+			p.offerBatch(ctx, s, &work, onResult)
 		} else {
-			work.Go(func() { p.offerShare(ctx, s, &work, answered) })
+			work.Go(func() { p.offerBatch(ctx, s, &work, onResult) })
 		}
 	}
 }
 
-func (p *Proposer) offerShare(ctx context.Context, s share, work *sync.WaitGroup, answered func(int, []byte, error)) {
+func (p *Proposer) offerBatch(ctx context.Context, s leaderBatch, work *sync.WaitGroup, onResult func(int, []byte, error)) {
 	bounded, end := p.bound(ctx, s.node)
 	defer end()
 	p.peers.At(s.node).ProposeEach(bounded, s.commands, func(k int, outcome []byte, err error) {
 		c := s.commands[k]
-		if again, result := p.judge(ctx, bounded, s.node, c.Shard, err); !again || len(s.others[k]) == 0 {
-			answered(s.indexes[k], outcome, result)
+		if again, result := p.handleResponse(ctx, bounded, s.node, c.Shard, err); !again || len(s.others[k]) == 0 {
+			onResult(s.indexes[k], outcome, result)
 			return
 		}
 		work.Go(func() {
 			outcome, err := p.send(ctx, s.others[k], c.Shard, c.Command, outbound.Node.Propose)
-			answered(s.indexes[k], outcome, err)
+			onResult(s.indexes[k], outcome, err)
 		})
 	})
 }
@@ -117,8 +117,9 @@ func (p *Proposer) bound(ctx context.Context, node cluster.NodeID) (context.Cont
 	return context.WithTimeout(ctx, offerMax)
 }
 
-// judge notes what the node's answer about a shard shows. It returns whether another node may be asked, and the caller's error.
-func (p *Proposer) judge(ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error) (again bool, result error) {
+// handleResponse updates the Map from a node's response for a shard. It returns whether another node may be tried, and
+// the caller's error.
+func (p *Proposer) handleResponse(ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error) (again bool, result error) {
 	switch {
 	case err == nil:
 		p.where.leads(id, node)

@@ -14,8 +14,8 @@ import (
 
 var _ outbound.ShardQuerier = (*Querier)(nil)
 
-// Querier splits a read over the nodes that hold its shards. It asks each chosen node once for all of its shards, all
-// nodes concurrently, and sends the shards of a node that fails to another one.
+// Querier splits a read over the nodes that hold its shards. It queries each chosen node once for all of its shards,
+// all nodes concurrently, and fails the shards of a node that fails over to another one.
 type Querier struct {
 	where *Map
 	peers outbound.Peers
@@ -30,10 +30,10 @@ func NewQuerier(where *Map, peers outbound.Peers, clock outbound.Clock, timer ou
 
 // Partials implements outbound.ShardQuerier.
 func (q *Querier) Partials(ctx context.Context, read consistency.Read, query aggregate.Query) (aggregate.Table, error) {
-	ask := func(ctx context.Context, node cluster.NodeID, read consistency.Read) (aggregate.Table, error) {
+	call := func(ctx context.Context, node cluster.NodeID, read consistency.Read) (aggregate.Table, error) {
 		return q.peers.At(node).Partials(ctx, read, query)
 	}
-	tables, err := spread(ctx, q, read, ask)
+	tables, err := spread(ctx, q, read, call)
 	if err != nil {
 		return aggregate.Table{}, err
 	}
@@ -49,13 +49,14 @@ func (q *Querier) Partials(ctx context.Context, read consistency.Read, query agg
 	return b.Table(), nil
 }
 
-// Samples implements outbound.ShardQuerier. If the query defers series, the nodes share its samples by their shards.
+// Samples implements outbound.ShardQuerier. If the query defers series, its inline limit is divided among the nodes in
+// proportion to their shards.
 func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawdata.Query) (rawdata.Result, error) {
-	ask := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (rawdata.Result, error) {
+	call := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (rawdata.Result, error) {
 		share := (query.InlineMax()*len(part.Shards) + len(read.Shards) - 1) / len(read.Shards)
 		return q.peers.At(node).Samples(ctx, part, query.Deferring(share))
 	}
-	results, err := spread(ctx, q, read, ask)
+	results, err := spread(ctx, q, read, call)
 	if err != nil {
 		return nil, err
 	}
@@ -91,11 +92,11 @@ type found struct {
 
 // Latest implements outbound.ShardQuerier.
 func (q *Querier) Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
-	ask := func(ctx context.Context, node cluster.NodeID, read consistency.Read) (f found, err error) {
+	call := func(ctx context.Context, node cluster.NodeID, read consistency.Read) (f found, err error) {
 		f.sample, f.ok, err = q.peers.At(node).Latest(ctx, read, name, matchers)
 		return f, err
 	}
-	results, err := spread(ctx, q, read, ask)
+	results, err := spread(ctx, q, read, call)
 	if err != nil {
 		return metric.Sample{}, false, err
 	}

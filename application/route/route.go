@@ -1,8 +1,8 @@
-// Package route sends writes and reads to the nodes that can serve them. So every node of a cluster is a gateway to all
-// shards.
+// Package route sends writes and reads to the nodes that can serve them, which makes every node of a cluster a gateway
+// to all shards.
 //
 // Proposer sends a command to the leader of its shard. Querier splits a read over the nodes that hold its shards and
-// merges their answers. Both use one Map of where the shards are.
+// merges their results. Both use one Map of where the shards are.
 package route
 
 import (
@@ -15,11 +15,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// avoidFor is how long a node that did not answer is only used as a last resort.
+// avoidFor is how long a node that did not respond is only used as a last resort.
 const avoidFor = 2 * time.Second
 
-// Map is what a router knows of where shards are: the cluster state, what the replicas here know of
-// their leaders, and what earlier answers taught. It is safe for concurrent use.
+// Map tracks where shards are, from the cluster state, the leaders that the local replicas follow, and earlier
+// responses. It is safe for concurrent use.
 type Map struct {
 	self     cluster.NodeID
 	view     outbound.ClusterView
@@ -40,8 +40,8 @@ func NewMap(self cluster.NodeID, view outbound.ClusterView, replicas outbound.Re
 	return m
 }
 
-// holders returns the nodes that may hold a replica of the shard, wanted ones first, those that did
-// not answer lately last.
+// holders returns the nodes that may hold a replica of the shard: those in the placement first, recently unreachable
+// ones last.
 func (m *Map) holders(id shard.ID) []cluster.NodeID {
 	state := m.view.State()
 	if state == nil || int(id) >= state.Blueprint().Shards.Count() {
@@ -67,7 +67,7 @@ func (m *Map) penalty(node cluster.NodeID) int {
 	return 0
 }
 
-// failed records that a node did not answer.
+// failed records that a node did not respond.
 func (m *Map) failed(node cluster.NodeID) {
 	if node == m.self {
 		return
@@ -77,8 +77,8 @@ func (m *Map) failed(node cluster.NodeID) {
 	m.mu.avoid[node] = m.clock.Monotonic() + avoidFor
 }
 
-// answered records that a node answered.
-func (m *Map) answered(node cluster.NodeID) {
+// responded records that a node responded.
+func (m *Map) responded(node cluster.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.mu.avoid, node)

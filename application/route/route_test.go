@@ -30,18 +30,18 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// town is a cluster of named nodes that answer as a test says; the router stands on the node "here".
-type town struct {
+// fakeCluster is a cluster of named nodes with scripted responses. The router runs on the node "here".
+type fakeCluster struct {
 	state   *cluster.State
 	here    []outbound.ShardStatus
 	mu      sync.Mutex
-	asked   []string     // node of each question, in order of arrival
+	called  []string     // node of each request, in order of arrival
 	batches atomic.Int64 // calls of ProposeEach
-	// answer decides what a node says to a question about shards.
-	answer func(ctx context.Context, node string, shards []shard.ID) error
+	// respond decides a node's response to a request for shards.
+	respond func(ctx context.Context, node string, shards []shard.ID) error
 }
 
-func newTown(t *testing.T, shards, factor int, names ...string) *town {
+func newFakeCluster(t *testing.T, shards, factor int, names ...string) *fakeCluster {
 	t.Helper()
 	m, err := shard.NewMap(shards, shards)
 	if err != nil {
@@ -59,11 +59,11 @@ func newTown(t *testing.T, shards, factor int, names ...string) *town {
 	if err != nil {
 		t.Fatal(err)
 	}
-	town := &town{state: state, answer: func(context.Context, string, []shard.ID) error { return nil }}
+	fakeCluster := &fakeCluster{state: state, respond: func(context.Context, string, []shard.ID) error { return nil }}
 	for _, s := range state.ShardsOn(id(t, "here")) {
-		town.here = append(town.here, outbound.ShardStatus{Shard: s, Serving: true, Applied: 1})
+		fakeCluster.here = append(fakeCluster.here, outbound.ShardStatus{Shard: s, Serving: true, Applied: 1})
 	}
-	return town
+	return fakeCluster
 }
 
 func id(t *testing.T, name string) cluster.NodeID {
@@ -75,7 +75,7 @@ func id(t *testing.T, name string) cluster.NodeID {
 	return n
 }
 
-func (w *town) router(t *testing.T) (*route.Proposer, *route.Querier) {
+func (w *fakeCluster) router(t *testing.T) (*route.Proposer, *route.Querier) {
 	t.Helper()
 	replicas := outboundmock.NewMockReplication(gomock.NewController(t))
 	replicas.EXPECT().Shard(gomock.Any()).DoAndReturn(w.Shard).AnyTimes()
@@ -83,16 +83,16 @@ func (w *town) router(t *testing.T) (*route.Proposer, *route.Querier) {
 	return route.NewProposer(m, w), route.NewQuerier(m, w, w, w)
 }
 
-func (w *town) ask(ctx context.Context, node string, shards []shard.ID) error {
+func (w *fakeCluster) call(ctx context.Context, node string, shards []shard.ID) error {
 	w.mu.Lock()
-	w.asked = append(w.asked, node)
+	w.called = append(w.called, node)
 	w.mu.Unlock()
-	return w.answer(ctx, node, shards)
+	return w.respond(ctx, node, shards)
 }
 
-// table counts one sample for each shard, so that a merged answer counts the shards answered.
-func (w *town) table(ctx context.Context, node string, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-	if err := w.ask(ctx, node, shards); err != nil {
+// table counts one sample for each shard, so that a merged result counts the shards served.
+func (w *fakeCluster) table(ctx context.Context, node string, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
+	if err := w.call(ctx, node, shards); err != nil {
 		return aggregate.Table{}, err
 	}
 	b := aggregate.NewBuilder(q)
@@ -103,9 +103,9 @@ func (w *town) table(ctx context.Context, node string, shards []shard.ID, q aggr
 	return b.Table(), err
 }
 
-// sample answers with the time of the greatest shard asked for.
-func (w *town) sample(ctx context.Context, node string, shards []shard.ID, name metric.Metric) (metric.Sample, bool, error) {
-	if err := w.ask(ctx, node, shards); err != nil {
+// sample responds with the time of the greatest requested shard.
+func (w *fakeCluster) sample(ctx context.Context, node string, shards []shard.ID, name metric.Metric) (metric.Sample, bool, error) {
+	if err := w.call(ctx, node, shards); err != nil {
 		return metric.Sample{}, false, err
 	}
 	series, err := metric.NewSeries(name, metric.Tags{})
@@ -116,33 +116,33 @@ func (w *town) sample(ctx context.Context, node string, shards []shard.ID, name 
 	return s, true, err
 }
 
-// node is one of the town's.
+// node is a member of a fakeCluster.
 type node struct {
-	outbound.Node // which does no more than it is asked here
-	w             *town
+	outbound.Node // only the methods below are implemented
+	w             *fakeCluster
 	name          string
 }
 
-func (w *town) At(id cluster.NodeID) outbound.Node { return node{w: w, name: id.String()} }
+func (w *fakeCluster) At(id cluster.NodeID) outbound.Node { return node{w: w, name: id.String()} }
 
 func (n node) Partials(ctx context.Context, r consistency.Read, q aggregate.Query) (aggregate.Table, error) {
 	return n.w.table(ctx, n.name, r.Shards, q)
 }
 
-// samples answers with a column of as many samples as there are shards.
-func (w *town) samples(ctx context.Context, node string, shards []shard.ID) (rawdata.Result, error) {
+// samples responds with a column of as many samples as there are shards.
+func (w *fakeCluster) samples(ctx context.Context, node string, shards []shard.ID) (rawdata.Result, error) {
 	column := rawdata.NewRegularColumn(0, 1, make([]float64, len(shards)))
-	return rawdata.Result{{{Columns: []rawdata.Column{column}}}}, w.ask(ctx, node, shards)
+	return rawdata.Result{{{Columns: []rawdata.Column{column}}}}, w.call(ctx, node, shards)
 }
 
 func (n node) Samples(ctx context.Context, r consistency.Read, _ rawdata.Query) (rawdata.Result, error) {
 	return n.w.samples(ctx, n.name, r.Shards)
 }
 
-// pushdown answers with a value at one step, of as many series as there are shards.
-func (w *town) pushdown(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
+// pushdown responds with a value at one step, of as many series as there are shards.
+func (w *fakeCluster) pushdown(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
 	group := &rangefunc.Group{Counts: []uint32{uint32(len(shards))}}
-	return rangefunc.Result{{Groups: []*rangefunc.Group{group}}}, w.ask(ctx, node, shards)
+	return rangefunc.Result{{Groups: []*rangefunc.Group{group}}}, w.call(ctx, node, shards)
 }
 
 func (n node) Pushdown(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Result, error) {
@@ -153,13 +153,13 @@ func (n node) Latest(ctx context.Context, r consistency.Read, name metric.Metric
 	return n.w.sample(ctx, n.name, r.Shards, name)
 }
 
-// series lists an item for each shard, so that a merged answer has the shards answered.
-func (w *town) series(ctx context.Context, node string, shards []shard.ID) (items []string, err error) {
+// series lists an item for each shard, so that a merged result has the shards served.
+func (w *fakeCluster) series(ctx context.Context, node string, shards []shard.ID) (items []string, err error) {
 	for _, id := range shards {
 		items = append(items, fmt.Sprintf("s%02d", id))
 	}
 	slices.Sort(items)
-	return items, w.ask(ctx, node, shards)
+	return items, w.call(ctx, node, shards)
 }
 
 func (n node) ListSeries(ctx context.Context, r consistency.Read, _ metric.Listing) ([]string, error) {
@@ -167,18 +167,18 @@ func (n node) ListSeries(ctx context.Context, r consistency.Read, _ metric.Listi
 }
 
 func (n node) Propose(ctx context.Context, s shard.ID, _ []byte) ([]byte, error) {
-	return []byte(n.name), n.w.ask(ctx, n.name, []shard.ID{s})
+	return []byte(n.name), n.w.call(ctx, n.name, []shard.ID{s})
 }
 
-func (n node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (n node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	n.w.batches.Add(1)
 	for i, c := range commands {
 		outcome, err := n.Propose(ctx, c.Shard, c.Command)
-		answered(i, outcome, err)
+		onResult(i, outcome, err)
 	}
 }
 
-func (w *town) Shard(s shard.ID) (outbound.ShardStatus, bool) {
+func (w *fakeCluster) Shard(s shard.ID) (outbound.ShardStatus, bool) {
 	i := slices.IndexFunc(w.here, func(status outbound.ShardStatus) bool { return status.Shard == s })
 	if i < 0 {
 		return outbound.ShardStatus{}, false
@@ -186,11 +186,11 @@ func (w *town) Shard(s shard.ID) (outbound.ShardStatus, bool) {
 	return w.here[i], true
 }
 
-func (w *town) Now() time.Time { return time.Now() }
+func (w *fakeCluster) Now() time.Time { return time.Now() }
 
-func (w *town) Monotonic() time.Duration { return time.Since(time.Unix(0, 0)) }
+func (w *fakeCluster) Monotonic() time.Duration { return time.Since(time.Unix(0, 0)) }
 
-func (w *town) After(d time.Duration) <-chan time.Time { return time.After(d) }
+func (w *fakeCluster) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
 var errDown = fault.New(fault.Unavailable, "unreachable", "down")
 
@@ -236,20 +236,20 @@ func count(t aggregate.Table) uint64 {
 	return n
 }
 
-func (w *town) read() consistency.Read {
+func (w *fakeCluster) read() consistency.Read {
 	return consistency.Read{Shards: w.state.Blueprint().Shards.All()}
 }
 
-func TestALocalReplicaAnswersAlone(t *testing.T) {
-	w := newTown(t, 8, 3, "here", "b", "c")
+func TestLocalReplicasServeAlone(t *testing.T) {
+	w := newFakeCluster(t, 8, 3, "here", "b", "c")
 	_, q := w.router(t)
 	table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
-	if err != nil || count(table) != 8 || !slices.Equal(w.asked, []string{"here"}) {
-		t.Fatalf("%d shards from %v, error %v; want 8 from here alone", count(table), w.asked, err)
+	if err != nil || count(table) != 8 || !slices.Equal(w.called, []string{"here"}) {
+		t.Fatalf("%d shards from %v, error %v; want 8 from here alone", count(table), w.called, err)
 	}
 }
 
-func TestEveryShardIsAnsweredOnceWhateverFails(t *testing.T) {
+func TestEveryShardIsServedOnceDespiteFailures(t *testing.T) {
 	for name, tc := range map[string]struct {
 		factor, nodes int
 		dead          []string
@@ -260,8 +260,8 @@ func TestEveryShardIsAnsweredOnceWhateverFails(t *testing.T) {
 		"the gateway's own":   {3, 4, []string{"here"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newTown(t, 16, tc.factor, []string{"here", "b", "c", "d", "e", "f"}[:tc.nodes]...)
-			w.answer = down(tc.dead...)
+			w := newFakeCluster(t, 16, tc.factor, []string{"here", "b", "c", "d", "e", "f"}[:tc.nodes]...)
+			w.respond = down(tc.dead...)
 			_, q := w.router(t)
 			for range 3 {
 				table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
@@ -290,7 +290,7 @@ func TestEveryShardIsAnsweredOnceWhateverFails(t *testing.T) {
 }
 
 func TestListingsOfNodesMakeOne(t *testing.T) {
-	w := newTown(t, 16, 1, "here", "b", "c")
+	w := newFakeCluster(t, 16, 1, "here", "b", "c")
 	_, q := w.router(t)
 	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListSeries, Limit: 10})
 	if err != nil {
@@ -303,26 +303,26 @@ func TestListingsOfNodesMakeOne(t *testing.T) {
 	}
 }
 
-func TestANodeThatFailedIsAskedLast(t *testing.T) {
-	w := newTown(t, 4, 2, "b", "c")
-	w.answer = down("b")
+func TestFailedNodeIsTriedLast(t *testing.T) {
+	w := newFakeCluster(t, 4, 2, "b", "c")
+	w.respond = down("b")
 	_, q := w.router(t)
 	for i := range 2 {
-		w.asked = nil
+		w.called = nil
 		table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
 		if err != nil || count(table) != 4 {
 			t.Fatalf("%d shards, error %v", count(table), err)
 		}
-		if want := i == 0; slices.Contains(w.asked, "b") != want {
-			t.Errorf("query %d asked %v", i, w.asked)
+		if want := i == 0; slices.Contains(w.called, "b") != want {
+			t.Errorf("query %d called %v", i, w.called)
 		}
 	}
 }
 
 func TestLostShardsAreNamedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 6, 1, "here", "b", "c")
-		w.answer = down("b")
+		w := newFakeCluster(t, 6, 1, "here", "b", "c")
+		w.respond = down("b")
 		_, q := w.router(t)
 		start := time.Now()
 		_, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
@@ -344,7 +344,7 @@ func TestLostShardsAreNamedInTime(t *testing.T) {
 
 func TestWhatNobodyHasFreshEnoughIsStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 2, 2, "here", "b")
+		w := newFakeCluster(t, 2, 2, "here", "b")
 		need, err := consistency.FreshWithin(time.Second)
 		if err != nil {
 			t.Fatal(err)
@@ -352,7 +352,7 @@ func TestWhatNobodyHasFreshEnoughIsStale(t *testing.T) {
 		read := w.read()
 		read.Requirement = need
 		fresh := time.Now().Add(time.Second)
-		w.answer = func(_ context.Context, _ string, shards []shard.ID) error {
+		w.respond = func(_ context.Context, _ string, shards []shard.ID) error {
 			if time.Now().Before(fresh) {
 				return consistency.Stale([]uint32{uint32(shards[0])}, time.Second)
 			}
@@ -370,9 +370,9 @@ func TestWhatNobodyHasFreshEnoughIsStale(t *testing.T) {
 	})
 }
 
-func TestAnErrorThatNoOtherNodeCanMendEndsTheRead(t *testing.T) {
-	w := newTown(t, 16, 2, "here", "b", "c", "d")
-	w.answer = func(context.Context, string, []shard.ID) error { return aggregate.ErrTooManyGroups }
+func TestPermanentErrorEndsTheRead(t *testing.T) {
+	w := newFakeCluster(t, 16, 2, "here", "b", "c", "d")
+	w.respond = func(context.Context, string, []shard.ID) error { return aggregate.ErrTooManyGroups }
 	_, q := w.router(t)
 	if _, err := q.Partials(t.Context(), w.read(), cpuQuery(t)); !errors.Is(err, aggregate.ErrTooManyGroups) {
 		t.Fatalf("error %v, want too_many_groups", err)
@@ -380,22 +380,22 @@ func TestAnErrorThatNoOtherNodeCanMendEndsTheRead(t *testing.T) {
 }
 
 func TestAReaderThatLeavesStopsTheSearch(t *testing.T) {
-	w := newTown(t, 2, 1, "here", "b")
+	w := newFakeCluster(t, 2, 1, "here", "b")
 	ctx, cancel := context.WithCancel(t.Context())
-	w.answer = func(context.Context, string, []shard.ID) error {
+	w.respond = func(context.Context, string, []shard.ID) error {
 		cancel()
 		return errDown
 	}
 	_, q := w.router(t)
 	if _, err := q.Partials(ctx, w.read(), cpuQuery(t)); err == nil {
-		t.Fatal("an answer for a reader that has left")
+		t.Fatal("a response for a reader that has left")
 	}
 }
 
 func TestAReaderThatLeavesWhileAReplicaIsSoughtGetsItsOwnReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 2, 1, "here", "b")
-		w.answer = down("here", "b")
+		w := newFakeCluster(t, 2, 1, "here", "b")
+		w.respond = down("here", "b")
 		_, q := w.router(t)
 		gone := errors.New("the reader left")
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -406,11 +406,11 @@ func TestAReaderThatLeavesWhileAReplicaIsSoughtGetsItsOwnReason(t *testing.T) {
 	})
 }
 
-// TestANodeThatStopsIsReplaced has one node cancel what it was asked, as a node does that stops.
+// TestANodeThatStopsIsReplaced has one node cancel its request, as a stopping node does.
 func TestANodeThatStopsIsReplaced(t *testing.T) {
-	w := newTown(t, 4, 2, "here", "b", "c")
+	w := newFakeCluster(t, 4, 2, "here", "b", "c")
 	var stops atomic.Bool
-	w.answer = func(_ context.Context, node string, _ []shard.ID) error {
+	w.respond = func(_ context.Context, node string, _ []shard.ID) error {
 		if node != "here" && stops.CompareAndSwap(false, true) {
 			return fault.New(fault.Canceled, "canceled", "canceled")
 		}
@@ -424,8 +424,8 @@ func TestANodeThatStopsIsReplaced(t *testing.T) {
 
 // TestTheSameErrorWinsEachTime has the nodes fail for different reasons, at any order.
 func TestTheSameErrorWinsEachTime(t *testing.T) {
-	w := newTown(t, 16, 1, "here", "b", "c", "d")
-	w.answer = func(_ context.Context, node string, shards []shard.ID) error {
+	w := newFakeCluster(t, 16, 1, "here", "b", "c", "d")
+	w.respond = func(_ context.Context, node string, shards []shard.ID) error {
 		if slices.Contains(shards, 0) {
 			return fault.New(fault.Exhausted, "busy", "busy")
 		}
@@ -444,12 +444,12 @@ func TestTheSameErrorWinsEachTime(t *testing.T) {
 }
 
 func TestWritesGoToTheLeaderThatTheReplicaFollows(t *testing.T) {
-	w := newTown(t, 1, 3, "here", "b", "c")
+	w := newFakeCluster(t, 1, 3, "here", "b", "c")
 	on, _ := w.state.Shard(0).On(id(t, "c"))
 	w.here[0].LeaderReplica = uint64(on.ID)
 	p, _ := w.router(t)
-	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "c" || len(w.asked) != 1 {
-		t.Fatalf("%q took the write, asked %v, error %v; want c alone", got, w.asked, err)
+	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "c" || len(w.called) != 1 {
+		t.Fatalf("%q took the write, called %v, error %v; want c alone", got, w.called, err)
 	}
 	w.here[0].Leader = true
 	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "here" {
@@ -458,7 +458,7 @@ func TestWritesGoToTheLeaderThatTheReplicaFollows(t *testing.T) {
 }
 
 func TestWritesFindALeaderNobodyKnows(t *testing.T) {
-	w := newTown(t, 4, 1, "here", "b", "c", "d")
+	w := newFakeCluster(t, 4, 1, "here", "b", "c", "d")
 	var foreign shard.ID
 	for _, s := range w.state.Blueprint().Shards.All() {
 		if _, on := w.state.Shard(s).On(id(t, "here")); !on {
@@ -472,9 +472,9 @@ func TestWritesFindALeaderNobodyKnows(t *testing.T) {
 }
 
 func TestOnlyWhatNobodyTookIsOfferedAgain(t *testing.T) {
-	w := newTown(t, 1, 3, "here", "b", "c")
+	w := newFakeCluster(t, 1, 3, "here", "b", "c")
 	p, _ := w.router(t)
-	w.answer = func(_ context.Context, node string, _ []shard.ID) error {
+	w.respond = func(_ context.Context, node string, _ []shard.ID) error {
 		if node == "c" {
 			return nil
 		}
@@ -483,16 +483,16 @@ func TestOnlyWhatNobodyTookIsOfferedAgain(t *testing.T) {
 	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "c" {
 		t.Fatalf("%q took the write, error %v; want c", got, err)
 	}
-	w.asked = nil
-	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "c" || len(w.asked) != 1 {
-		t.Fatalf("%q took the second write after %v, error %v; want c at once", got, w.asked, err)
+	w.called = nil
+	if got, err := p.Propose(t.Context(), 0, nil); err != nil || string(got) != "c" || len(w.called) != 1 {
+		t.Fatalf("%q took the second write after %v, error %v; want c at once", got, w.called, err)
 	}
-	w.asked = nil
-	w.answer = func(context.Context, string, []shard.ID) error { return outbound.ErrAmbiguous }
-	if _, err := p.Propose(t.Context(), 0, nil); !errors.Is(err, outbound.ErrAmbiguous) || len(w.asked) != 1 {
-		t.Fatalf("error %v after asking %v, want an ambiguous outcome after one", err, w.asked)
+	w.called = nil
+	w.respond = func(context.Context, string, []shard.ID) error { return outbound.ErrAmbiguous }
+	if _, err := p.Propose(t.Context(), 0, nil); !errors.Is(err, outbound.ErrAmbiguous) || len(w.called) != 1 {
+		t.Fatalf("error %v after calling %v, want an ambiguous outcome after one", err, w.called)
 	}
-	w.answer = func(context.Context, string, []shard.ID) error { return outbound.ErrNotProposed }
+	w.respond = func(context.Context, string, []shard.ID) error { return outbound.ErrNotProposed }
 	if _, err := p.Propose(t.Context(), 0, nil); !errors.Is(err, outbound.ErrNotProposed) {
 		t.Fatalf("error %v, want not proposed", err)
 	}
@@ -501,14 +501,14 @@ func TestOnlyWhatNobodyTookIsOfferedAgain(t *testing.T) {
 // TestEachLeaderGetsItsCommandsTogether has shards that b and c lead, one that has moved from b to c, one whose outcome is unknown,
 // one that nobody takes, and one that does not exist.
 func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
-	w := newTown(t, 6, 3, "here", "b", "c")
+	w := newFakeCluster(t, 6, 3, "here", "b", "c")
 	var commands []outbound.ShardCommand
 	for s, leader := range []string{"b", "c", "b", "b", "c", "c"} {
 		on, _ := w.state.Shard(shard.ID(s)).On(id(t, leader))
 		w.here[s].LeaderReplica = uint64(on.ID)
 		commands = append(commands, outbound.ShardCommand{Shard: shard.ID(s)})
 	}
-	w.answer = func(_ context.Context, node string, shards []shard.ID) error {
+	w.respond = func(_ context.Context, node string, shards []shard.ID) error {
 		switch {
 		case shards[0] == 4:
 			return outbound.ErrAmbiguous
@@ -526,14 +526,14 @@ func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
 		got[i] += string(outcome)
 	})
 	if want := []string{"b", "c", "b", "c", "outcome_unknown", "no_leader", "no_leader"}; !slices.Equal(got, want) || w.batches.Load() != 2 {
-		t.Errorf("answers %q in %d batches, want %q in 2", got, w.batches.Load(), want)
+		t.Errorf("responses %q in %d batches, want %q in 2", got, w.batches.Load(), want)
 	}
 }
 
 func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 1, 2, "b", "c")
-		w.answer = func(ctx context.Context, _ string, _ []shard.ID) error {
+		w := newFakeCluster(t, 1, 2, "b", "c")
+		w.respond = func(ctx context.Context, _ string, _ []shard.ID) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
@@ -554,27 +554,27 @@ func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 }
 
 func TestWhateverThisNodeHasNeedsNoOtherNode(t *testing.T) {
-	w := newTown(t, 4, 3, "here", "b", "c")
+	w := newFakeCluster(t, 4, 3, "here", "b", "c")
 	for i := range w.here {
 		w.here[i].Serving = false
 	}
 	_, q := w.router(t)
 	read := w.read()
 	read.Requirement = consistency.Of(consistency.None)
-	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || !slices.Equal(w.asked, []string{"here"}) {
-		t.Fatalf("asked %v, error %v; want here alone", w.asked, err)
+	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || !slices.Equal(w.called, []string{"here"}) {
+		t.Fatalf("called %v, error %v; want here alone", w.called, err)
 	}
 }
 
-func TestAReplicaThatIsStillBeingFilledIsNotAskedForWhateverItHas(t *testing.T) {
-	w := newTown(t, 4, 3, "here", "b", "c")
+func TestStaleReadSkipsEmptyReplica(t *testing.T) {
+	w := newFakeCluster(t, 4, 3, "here", "b", "c")
 	for i := range w.here {
 		w.here[i].Applied = 0
 	}
 	_, q := w.router(t)
 	read := w.read()
 	read.Requirement = consistency.Of(consistency.None)
-	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || len(w.asked) == 0 || slices.Contains(w.asked, "here") {
-		t.Fatalf("asked %v, error %v; want another node", w.asked, err)
+	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || len(w.called) == 0 || slices.Contains(w.called, "here") {
+		t.Fatalf("called %v, error %v; want another node", w.called, err)
 	}
 }

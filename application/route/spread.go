@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// patience is how long a read searches for a node that can serve a shard before it fails: about the duration of an
-	// election with one failed round.
-	patience = 3 * time.Second
-	// retryWait is the pause before every holder of a shard is asked again.
+	// searchTimeout is how long a read searches for a node that can serve a shard before it fails: about the duration
+	// of an election with one failed round.
+	searchTimeout = 3 * time.Second
+	// retryWait is the pause before the holders of a shard are tried again.
 	retryWait = 100 * time.Millisecond
 )
 
-// reply is what one node answered to its part of a read.
+// reply is one node's response to its part of a read.
 type reply[T any] struct {
 	node   cluster.NodeID
 	shards []shard.ID
@@ -29,23 +29,23 @@ type reply[T any] struct {
 	err    error
 }
 
-// spread has every shard of read answered by exactly one node and returns the answers, in no order.
-func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask func(context.Context, cluster.NodeID, consistency.Read) (T, error)) ([]T, error) {
+// spread has every shard of read served by exactly one node and returns the results, in no particular order.
+func spread[T any](ctx context.Context, q *Querier, read consistency.Read, call func(context.Context, cluster.NodeID, consistency.Read) (T, error)) ([]T, error) {
 	var here error
-	if q.serves(read) { // the usual case on one node, answered on this goroutine
-		value, err := ask(ctx, q.where.self, read)
+	if q.canServeAll(read) { // the usual case on one node, served on this goroutine
+		value, err := call(ctx, q.where.self, read)
 		if err == nil {
 			return []T{value}, nil
 		}
-		if ctx.Err() != nil || !elsewhere(err) {
+		if ctx.Err() != nil || !canFailOver(err) {
 			return nil, err
 		}
 		here = err
 	}
 	var results []T
-	deadline := q.clock.Monotonic() + patience
+	deadline := q.clock.Monotonic() + searchTimeout
 	open, tried := slices.Clone(read.Shards), map[shard.ID][]cluster.NodeID{}
-	stale := map[shard.ID]bool{} // some node answered, but its replica was too old
+	stale := map[shard.ID]bool{} // some node responded, but its replica was too old
 	if here != nil {
 		for _, id := range open {
 			tried[id], stale[id] = []cluster.NodeID{q.where.self}, isStale(here)
@@ -67,13 +67,13 @@ func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask f
 			continue
 		}
 		open = open[:0]
-		replies := askAll(ctx, parts, read.Requirement, ask)
-		if err := final(ctx, replies); err != nil {
+		replies := queryAll(ctx, parts, read.Requirement, call)
+		if err := fatalError(ctx, replies); err != nil {
 			return nil, err
 		}
 		for _, r := range replies {
 			if r.err == nil {
-				q.where.answered(r.node)
+				q.where.responded(r.node)
 				results = append(results, r.value)
 				continue
 			}
@@ -92,40 +92,40 @@ func spread[T any](ctx context.Context, q *Querier, read consistency.Read, ask f
 	}
 }
 
-// serves reports that this node's own replicas can answer the whole read.
-func (q *Querier) serves(read consistency.Read) bool {
+// canServeAll reports whether the local replicas can serve the whole read.
+func (q *Querier) canServeAll(read consistency.Read) bool {
 	for _, id := range read.Shards {
-		if !q.able(id, read.Requirement) {
+		if !q.canServe(id, read.Requirement) {
 			return false
 		}
 	}
 	return true
 }
 
-// able reports that this node's own replica of the shard can answer: it is not empty because it is still being filled,
-// and knows a leader or need not know one.
-func (q *Querier) able(id shard.ID, need consistency.Requirement) bool {
+// canServe reports whether the local replica of the shard can serve a read: it has applied entries, and knows a leader
+// unless the read needs none.
+func (q *Querier) canServe(id shard.ID, need consistency.Requirement) bool {
 	status, here := q.where.replicas.Shard(id)
 	return here && status.Applied > 0 && (status.Serving || need == consistency.Of(consistency.None))
 }
 
-// askAll asks every node for its shards at once and waits for all of them.
-func askAll[T any](ctx context.Context, parts []part, need consistency.Requirement, ask func(context.Context, cluster.NodeID, consistency.Read) (T, error)) []reply[T] {
+// queryAll queries all nodes for their shards concurrently and waits for all of them.
+func queryAll[T any](ctx context.Context, parts []part, need consistency.Requirement, call func(context.Context, cluster.NodeID, consistency.Read) (T, error)) []reply[T] {
 	replies := make([]reply[T], len(parts))
-	answer := func(i int) {
+	run := func(i int) {
 		p := parts[i]
-		value, err := ask(ctx, p.node, consistency.Read{Shards: p.shards, Requirement: need})
+		value, err := call(ctx, p.node, consistency.Read{Shards: p.shards, Requirement: need})
 		replies[i] = reply[T]{node: p.node, shards: p.shards, value: value, err: err}
 	}
 	if len(parts) == 1 {
-		answer(0)
+		run(0)
 		return replies
 	}
 	done := make(chan struct{}, len(parts))
 	for i := range parts {
 		go func() {
 			defer func() { done <- struct{}{} }()
-			answer(i)
+			run(i)
 		}()
 	}
 	for range parts {
@@ -134,21 +134,21 @@ func askAll[T any](ctx context.Context, parts []part, need consistency.Requireme
 	return replies
 }
 
-// final returns the error that ends the read, if there is one: no other node can mend it, or there is no time left
-// to ask one.
-func final[T any](ctx context.Context, replies []reply[T]) error {
+// fatalError returns the error that ends the read, if there is one: no other node can do better, or there is no time
+// left to try one.
+func fatalError[T any](ctx context.Context, replies []reply[T]) error {
 	var errs []error
 	for _, r := range replies {
-		if r.err != nil && (ctx.Err() != nil || !elsewhere(r.err)) {
+		if r.err != nil && (ctx.Err() != nil || !canFailOver(r.err)) {
 			errs = append(errs, r.err)
 		}
 	}
 	return fault.MostRelevant(errs)
 }
 
-// elsewhere reports that another node may be able to answer what this one could not. A node that canceled a read
-// whose caller still waits is stopping.
-func elsewhere(err error) bool {
+// canFailOver reports whether another node may be able to serve a read that failed with err. A node that canceled a
+// read whose caller still waits is stopping.
+func canFailOver(err error) bool {
 	switch fault.KindOf(err) {
 	case fault.Unavailable, fault.Corrupt, fault.Internal, fault.Canceled:
 		return true
@@ -157,7 +157,7 @@ func elsewhere(err error) bool {
 	}
 }
 
-// isStale reports that a node answered, but its replicas were not fresh enough.
+// isStale reports whether a node responded, but its replicas were not fresh enough.
 func isStale(err error) bool { return fault.From(err).Code() == "stale" }
 
 func numbersOf(ids []shard.ID) []uint32 {
@@ -169,15 +169,15 @@ func numbersOf(ids []shard.ID) []uint32 {
 	return numbers
 }
 
-// part is what one node is asked for.
+// part is the shards that one node is queried for.
 type part struct {
 	node   cluster.NodeID
 	shards []shard.ID
 }
 
-// assign gives every open shard to a node that has not failed it: this node where it serves the shard,
-// else the node that can take the most, so that few nodes are asked. It returns the shards for which
-// no node is left. Parts are in the order of their first shards.
+// assign gives every open shard to a node that has not failed it: this node where it serves the shard, else the node
+// that can take the most, so that few nodes are queried. It returns the shards for which no node is left. Parts are in
+// the order of their first shards.
 func (q *Querier) assign(open []shard.ID, tried map[shard.ID][]cluster.NodeID, need consistency.Requirement) (parts []part, lost []shard.ID) {
 	candidates := map[shard.ID][]cluster.NodeID{}
 	count := map[cluster.NodeID]int{}
@@ -213,12 +213,12 @@ func (q *Querier) assign(open []shard.ID, tried map[shard.ID][]cluster.NodeID, n
 	return parts, lost
 }
 
-// preference is 1 for this node where its own replica of the shard can answer, and -1 where it cannot.
+// preference is 1 for this node if its replica of the shard can serve the read, -1 if it cannot, and 0 for other nodes.
 func (q *Querier) preference(node cluster.NodeID, id shard.ID, need consistency.Requirement) int {
 	switch {
 	case node != q.where.self:
 		return 0
-	case q.able(id, need):
+	case q.canServe(id, need):
 		return 1
 	}
 	return -1
@@ -237,7 +237,7 @@ func (q *Querier) pause(ctx context.Context, deadline time.Duration, late *fault
 	}
 }
 
-// errNoReplica says which shards nobody could read.
+// errNoReplica returns the error for shards that no node could read.
 func errNoReplica(lost []shard.ID) *fault.Error {
 	numbers := numbersOf(lost)
 	return fault.Newf(fault.Unavailable, "no_replica", "no replica of shards %v can be read now: a majority or its nodes are missing; try again", numbers).

@@ -68,7 +68,7 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 		return err
 	}
 	if len(missing) > 0 && !o.allowMissingShards {
-		return fault.Newf(fault.Corrupt, "shards_missing", "no directory has a copy of these shards: %s; add directories with --from, "+
+		return fault.Newf(fault.Corrupt, "shards_missing", "no directory has a replica of these shards: %s; add directories with --from, "+
 			"or go on without what was in them with --allow-missing-shards", strings.Join(missing, ", "))
 	}
 	if o.dryRun {

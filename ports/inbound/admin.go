@@ -10,13 +10,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// NodeState is the state of a node as the meta group's leader sees it, or without a leader the node that is asked.
+// NodeState is the state of a node as the meta group's leader sees it or, without a leader, as the serving node does.
 type NodeState string
 
 // The node states.
 const (
 	NodeAlive    NodeState = "alive"
-	NodeSilent   NodeState = "silent"   // has not reported for a while, or does not answer
+	NodeSilent   NodeState = "silent"   // has not reported for a while, or does not respond
 	NodeDraining NodeState = "draining" // alive, and moves its replicas away before it is removed
 	NodeUnknown  NodeState = "unknown"  // there is no leader, and this node has not called that one yet
 )
@@ -25,7 +25,7 @@ const (
 type NodeOverview struct {
 	Node      cluster.Node
 	State     NodeState
-	LastHeard time.Duration // since the node's last report or answer; meaningless if State is NodeUnknown
+	LastHeard time.Duration // since the node's last report or response; meaningless if State is NodeUnknown
 	DiskFree  *int64        // bytes free on the disk of the node's data, as last reported; nil if unknown
 	// ClockOffset is how far the node's clock is ahead of the cluster time, the median of all; nil if unknown.
 	ClockOffset *time.Duration
@@ -103,12 +103,12 @@ type Rebalance struct {
 type KeyChange struct {
 	// Pending reports that the former key is still accepted, because some nodes have not stored the new one.
 	Pending bool
-	// WaitsFor lists the nodes that do not answer. The change ends when they do, or when they are removed.
+	// WaitsFor lists the unreachable nodes. The change ends when they respond or are removed.
 	WaitsFor []cluster.NodeID
 }
 
-// RetentionBacklog is what is kept only because the clocks of the cluster have jumped, or nobody has confirmed them since the
-// cluster stood still.
+// RetentionBacklog describes samples that are kept only because the cluster's clocks have jumped, or have not been
+// confirmed since the cluster was down.
 type RetentionBacklog struct {
 	// ClusterTime is what the clocks show, and RetentionTime the time by which samples are deleted until then.
 	ClusterTime, RetentionTime metric.Timestamp
@@ -136,27 +136,27 @@ type ExpiringMetric struct {
 	Samples int64
 }
 
-// ReplicaVerification is the answer of one replica to Storage.Verify.
+// ReplicaVerification is one replica's result in Storage.Verify.
 type ReplicaVerification struct {
 	Node    cluster.NodeID
-	Digest  []byte // nil if the replica did not answer
-	Failure string // the reason why it did not answer, for people
+	Digest  []byte // nil if the replica did not respond
+	Failure string // human-readable reason why it did not respond
 }
 
 // VerificationResult is the result of a comparison of replicas.
 type VerificationResult string
 
-// The results. A replica that does not answer is not a sign of corruption, so it never causes ReplicasDifferent.
+// The results. An unreachable replica is not a sign of corruption, so it never causes ReplicasDifferent.
 const (
-	ReplicasEqual      VerificationResult = "equal"      // all replicas answered with the same digest
+	ReplicasEqual      VerificationResult = "equal"      // all replicas returned the same digest
 	ReplicasDifferent  VerificationResult = "different"  // two replicas hold different content
-	ReplicasIncomplete VerificationResult = "incomplete" // some did not answer, the others have the same digest
+	ReplicasIncomplete VerificationResult = "incomplete" // some did not respond, the others have the same digest
 )
 
 // ShardVerification compares the replicas of a shard.
 type ShardVerification struct {
 	Shard    shard.ID
-	Index    uint64 // log index at which the digests were taken; 0 if no replica answered
+	Index    uint64 // log index at which the digests were taken; 0 if no replica responded
 	Result   VerificationResult
 	Replicas []ReplicaVerification
 }
@@ -171,13 +171,13 @@ type Verification struct {
 // are kept. It works on every node. Methods that change something return Unavailable (no_leader) if the meta group has no leader,
 // and those that are about nodes and keys Conflict (single_node) on a node that runs without a cluster.
 type Cluster interface {
-	// Overview combines what this node knows with the reports that the meta group's leader has received. If no
-	// leader answers, that part is missing. Unavailable (not_adopted) on a node without a cluster.
+	// Overview combines what this node knows with the reports that the meta group's leader has received. If no leader
+	// responds, that part is missing. It returns Unavailable (not_adopted) on a node without a cluster.
 	Overview(ctx context.Context) (ClusterOverview, error)
 
 	// AddNode adopts the waiting node at address, host:port. It is idempotent. It returns Conflict (other_cluster,
-	// node_exists) if the node cannot be adopted, Conflict (cluster_secret_missing) if the nodes have no secret of their
-	// own, and Unavailable (no_node) for everything that is not a node, whatever answers there.
+	// node_exists) if the node cannot be adopted, Conflict (cluster_secret_missing) if the nodes have no secret of
+	// their own, and Unavailable (no_node) for everything that is not a node, whatever responds there.
 	AddNode(ctx context.Context, address string) (AddedNode, error)
 	// RemoveNode starts to move the node's replicas away and returns at once. The node is removed when it has none
 	// left. Callers may repeat the call to follow the progress. It returns Conflict (last_node) if no other node
@@ -211,23 +211,23 @@ type Cluster interface {
 	Backlog(ctx context.Context) (RetentionBacklog, error)
 	// Expiring counts, as Backlog does, what a new policy would delete at once. Its spans begin with the first sample.
 	Expiring(ctx context.Context, policy metric.RetentionPolicy) (RetentionBacklog, error)
-	// Confirm has samples deleted by the clocks, if these show clusterTime or a little more. It returns once all shards
-	// have done so. It returns Conflict (time_not_confirmed) if the clocks show something else, and Unavailable (no_leader,
-	// retention_pending) if the meta group has no leader or some shards have not done so yet.
+	// Confirm lets retention follow the clocks, if these show clusterTime or a little more. It returns once all shards
+	// have deleted the backlog. It returns Conflict (time_not_confirmed) if the clocks show something else, and
+	// Unavailable (no_leader, retention_pending) if the meta group has no leader or some shards have not done so yet.
 	Confirm(ctx context.Context, clusterTime metric.Timestamp) error
 }
 
-// Storage maintains and copies what the cluster's nodes store. It works on every node.
+// Storage flushes, verifies and backs up what the cluster's nodes store. It works on every node.
 type Storage interface {
-	// Flush returns once every node has written to disk, and merged, what it had applied when it was asked. It
+	// Flush returns once every node has flushed and compacted what it had applied when it received the request. It
 	// returns Unavailable (not_flushed), which names the nodes that failed.
 	Flush(ctx context.Context) error
 	// Verify compares the digests of all replicas of every shard at one entry of the shard's log. It takes time in
 	// proportion to the stored data. A shard or replica that fails is part of the result, not an error.
 	Verify(ctx context.Context) (Verification, error)
 	// WriteBackup writes an archive of all shards to to. Each shard's part has every sample that was acknowledged
-	// before the call. Nothing is written before the first shard's copy is ready. After an error the archive is
-	// incomplete, which its readers notice. It returns Exhausted (backup_running) while this node makes another one,
-	// and Unavailable (no_replica) if no replica of a shard answers.
+	// before the call. Nothing is written before the first shard's snapshot is ready. After an error the archive is
+	// incomplete, which its readers detect. It returns Exhausted (backup_running) while this node makes another one,
+	// and Unavailable (no_replica) if no replica of a shard responds.
 	WriteBackup(ctx context.Context, to io.Writer) error
 }

@@ -28,9 +28,9 @@ type Applier interface {
 	// Replication passes an outcome unread to the caller that proposed the command. Entries come in log order with
 	// rising Index. Calls for one shard are serial, calls for different shards are concurrent.
 	//
-	// Equal entries give equal outcomes and equal state on every replica. A command that cannot be applied is
-	// refused in its outcome. An error therefore never concerns a command's content: it means that storage failed
-	// and that this replica must stop serving.
+	// Equal entries give equal outcomes and equal state on every replica. A command that cannot be applied is rejected
+	// in its outcome. An error therefore never concerns a command's content: it means that storage failed and that this
+	// replica must stop serving.
 	Apply(ctx context.Context, id shard.ID, entries []Entry) ([][]byte, error)
 }
 

@@ -2,7 +2,7 @@ package inbound
 
 import "context"
 
-// AnyRevision stands for whatever revision a dashboard has, or none.
+// AnyRevision matches any revision of a dashboard, and a dashboard that does not exist.
 const AnyRevision = ^uint64(0)
 
 // Limits of dashboards.
@@ -12,7 +12,7 @@ const (
 	ChartQueriesBytesMax = 20_000
 )
 
-// Chart is a chart that people keep.
+// Chart is a saved chart.
 type Chart struct {
 	Title   string
 	Queries string // as the console has them in its address, behind "#/explore?"
@@ -25,7 +25,7 @@ type Dashboard struct {
 	Charts   []Chart
 }
 
-// Dashboards keeps pages of charts for the whole cluster.
+// Dashboards stores dashboards for the whole cluster.
 type Dashboards interface {
 	// Dashboards returns all by name. It has every change that was acknowledged before the call, as Dashboard has. Both return
 	// Unavailable (no_leader) without a leader of the meta group.

@@ -8,7 +8,8 @@ import (
 // Status is a node's condition in one word.
 type Status string
 
-// The statuses. Healthy and Degraded nodes serve requests. A node with any problem but notices is Degraded.
+// The statuses. Healthy and Degraded nodes serve requests. A node is Degraded if it has a problem that is not merely
+// informational.
 const (
 	Healthy  Status = "healthy"
 	Starting Status = "starting"
@@ -19,9 +20,9 @@ const (
 // Health is a node's condition and its reasons.
 type Health struct {
 	Status  Status
-	Message string // for people; names the node
+	Message string // human-readable; names the node
 	Ready   bool   // the node can serve requests, so a load balancer should send it some
-	Rejects bool   // the node refuses requests that others would serve, or all nodes refuse some
+	Rejects bool   // the node rejects requests that others would serve, or all nodes reject some
 	NodeID  string
 	Role    string   // embedded, control or worker
 	Version string   // of the program
@@ -36,11 +37,11 @@ type Health struct {
 
 // Problem is a lasting condition of the node or its cluster.
 type Problem struct {
-	Code         string // for programs, such as disk_full
-	Message      string // for people; says what to do
+	Code         string // machine-readable, such as disk_full
+	Message      string // human-readable; says what to do
 	Since        time.Time
-	Rejects      bool // requests are refused for it now; false: only if nobody acts
-	Notification bool // it may be as somebody wants it, so the node is not Degraded by it
+	Rejects      bool // it causes rejected requests now; false: only if nobody acts
+	Notification bool // it may be intended, so it does not make the node Degraded
 }
 
 // HealthReporter returns the node's condition.

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 )
 
-// Notifications are what people get to know of alerts, and what they do not want to know for a while.
+// Notifications tests alert receivers and manages silences.
 type Notifications interface {
 	// TryNotifying sends a test alert to every receiver, from a node that would send a real one, and returns their
 	// responses. It returns Conflict (no_receiver) if there is none.

@@ -11,14 +11,14 @@ type Permission struct {
 	Reads, Writes metric.Part
 	// NoClusterState excludes the metrics that hold the cluster's monitoring state from Writes.
 	NoClusterState bool
-	// Admit counts samples that are to be stored, or returns an error of kind Exhausted; nil: any number may be.
+	// Admit counts samples that are to be stored, or returns an error of kind Exhausted. If nil, there is no limit.
 	Admit func(samples int) error
 }
 
 // permissionKey is the key of a Permission in a context.
 type permissionKey struct{}
 
-// WithPermission returns a context for the requests of a caller. Every port keeps to it.
+// WithPermission returns a context for the requests of a caller. Every port enforces the permission.
 func WithPermission(ctx context.Context, p Permission) context.Context {
 	return context.WithValue(ctx, permissionKey{}, p)
 }

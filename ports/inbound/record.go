@@ -17,8 +17,8 @@ type Idempotency struct {
 	Caller string   // who sent it: each caller has keys of its own
 	Key    string   // 1 to IdempotencyKeyBytesMax bytes of printable ASCII, as the client sent it
 	Digest [32]byte // SHA-256 of the request as sent: content type and body
-	// OnlyKnown asks for the answer of an earlier attempt. If the key is not recorded, Record stores nothing and returns
-	// Unprocessable with code timestamp_expired.
+	// OnlyKnown requests only the result of an earlier attempt. If the key is not recorded, Record stores nothing and
+	// returns Unprocessable with code timestamp_expired.
 	OnlyKnown bool
 }
 
@@ -27,8 +27,8 @@ type RecordRequest struct {
 	Observations []metric.Observation // 1 to metric.BatchSamplesMax
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
 	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
-	// Slot is that of the scrape which the samples are from, with Replace and without Idempotency. Samples that it leaves out count
-	// as stored. Callers set it only once the whole cluster can read it.
+	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
+	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.
 	Slot target.Slot
 	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole cluster
 	// can read them.
@@ -36,18 +36,18 @@ type RecordRequest struct {
 	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free. It
 	// is for the small writes of the cluster itself on which alerts depend.
 	UseReserve bool
-	// Rejections makes Record store all samples that it can, and note the others there. Otherwise one that can never be stored
-	// keeps it from storing any.
+	// Rejections makes Record store all samples that it can, and list the others there. If it is nil, one sample that
+	// can never be stored fails the whole write.
 	Rejections *Rejections
 }
 
 // Rejections are the samples of a write that can never be stored.
 type Rejections struct {
 	Observations []int // indexes in RecordRequest.Observations, in no particular order, each once
-	First        error // says why the first one is refused
+	First        error // says why the first one is rejected
 }
 
-// Note adds refused observations.
+// Note adds rejected observations.
 func (r *Rejections) Note(why error, indexes ...int) {
 	if r.First == nil {
 		r.First = why

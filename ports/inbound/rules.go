@@ -10,7 +10,7 @@ import (
 // RuleOverview is what the cluster's nodes know of their rules.
 type RuleOverview struct {
 	rule.Report                   // merged
-	Missing     map[string]string // nodes that did not answer, with the reasons: the groups that they evaluate have no state
+	Missing     map[string]string // nodes that did not respond, with the reasons: the groups that they evaluate have no state
 }
 
 // RuleFile is a rule file that was set over the API.
@@ -20,15 +20,15 @@ type RuleFile struct {
 	Groups []rule.Group // in their order
 }
 
-// BackfillRequest asks for what recording rules would have recorded.
+// BackfillRequest selects the recording rules and the time range to backfill.
 type BackfillRequest struct {
 	File     string // the name of a file that was set over the API, or the File of groups
 	Group    string // of the file; empty: all
 	From, To metric.Timestamp
-	// Overwrite is how many samples that no rule has written somebody knows of in the metrics to be recorded.
+	// Overwrite is how many samples in the target metrics that no rule wrote the caller accepts to overwrite.
 	Overwrite int64
-	// Watch is called before each part of the work, with the time that it is about. The part runs in the context that it returns, and
-	// ends with a call of done, which returns the error to go on with.
+	// Watch is called before each part of the work, with its time range. The part runs in the returned context and ends
+	// with a call of done, which returns the error to continue with.
 	Watch func(ctx context.Context, from, to metric.Timestamp) (part context.Context, done func(error) error)
 }
 
@@ -36,11 +36,11 @@ type BackfillRequest struct {
 type BackfillReply struct {
 	Samples  int
 	Complete bool
-	Next     metric.Timestamp // if it is not complete: everything before is there, so ask again from here
-	Later    []BackfillStart  // rules that begin later than asked for
+	Next     metric.Timestamp // if incomplete: everything before is stored, so resume from here
+	Later    []BackfillStart  // rules that begin later than requested
 }
 
-// BackfillStart is a rule whose past begins later, because earlier samples that it reads have expired.
+// BackfillStart is a rule whose backfill begins later, because earlier samples that it reads have expired.
 type BackfillStart struct {
 	Group, Record string
 	From          metric.Timestamp

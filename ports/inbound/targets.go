@@ -9,7 +9,7 @@ import (
 // TargetOverview is what the cluster's nodes know of their targets.
 type TargetOverview struct {
 	target.Report                   // merged
-	Missing       map[string]string // nodes that did not answer, with the reasons: the targets that they scrape are not there
+	Missing       map[string]string // nodes that did not respond, with the reasons: the targets that they scrape are missing
 }
 
 // Targets shows what is scraped.

@@ -11,21 +11,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Backup describes a copy of a whole cluster.
+// Backup describes a backup of a whole cluster.
 type Backup struct {
 	Version   string // of the program that made it
 	ClusterID string
-	TakenAt   time.Time // when the copy began
+	TakenAt   time.Time // when the backup began
 	// Placement, ReplicationFactor and Retention are those of the cluster.
 	Placement         shard.Map
 	ReplicationFactor int
 	Retention         metric.RetentionPolicy
-	Chunks            bool // the data may have a form that release 03c388b refuses: samples in packs
+	Chunks            bool // samples may be stored in chunks, which release 03c388b rejects
 	Documents         []cluster.ConfigObject
 	Shards            []BackupShard // every shard, ascending
 }
 
-// BackupShard describes the copy of one shard.
+// BackupShard describes the snapshot of one shard.
 type BackupShard struct {
 	Shard   shard.ID
 	Index   uint64    // of the newest entry of the shard's log that it contains
@@ -39,7 +39,7 @@ type BackupShard struct {
 type BackupWriter interface {
 	// WriteShard adds the data of a shard. It returns Corrupt if the data does not match s.
 	WriteShard(s BackupShard, data io.Reader) error
-	// Finish adds the description. Without it a backup is incomplete, and every reader notices.
+	// Finish adds the description. Without it a backup is incomplete, which every reader detects.
 	Finish(b Backup) error
 }
 
@@ -64,7 +64,7 @@ type NodeBuilder interface {
 	Finish(ctx context.Context) error
 }
 
-// BackupShelf keeps the scheduled backups of a node.
+// BackupStore stores the scheduled backups of a node.
 type BackupShelf interface {
 	// Newest returns the time of the newest backup, or the zero time without one.
 	Newest() (time.Time, error)
@@ -76,7 +76,7 @@ type BackupShelf interface {
 	Keep(last time.Time, count int) error
 }
 
-// LogExtent is which entries the log of a replica has.
+// LogExtent is the range of entries in a replica's log.
 type LogExtent struct {
 	Start uint64 // the index before the first entry
 	Last  uint64 // the index of the last entry, committed or not

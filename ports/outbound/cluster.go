@@ -35,16 +35,16 @@ type GroupController interface {
 	Change(ctx context.Context, group cluster.RaftGroup, step cluster.Step) error
 }
 
-// MemberProber checks where members of the cluster answer.
+// MemberProber checks at which addresses members of the cluster are reachable.
 type MemberProber interface {
-	// Probe returns nil if the node answers at address and proves that it is this member of the cluster.
+	// Probe returns nil if the node responds at address and proves that it is this member of the cluster.
 	Probe(ctx context.Context, node cluster.NodeID, address string) error
 }
 
 // StateStore stores what this node knows of the cluster's state.
 type StateStore interface {
-	// SaveMeta replaces the stored state of this node's meta group replica. The new one is durable when it returns. It returns
-	// DiskFull (disk_full) if there is no room for it.
+	// SaveMeta replaces the stored state of this node's meta group replica. The new one is durable when it returns. It
+	// returns DiskFull (disk_full) if there is no space for it.
 	SaveMeta(ctx context.Context, state AppliedState) error
 	// LoadMeta returns the stored state of the replica, or the zero state if there is none.
 	LoadMeta(ctx context.Context) (AppliedState, error)
@@ -52,8 +52,8 @@ type StateStore interface {
 	SaveState(encoded []byte) error
 }
 
-// ErrNoNode is the error of Recruiter when no node answers at an address. Its message says what happened instead.
-var ErrNoNode = fault.New(fault.Unavailable, "no_node", "no node answers at this address")
+// ErrNoNode is the error of Recruiter when no node responds at an address. Its message says what happened instead.
+var ErrNoNode = fault.New(fault.Unavailable, "no_node", "no node responds at this address")
 
 // Introduction identifies a node before the cluster and the node trust each other.
 type Introduction struct {
@@ -85,8 +85,8 @@ type Adoption struct {
 // Recruiter calls nodes that are not members yet. Both sides prove that they know the shared secret, because the
 // node does not have the cluster's key yet.
 type Recruiter interface {
-	// Introduce asks the node at address for its identity. It returns ErrNoNode if none
-	// answers, and Unauthenticated if the secrets differ.
+	// Introduce requests the identity of the node at address. It returns ErrNoNode if none responds, and
+	// Unauthenticated if the secrets differ.
 	Introduce(ctx context.Context, address string) (Introduction, error)
 	// Adopt makes the node at address a member and sends it the cluster's key. It is idempotent. It returns Conflict
 	// if the node belongs to another cluster or is not the one that the adoption names.

@@ -1,22 +1,22 @@
-// Package outbound declares what use cases call: storage, replication, other nodes, the clock. Adapters
-// implement most of these interfaces. A few are implemented by use cases too, because one node asks another
-// for the same thing that it asks itself, such as ShardQuerier.
+// Package outbound declares what use cases call: storage, replication, other nodes, the clock. Adapters implement most
+// of these interfaces. A few, such as ShardQuerier, are implemented by use cases too, because a node makes the same
+// calls to other nodes as to itself.
 //
 // Where to look:
 //
 //   - storage.go: Storage, the sum of all interfaces that a storage adapter implements
 //   - snapshot.go: how a shard's content moves to another replica
 //   - replication.go: Raft on this node, and how commands reach any shard
-//   - peers.go: all that one node asks another
+//   - peers.go: all calls between nodes
 //   - cluster.go: replicas, membership, and the cluster state
-//   - documents.go: small texts that the whole cluster keeps
+//   - documents.go: config objects that the whole cluster stores
 //   - rules.go: what evaluates rules, and where their alerts go
 //   - observer.go: the events of use cases
 //   - environment.go: clock, timer and random numbers
 //
-// Unless its comment says otherwise, a method is safe for concurrent use and returns when its context ends. A
-// method that returns "at once" does no I/O and waits for nothing. A comment such as "Conflict (snapshot_none)"
-// names the error's kind and, in brackets, its code.
+// Unless its comment says otherwise, a method is safe for concurrent use and returns when its context ends. A method
+// that returns "at once" does no I/O and waits for nothing. A comment such as "Conflict (snapshot_none)" names the
+// error's kind and, in brackets, its code.
 package outbound
 
 //go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook

@@ -2,10 +2,10 @@ package outbound
 
 import "context"
 
-// AnyRevision stands for whatever revision a document has, or none.
+// AnyRevision matches any revision of a document, and a document that does not exist.
 const AnyRevision = ^uint64(0)
 
-// Document is a small text that the whole cluster keeps for one use case, such as a rule file or a silence.
+// Document is a small config object that the whole cluster stores for one use case, such as a rule file or a silence.
 type Document struct {
 	Kind     string // of the use case that owns it, such as "rule file"; errors name it
 	Name     string // unique in its kind
@@ -16,8 +16,9 @@ type Document struct {
 // Documents keeps small documents of the whole cluster: on a majority of the meta group's disks, in snapshots and in backups.
 // cluster.ConfigObjectsBytesMax and its neighbours are the limits. It works on every node, and is safe for concurrent use.
 type Documents interface {
-	// Fence returns once Get and List have everything that was acknowledged before the call, on any node. It returns Unavailable
-	// (no_leader) if the meta group has no leader. It costs a write on its members: call it for a person's question, not in a loop.
+	// Fence returns once Get and List have everything that was acknowledged before the call, on any node. It returns
+	// Unavailable (no_leader) if the meta group has no leader. It costs a write on its members: call it for a user's
+	// request, not in a loop.
 	Fence(ctx context.Context) error
 	// Get returns a document as this node knows it, about a second old at most while a leader is reached. It returns NotFound
 	// (document_unknown) if there is none. It never waits.

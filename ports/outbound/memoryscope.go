@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// MemoryScope is an aggregate.MemoryBudget for one stage of a query. It takes memory from the query's allowance, and Release returns all
-// of it at once. It is safe for concurrent use.
+// MemoryScope is an aggregate.MemoryBudget for one stage of a query. It takes memory from the query's budget, and
+// Release returns all of it at once. It is safe for concurrent use.
 type MemoryScope struct {
 	parent aggregate.MemoryBudget
 	taken  atomic.Int64

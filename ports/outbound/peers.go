@@ -18,25 +18,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// Peers are the nodes of the cluster.
+// Peers gives access to the nodes of the cluster.
 type Peers interface {
-	// At returns, at once, a node as it is asked from this one. For this node's own id that is the node itself, so callers need
-	// not ask which of them it is.
+	// At returns, at once, a handle for calls to a node. For this node's own id that is the node itself, so callers
+	// need not distinguish local from remote.
 	At(node cluster.NodeID) Node
 }
 
-// Node answers for itself and its own replicas. It does not forward commands.
+// Node serves requests about itself and its own replicas. It does not forward commands.
 //
-// If it is another node, Propose, Claim and ProposeMeta return ErrNotProposed also if the node was certainly not reached, and
-// ErrAmbiguous if the connection broke or ctx ended after the command may have been proposed. All other methods return
-// Unavailable if the node was not reached or stopped answering, and any node does if it holds no replica of one of the shards. Report
-// also returns Forbidden (not_a_member) if the node does not accept this one as a member of the cluster.
+// If it is another node, Propose, Claim and ProposeMeta return ErrNotProposed also if the node was certainly not
+// reached, and ErrAmbiguous if the connection broke or ctx ended after the command may have been proposed. All other
+// methods return Unavailable if the node was not reached or stopped responding, and any node does if it holds no
+// replica of one of the shards. Report also returns Forbidden (not_a_member) if the node does not accept this one as a
+// member of the cluster.
 type Node interface {
 	BatchProposer
 	ShardQuerier
 
-	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and merged
-	// as far as possible. Of a replica that cannot catch up within a second that is what the replica has applied.
+	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and fully
+	// compacted. A replica that cannot catch up within a second flushes what it has applied.
 	Flush(ctx context.Context) error
 	// DigestAt returns the digest of the shard's content as of the log entry with the given mark. The caller has
 	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is
@@ -52,15 +53,15 @@ type Node interface {
 
 	// ProposeMeta replicates a command in the meta group, see MetaGroup.
 	ProposeMeta(ctx context.Context, command []byte) (outcome []byte, err error)
-	// Report records a node's report and returns what the node does not know yet. It returns ErrNotProposed if the asked
-	// node does not lead the meta group, NotFound (unknown_node) if the reporting node is not a member, and Conflict
-	// (other_incarnation) if the member is known in another incarnation.
+	// Report records a node's report and returns what the node does not know yet. It returns ErrNotProposed if the
+	// called node does not lead the meta group, NotFound (unknown_node) if the reporting node is not a member, and
+	// Conflict (other_incarnation) if the member is known in another incarnation.
 	Report(ctx context.Context, report NodeReport) (ReportReply, error)
-	// Reports returns every member with its newest report, ascending by id. It returns ErrNotProposed if the asked node
-	// does not lead the meta group.
+	// Reports returns every member with its newest report, ascending by id. It returns ErrNotProposed if the called
+	// node does not lead the meta group.
 	Reports(ctx context.Context) ([]HeardReport, error)
 
-	// Queries returns the running and the recent queries that clients asked the node.
+	// Queries returns the node's running and recent client queries.
 	Queries(ctx context.Context) (running.Report, error)
 	// EndQuery ends the node's running queries of the request with this id and returns how many there were.
 	EndQuery(ctx context.Context, id string) (ended int, err error)
@@ -88,13 +89,13 @@ type ShardQuerier interface {
 	// Samples returns the samples that q selects in all of the shards, see ShardReader. Its errors are those of
 	// Partials.
 	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error)
-	// Pushdown returns the answer to q for the series in all of the shards. Its errors are those of Samples.
+	// Pushdown returns the result of q for the series in all of the shards. Its errors are those of Samples.
 	Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest selected sample of the metric in all of the shards, and whether there is one. Ties
 	// are decided as in inbound.Queries. Its errors are those of Partials.
 	Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
-	// ListSeries returns the items in all of the shards that l asks for, as ShardReader does: one more than the
-	// limit if there are more. Its errors are those of Partials.
+	// ListSeries returns the items in all of the shards that l selects, as ShardReader does: one more than the limit if
+	// there are more. Its errors are those of Partials.
 	ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error)
 }
 

@@ -13,28 +13,29 @@ var (
 	// ErrNotProposed means that the command is not in the log and never will be. It is safe to propose it again.
 	ErrNotProposed = fault.New(fault.Unavailable, "no_leader", "the shard has no leader that takes writes now; try again")
 	// ErrAmbiguous means that the command may be applied, now or later, or not at all.
-	ErrAmbiguous = fault.New(fault.Unavailable, "outcome_unknown", "the outcome was not seen: what was asked for may take effect or not")
+	ErrAmbiguous = fault.New(fault.Unavailable, "outcome_unknown", "the outcome is unknown: the request may or may not take effect")
 )
 
 // Proposer takes commands and claims for any shard.
 type Proposer interface {
-	// Propose appends command to the shard's log. Once it is durable on a majority and applied on this node, it
+	// Propose appends command to the shard's log. Once it is durable on a quorum and applied on this node, it
 	// returns the outcome that the applier gave it. The caller must not change the slice before Propose returns,
 	// and never after ErrAmbiguous or the end of ctx. Every error wraps ErrNotProposed or ErrAmbiguous. If ctx ends
 	// after the command was proposed, the error is ErrAmbiguous.
 	Propose(ctx context.Context, id shard.ID, command []byte) (outcome []byte, err error)
-	// Claim asks the node that leads the shard, which is an idempotency key's registrar shard, whether a request may use the key:
-	// so requests with different bodies cannot use one key. Nothing gets into a log. Its errors are those of Propose, and it may be
-	// asked again after each of them.
+	// Claim checks with the leader of an idempotency key's registrar shard whether a request may use the key, so that
+	// requests with different bodies cannot use one key. Nothing is written to a log. Its errors are those of Propose,
+	// and it may be retried after each of them.
 	Claim(ctx context.Context, id shard.ID, claim []byte) (outcome []byte, err error)
 }
 
 // BatchProposer is a Proposer that takes the commands of one write together.
 type BatchProposer interface {
 	Proposer
-	// ProposeEach proposes a command to each of some shards, so that they share frames and writes to the disk. It calls answered,
-	// perhaps concurrently, with the index of each command and what Propose returns for it, and returns after the last.
-	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
+	// ProposeEach proposes a command to each of several shards, so that they share frames and disk writes. It calls
+	// onResult, perhaps concurrently, with the index of each command and what Propose returns for it, and returns after
+	// the last.
+	ProposeEach(ctx context.Context, commands []ShardCommand, onResult func(i int, outcome []byte, err error))
 }
 
 // ShardCommand is a command for a shard.
@@ -74,7 +75,7 @@ type Replication interface {
 	// Propose is that of Proposer, for a shard that this node leads.
 	Propose(ctx context.Context, id shard.ID, command []byte) (outcome []byte, err error)
 	// ProposeEach is that of BatchProposer, for shards that this node leads.
-	ProposeEach(ctx context.Context, commands []ShardCommand, answered func(i int, outcome []byte, err error))
+	ProposeEach(ctx context.Context, commands []ShardCommand, onResult func(i int, outcome []byte, err error))
 
 	// Fence makes reads see all earlier writes. It returns once this node has applied, in each of shards, every write that was
 	// acknowledged by any node before the call. It uses no clocks (Raft's ReadIndex, section 6.4 of the thesis). It returns

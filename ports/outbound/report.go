@@ -42,14 +42,14 @@ type NodeReport struct {
 	Setup string
 }
 
-// Witness counts recent samples that came with timestamps of their clients. Samples that are older than the retention time
-// say nothing about the present, and are not counted, but for those that a new cluster refuses as too old.
+// Witness counts recent samples that came with timestamps of their clients. Samples older than the retention time say
+// nothing about the present and are not counted, except for those that a new cluster rejects as too old.
 type Witness struct {
 	Agree  uint64 // about as new as the cluster time
 	Differ uint64 // older
 }
 
-// Relocation is a member that answers at another address than the one in the cluster state.
+// Relocation is a member that responds at another address than the one in the cluster state.
 type Relocation struct {
 	Node    cluster.NodeID
 	Address string
@@ -69,7 +69,7 @@ type CorruptReplica struct {
 	Epoch uint64
 }
 
-// ReportReply is the answer of the meta group's leader to a NodeReport.
+// ReportReply is the response of the meta group's leader to a NodeReport.
 type ReportReply struct {
 	// State is the newest encoded cluster state, or nil if the node already has it.
 	State []byte
@@ -130,10 +130,10 @@ type HeardReport struct {
 
 // HeardClocks is what the meta group's leader knows of the time.
 type HeardClocks struct {
-	// Now is the cluster time: the median of the clocks of all living nodes. If their number is even, it is one of the two in
+	// Now is the cluster time: the median of the clocks of all live nodes. If their number is even, it is one of the two in
 	// the middle: the one closer to the retention time, or the earlier one if that is unknown.
 	Now metric.Timestamp
 	// Late is the later one of the two in the middle, or Now.
 	Late    metric.Timestamp
-	Witness Witness // of all living nodes
+	Witness Witness // of all live nodes
 }

@@ -7,21 +7,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// Notifier wakes people.
+// Notifier turns the alerts of rule groups into notifications.
 type Notifier interface {
-	// Notify takes the alerts that a group has as of its newest evaluation: all that fire, and those that ended a short while ago. The
-	// node that evaluates the group calls it once the evaluation is stored, but not for evaluations that are made up for. While
-	// those take long, it calls it with what fires now, and with what fired before them. What
-	// fired at an earlier call, on any node, and is not there any more has ended. It returns at once, and keeps nothing of its
-	// arguments that it could change.
+	// Notify takes a group's alerts as of its newest evaluation: all that fire, and those that resolved recently. The
+	// node that evaluates the group calls it once the evaluation is stored, but not for catch-up evaluations. During a
+	// long catch-up, it calls it with what fires now and what fired before. An alert that fired at an earlier call, on
+	// any node, and is missing now is resolved. It returns at once, and retains no argument that it could modify.
 	Notify(group rule.Group, at time.Time, alerts []rule.Alert)
 }
 
-// RuleEngine computes what the expressions of rules say. It is safe for concurrent use.
+// RuleEngine evaluates the expressions of rules. It is safe for concurrent use.
 type RuleEngine interface {
-	// Record returns the results of r, a recording rule of g, as of a time, with its labels. Each series is there once.
+	// Record returns the results of r, a recording rule of g, as of a time, with its labels. Each series occurs once.
 	//
-	// An error that may pass is of a kind that says so (see fault.Kind.Lasting); others are the rule's.
+	// The kind of an error says whether it is transient (see fault.IsTransient); other errors are the rule's own.
 	Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error)
 	// Alert returns what r, an alerting rule of g, finds: with labels, annotations and values, but without states and times.
 	// Errors are as those of Record.
@@ -39,11 +38,11 @@ type RuleEngine interface {
 type BackfillEngine interface {
 	// Reads is that of RuleEngine.
 	Reads(r *rule.Rule) (metrics []string, known bool)
-	// Lookback returns how old the samples may be that r reads. It returns Unprocessable if the past of r cannot be computed.
+	// Lookback returns how old the samples may be that r reads. It returns Unprocessable if r cannot be backfilled.
 	Lookback(r *rule.Rule) (time.Duration, error)
-	// RecordRange calls use with each series that r, a recording rule of g, would have recorded at from and at every interval of g after it
-	// until to: each series once. use keeps nothing of the course. The errors are those of RuleEngine.Record, and Unprocessable
-	// (too_many_samples, question_too_large) or Timeout for too much at once.
+	// RecordRange calls use once with each series that r, a recording rule of g, would have recorded at from and at
+	// every interval of g after it until to. use must not retain its argument. The errors are those of
+	// RuleEngine.Record, and Unprocessable (too_many_samples, question_too_large) or Timeout if the range is too large.
 	RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error
 }
 

@@ -53,22 +53,22 @@ type Snapshots interface {
 	// OpenSnapshot returns the data of a kept snapshot, which is then kept until the data is closed. It returns
 	// NotFound if the snapshot was deleted or another node made it.
 	OpenSnapshot(ctx context.Context, id shard.ID, manifest []byte) (SnapshotData, error)
-	// ReleaseSnapshot stops keeping a snapshot, which makes room for another one. It is deleted once its last reader has
+	// ReleaseSnapshot releases a snapshot, which frees a slot for another one. It is deleted once its last reader has
 	// closed the data.
 	ReleaseSnapshot(id shard.ID, manifest []byte)
 
 	// ReceiveSnapshot starts to receive a snapshot. The shard's own data is not touched. It returns Conflict while
-	// another one is being received, or for a manifest of another shard or an unknown format; Corrupt for a
-	// manifest that fails its check; DiskFull if there is no room for the data.
+	// another one is being received, or for a manifest of another shard or an unknown format; Corrupt for a manifest
+	// that fails its check; DiskFull if there is no space for the data.
 	ReceiveSnapshot(ctx context.Context, id shard.ID, manifest []byte) (SnapshotWriter, error)
 	// ReceivedSnapshot returns the last committed snapshot, or false if there is none to install: it was installed,
 	// or it is older than the shard was when it was opened. Only Index and Term of its state are set. It survives
 	// restarts, so that an installation that a crash interrupted can be repeated.
 	ReceivedSnapshot(ctx context.Context, id shard.ID) (ShardSnapshot, bool, error)
-	// InstallSnapshot replaces the shard's whole content, in memory and on disk, by the received snapshot with
-	// this manifest, and returns its state. It must not run concurrently with Append or Cut of the shard. The new
-	// content is durable when it returns. After a crash the shard has either all old or all new content. Running
-	// queries are answered from the old content, or fail with an error that says they can be retried. It returns
-	// NotFound if no such snapshot was received. After any error the old content remains.
+	// InstallSnapshot replaces the shard's whole content, in memory and on disk, by the received snapshot with this
+	// manifest, and returns its state. It must not run concurrently with Append or Cut of the shard. The new content is
+	// durable when it returns. After a crash the shard has either all old or all new content. Running queries are
+	// served from the old content, or fail with a transient error. It returns NotFound if no such snapshot was
+	// received. After any error the old content remains.
 	InstallSnapshot(ctx context.Context, id shard.ID, manifest []byte) (AppliedState, error)
 }

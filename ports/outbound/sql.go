@@ -13,8 +13,8 @@ import (
 
 // StatementEngine runs statements in SQL over tables that are made of samples.
 type StatementEngine interface {
-	// RunStatement writes the result of s to `to`. It asks source for the tables that s names, one call at a time. Its
-	// errors are those of inbound.Statements, and those of source.
+	// RunStatement writes the result of s to `to`. It reads the tables that s names from source, one call at a time.
+	// Its errors are those of inbound.Statements, and those of source.
 	RunStatement(ctx context.Context, s statement.Statement, source TableSource, to io.Writer) error
 }
 
@@ -28,8 +28,8 @@ type TableSource interface {
 	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
 	// Scan returns a scan of the selected samples. It reads nothing yet, and need not be read to its end.
 	Scan(selector rawdata.Selector) SampleScan
-	// Aggregate has the nodes aggregate samples, as inbound.Queries does, with the same errors. The caller must
-	// release the answer.
+	// Aggregate has the nodes aggregate samples, as inbound.Queries does, with the same errors. The caller must release
+	// the result.
 	Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error)
 	// PromQL passes each series of a query's result to use, as PromQLEvaluator does.
 	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) error

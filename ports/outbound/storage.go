@@ -16,8 +16,8 @@ import (
 
 // Storage stores the shards of one node.
 //
-// The path of a sample: Append puts it into memory. Cut freezes what is in memory, together with the state of
-// the log that belongs to it. Flush makes the cut durable. Merge joins flushed pieces into larger ones.
+// The path of a sample: Append puts it into memory. Cut freezes what is in memory, together with the state of the log
+// that belongs to it. Flush makes the cut durable. Compact joins flushed runs into larger ones.
 type Storage interface {
 	ShardWriter
 	ShardReader
@@ -61,17 +61,17 @@ type Columns struct {
 	// KeepValues is the exception to Replace that a stale marker replaces no value. The state machine drops such
 	// markers; storage ignores it.
 	KeepValues bool
-	// Slot is that of the scrape which the samples are from, if any. It comes with Replace. The state machine leaves out what the
-	// slot has already; storage ignores it.
+	// Slot identifies the scrape that the samples are from, if any. It comes with Replace. The state machine drops what
+	// the slot has already; storage ignores it.
 	Slot target.Slot
-	// DropExpired leaves out the samples before their metric's cut-off and stores the rest, where Append would
-	// refuse the columns as a whole. It is for writes that were acknowledged on that condition.
+	// DropExpired drops the samples before their metric's cut-off and stores the rest, where Append would reject the
+	// columns as a whole. It is for writes that were acknowledged on that condition.
 	DropExpired bool
 	// Limits bound the series of the shard. They come with the samples, so every replica applies the same ones.
 	Limits SeriesLimits
 }
 
-// Resize makes room for so many samples in the same memory where it is enough. The caller sets all of them.
+// Resize sets the number of samples, reusing the memory if it is large enough. The caller sets all of them.
 func (c *Columns) Resize(samples int) {
 	c.Series = slices.Grow(c.Series[:0], samples)[:samples]
 	c.Timestamps = slices.Grow(c.Timestamps[:0], samples)[:samples]
@@ -86,7 +86,7 @@ type SeriesSample struct {
 	Value  float64
 }
 
-// SeriesLimits bound the series of a shard. Beyond them new series are refused, but known ones are not.
+// SeriesLimits bound the cardinality of a shard. Beyond them new series are rejected, but known ones are not.
 type SeriesLimits struct {
 	Shard  int // 0: metric.SeriesPerShardMax
 	Metric int // series of one metric in the shard; 0: not limited
@@ -99,7 +99,7 @@ type RejectedSeriesError struct {
 
 // Error implements error.
 func (r *RejectedSeriesError) Error() string {
-	return fmt.Sprintf("%d new series are refused", len(r.Keys))
+	return fmt.Sprintf("%d new series are rejected", len(r.Keys))
 }
 
 // Deletion selects samples to delete: those of Metric in Range.
@@ -117,27 +117,27 @@ type SeriesCount struct {
 // ShardWriter changes what shards hold, in the order of their logs. Calls for one shard that change it must be serial. Queries see the
 // effect when a method returns. It is durable after a later Cut and Flush, which also free the space of what was deleted over time.
 type ShardWriter interface {
-	// Append adds samples. Queries see them when it returns; they are durable after a later Cut and Flush.
-	// Calls for one shard must be serial. Append defines series that are new to the shard and numbers them in
-	// order of appearance.
+	// Append adds samples. Queries see them when it returns; they are durable after a later Cut and Flush. Calls for
+	// one shard must be serial. Append defines series that are new to the shard and numbers them in order of
+	// appearance.
 	//
-	// It refuses columns as a whole, and changes nothing, with one of these errors. Equal content gets the same
-	// one on every replica.
+	// It rejects columns as a whole, and changes nothing, with one of these errors. Equal content gets the same one on
+	// every replica.
 	//   - series_limit (Unprocessable), with a RejectedSeriesError: new series would exceed Limits
 	//   - timestamp_expired (Unprocessable): a sample is before its metric's cut-off
 	//   - series_removed (Conflict): Numbers has the number of a removed series, see RemoveEmptySeries
 	//
-	// Any other error means that the shard's storage is broken. Corrupt is returned for a series number that
-	// was never assigned, because then this replica's series differ from those of the others.
+	// Any other error means that the shard's storage is broken. Corrupt is returned for a series number that was never
+	// assigned, because then this replica's series differ from those of the others.
 	Append(ctx context.Context, id shard.ID, columns Columns) error
 	// Delete deletes the selected samples that came earlier in the log. Samples that come later are kept,
 	// whatever their timestamps. existed reports whether the metric had a series with samples before, and is the
 	// same on every replica. A series without samples no longer exists until a new sample brings it back.
 	Delete(ctx context.Context, id shard.ID, d Deletion) (existed bool, err error)
-	// Retain sets the cut-offs of all metrics, including metrics that do not exist yet. Earlier samples in the
-	// log that are before their cut-off are deleted for good. Later ones are refused, see Append.
-	// Cut-offs of a newer epoch replace older ones, whether they are higher or lower. Within one epoch cut-offs
-	// only rise. Cut-offs of an older epoch are ignored.
+	// Retain sets the cut-offs of all metrics, including metrics that do not exist yet. Earlier samples in the log that
+	// are before their cut-off are deleted permanently. Later ones are rejected, see Append. Cut-offs of a newer epoch
+	// replace older ones, whether they are higher or lower. Within one epoch cut-offs only rise. Cut-offs of an older
+	// epoch are ignored.
 	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
 	// RemoveEmptySeries removes all series of a shard that have no samples, because these were deleted or have
 	// expired, and returns how many. It gives the same result on every replica. Calls must be serial with Append. It
@@ -150,12 +150,11 @@ type ShardWriter interface {
 	// definition before it applies that proposal. If it has removed the series meanwhile, Append says so.
 
 	// SeriesEpoch returns, at once, an identifier of the storage that holds the shard's series on this node. Series
-	// numbers that were read in an era are valid as long as SeriesEpoch returns it. Removing series ends an era. Eras
-	// are unique within a process. 0 means that the shard is not open here.
+	// numbers that were read in an epoch are valid as long as SeriesEpoch returns it. Removing series ends an epoch.
+	// Epochs are unique within a process. 0 means that the shard is not open here.
 	SeriesEpoch(id shard.ID) uint32
-	// NumberSeries sets numbers[i] to the number of the series keys[i] plus one, or to 0 if the shard has not
-	// applied that series here yet. Both slices must have the same length. It returns the era in which the
-	// numbers are valid.
+	// NumberSeries sets numbers[i] to the number of the series keys[i] plus one, or to 0 if the shard has not applied
+	// that series here yet. Both slices must have the same length. It returns the epoch in which the numbers are valid.
 	NumberSeries(id shard.ID, keys []string, numbers []uint32) (epoch uint32)
 	// NewestSince returns, at once, the newest sample of each series of columns, where that is at or after a time. It is the same
 	// on every replica. Calls must be serial with Append.
@@ -169,7 +168,7 @@ type ShardWriter interface {
 	// not open here.
 	MetricsAfter(id shard.ID, at metric.Timestamp) []metric.Metric
 
-	// A proposed write can no longer be refused, so there must be room for it before.
+	// A proposed write can no longer be rejected, so it must be admitted first.
 
 	// Admit waits until bytes more of recent samples fit into memory. If ctx ends first, it returns Exhausted
 	// (memtable_full) with a time after which to retry. It returns DiskFull (disk_full) at once while free disk
@@ -185,17 +184,17 @@ type ShardReader interface {
 	// before the call counts exactly once. Exceeded limits give the errors of package aggregate.
 	Partials(ctx context.Context, shards []shard.ID, q aggregate.Query) (aggregate.Table, error)
 	// ReadSamples returns the samples in shards that q selects: each that was appended before the call once, without
-	// those that others replaced. The selectors are read shortly one after the other: a sample that is appended during
-	// the call may be in the answer to a later one only. It returns Unprocessable (too_many_samples) for more than
-	// rawdata.SamplesMax. Columns may be shared: nobody may change them.
+	// those that others replaced. The selectors are read in quick succession: a sample that is appended during the call
+	// may be in the result of a later one only. It returns Unprocessable (too_many_samples) for more than
+	// rawdata.SamplesMax. Columns may be shared and must not be modified.
 	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error)
 	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
 	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
 	// are decided as in inbound.Queries.
 	Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
-	// ListSeries returns the items in shards that l asks for, ascending bytewise and without duplicates. If there
-	// are more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.
+	// ListSeries returns the items in shards that l selects, ascending bytewise and without duplicates. If there are
+	// more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.
 	ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error)
 	// PinContent pins, at once, everything appended to the shard so far, and returns a function that computes its
 	// digest. Later appends, cuts and flushes do not change the result. PinContent must not run concurrently with
@@ -222,7 +221,7 @@ type ShardKeeper interface {
 	// Quarantine, call it again.
 	Quarantine(ctx context.Context, id shard.ID) error
 
-	// WantsCut reports, at once, whether the shard has enough recent samples for a cut.
+	// NeedsCut reports, at once, whether the shard has enough recent samples for a cut.
 	WantsCut(id shard.ID) bool
 	// Cut freezes everything appended so far as the content of state. It returns at once. It must not run
 	// concurrently with Append of the same shard. If the previous cut is not flushed yet, the two become one.
@@ -231,15 +230,15 @@ type ShardKeeper interface {
 	// state. What it wrote survives a power failure once it returns. Without a cut it returns at once. After an
 	// error the cut stays readable and the next Flush writes it again, unless the error's kind is Corrupt.
 	Flush(ctx context.Context, id shard.ID) (durable uint64, err error)
-	// PagesStored returns, at once, the number of the newest durable page. Later cuts may leave out the Data of
-	// pages up to that number. Such a page stays readable as long as cuts list it.
+	// PagesStored returns, at once, the number of the newest durable page. Later cuts may omit the Data of pages up to
+	// that number. Such a page stays readable as long as cuts list it.
 	PagesStored(id shard.ID) uint64
 	// ReadPage returns the Data of a page that the newest durable state lists. It returns Corrupt if the page
 	// is missing.
 	ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byte, error)
-	// WantsMerge reports, at once, whether merging would speed up queries or free disk space.
+	// NeedsCompaction reports, at once, whether a compaction would speed up queries or free disk space.
 	WantsMerge(id shard.ID) bool
-	// Merge does one bounded step and reports whether there is more to do. With all set, it merges everything that
-	// can be merged, not only what is worth it. If ctx ends it stops early and loses nothing.
+	// Compact does one bounded step and reports whether there is more to do. With all set, it compacts everything that
+	// it can, not only what is worthwhile. If ctx ends it stops early and loses nothing.
 	Merge(ctx context.Context, id shard.ID, all bool) (more bool, err error)
 }

@@ -55,7 +55,7 @@ func TestRecoverOneOfThree(t *testing.T) {
 	left, to := f.Node("w1").Dir, filepath.Join(t.TempDir(), "data")
 	before := content(t, left)
 	out := succeed(t, "recover", "--from", left, "--to", to, "--dry-run")
-	for _, want := range []string{"8 of 8 shards have a copy", "Not here: c1, w2", "Nothing was changed"} {
+	for _, want := range []string{"8 of 8 shards have a replica", "Not here: c1, w2", "Nothing was changed"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
@@ -78,7 +78,7 @@ func TestRecoverOneOfThree(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(left, "raftlog")))
 	must(t, os.RemoveAll(filepath.Join(left, "shards", "3")))
 	to = filepath.Join(t.TempDir(), "data")
-	if code, out := run(t, "recover", "--from", left, "--to", to); code != 1 || !strings.Contains(out, "copy of these shards: 3;") {
+	if code, out := run(t, "recover", "--from", left, "--to", to); code != 1 || !strings.Contains(out, "replica of these shards: 3;") {
 		t.Errorf("without a shard: %d %s, want 1 and its number", code, out)
 	}
 	succeed(t, "recover", "--from", left, "--to", to, "--allow-missing-shards")

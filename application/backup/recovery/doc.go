@@ -1,9 +1,9 @@
-// Package recovery makes one node of the data directories that a disaster has left.
+// Package recovery rebuilds one node from the data directories that survived a disaster.
 //
-// Add each directory to a Recovery. Survey then finds the best way to put each shard together, Show prints that and what
-// may be missing, and Fill fills the data directory of a new node. The directories do not change.
+// Add each directory to a Recovery. Survey then finds the best way to rebuild each shard, Show prints that and what may
+// be missing, and Fill fills the data directory of a new node. The old directories are not modified.
 //
-// The rules by which copies are chosen are in package backup, and the reasons in its DESIGN.md.
+// The rules by which replicas are chosen are in package backup, and the reasons in its DESIGN.md.
 package recovery
 
 import (

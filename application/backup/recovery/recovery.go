@@ -28,13 +28,13 @@ type Progress interface {
 
 // recovered is how a shard is put together.
 type recovered struct {
-	shard  shard.ID
-	copies []backup.Copy
-	choice backup.Choice
-	found  bool
+	shard    shard.ID
+	replicas []backup.Replica
+	choice   backup.Choice
+	found    bool
 }
 
-// Add adds the data directory of a node. Each needs a name of its own, for people. The directories must be of one cluster.
+// Add adds the data directory of a node. Each needs a unique display name. The directories must be of one cluster.
 func (r *Recovery) Add(ctx context.Context, name string, old StoppedNode) error {
 	return r.from.add(ctx, name, old)
 }
@@ -42,7 +42,7 @@ func (r *Recovery) Add(ctx context.Context, name string, old StoppedNode) error 
 // State returns the newest state of the cluster that any of the directories has.
 func (r *Recovery) State() *cluster.State { return r.from.state }
 
-// Survey reads all copies of all shards and chooses among them.
+// Survey reads all replicas of all shards and chooses among them.
 func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 	ids := r.from.state.Blueprint().Shards.All()
 	r.plan = make([]recovered, len(ids))
@@ -54,23 +54,23 @@ func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 	p.Expect(total)
 	for i, id := range ids {
 		p.Step("reading shard %v of %d", id, len(ids))
-		copies, err := r.from.copies(ctx, id)
+		replicas, err := r.from.replicas(ctx, id)
 		if err != nil {
 			return err
 		}
-		r.plan[i] = recovered{shard: id, copies: copies}
-		r.plan[i].choice, r.plan[i].found = backup.Choose(copies)
+		r.plan[i] = recovered{shard: id, replicas: replicas}
+		r.plan[i].choice, r.plan[i].found = backup.Choose(replicas)
 		p.Count(sizes[i])
 	}
 	return nil
 }
 
-// Show prints what Survey has chosen and what may be missing, and returns the shards without a copy.
+// Show prints what Survey has chosen and what may be missing, and returns the shards without a replica.
 func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 	return showPlan(out, &r.from, r.plan)
 }
 
-// Fill puts the shards together as Survey has chosen. Those without a copy stay empty.
+// Fill rebuilds the shards as Survey has chosen. Those without a replica stay empty.
 func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 	b, total := rebuilding{to: to}, int64(0)
 	for _, one := range r.plan {

@@ -159,7 +159,7 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	if err != nil || missing != nil {
 		t.Fatalf("Show=%v, %v, want a copy of the shard", missing, err)
 	}
-	for _, want := range []string{"a at 4, behind", "c damaged (it has no Raft log)", "1 of 1 shards have a copy. All nodes of the cluster are here"} {
+	for _, want := range []string{"a at 4, behind", "c damaged (it has no Raft log)", "1 of 1 shards have a replica. All nodes of the cluster are here"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}

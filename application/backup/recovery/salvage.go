@@ -23,7 +23,7 @@ type salvage struct {
 
 // source is the data directory of a node that does not run.
 type source struct {
-	name    string // for people
+	name    string // for display
 	old     StoppedNode
 	node    string // the node's id
 	cluster string // its id
@@ -42,7 +42,7 @@ func (s *salvage) add(ctx context.Context, name string, old StoppedNode) error {
 		return err
 	}
 	if !member {
-		return fault.New(fault.Invalid, "no_member", "this node was in no cluster; leave its directory out")
+		return fault.New(fault.Invalid, "no_member", "this node was in no cluster; omit its directory")
 	}
 	from := &source{name: name, old: old, node: node, cluster: membership.ClusterID}
 	if len(s.sources) > 0 && from.cluster != s.sources[0].cluster {
@@ -77,17 +77,17 @@ func (s *salvage) newerMeta(ctx context.Context, old StoppedNode) error {
 	return err
 }
 
-// copies returns what the directories have of a shard. It reads all of their files of the shard.
-func (s *salvage) copies(ctx context.Context, id shard.ID) ([]backup.Copy, error) {
-	var all []backup.Copy
+// replicas returns what the directories have of a shard. It reads all of their files of the shard.
+func (s *salvage) replicas(ctx context.Context, id shard.ID) ([]backup.Replica, error) {
+	var all []backup.Replica
 	for _, from := range s.sources {
 		paths, err := from.old.Paths(id)
-		c := backup.Copy{Source: from.name}
+		c := backup.Replica{Source: from.name}
 		c.Damage = errors.Join(err, from.readLog(id, &c))
 		if len(paths) > 0 {
 			from.readFile(ctx, id, paths[0], &c)
 			for _, received := range paths[1:] { // a snapshot that was not installed
-				other := backup.Copy{Source: from.name}
+				other := backup.Replica{Source: from.name}
 				from.readFile(ctx, id, received, &other)
 				all = append(all, other)
 			}
@@ -97,10 +97,10 @@ func (s *salvage) copies(ctx context.Context, id shard.ID) ([]backup.Copy, error
 	return all, ctx.Err()
 }
 
-// bytes returns the size of the files that copies reads.
+// bytes returns the size of the files that replicas reads.
 func (s *salvage) bytes(id shard.ID) (total int64) {
 	for _, from := range s.sources {
-		paths, _ := from.old.Paths(id) // copies reports the error
+		paths, _ := from.old.Paths(id) // replicas reports the error
 		for _, path := range paths {
 			total += from.old.FileBytes(path)
 		}
@@ -116,7 +116,7 @@ func (s *salvage) chosenBytes(r recovered) int64 {
 	return 0
 }
 
-func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *backup.Copy) {
+func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *backup.Replica) {
 	file, err := from.old.ReadFile(ctx, path, from.cluster, id)
 	if err != nil {
 		c.Damage = errors.Join(c.Damage, err)
@@ -125,7 +125,7 @@ func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *b
 	c.Path, c.File, c.Newest = path, backup.Position{Term: file.Term, Index: file.Index}, max(c.Newest, file.Newest)
 }
 
-func (from *source) readLog(id shard.ID, c *backup.Copy) error {
+func (from *source) readLog(id shard.ID, c *backup.Replica) error {
 	if from.logs == nil {
 		return from.logErr
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// showPlan prints the plan and what may be missing, and returns the shards without a copy.
+// showPlan prints the plan and what may be missing, and returns the shards without a replica.
 func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string, err error) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(table, "shard\tbest copy\tapplied\tterm\tlast sample\tother copies") // Flush returns its error.
+	_, _ = fmt.Fprintln(table, "shard\tbest replica\tapplied\tterm\tlast sample\tother replicas") // Flush returns its error.
 	for _, r := range plan {
 		if !r.found {
 			missing = append(missing, r.shard.String())
@@ -27,23 +27,23 @@ func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string,
 	if err := table.Flush(); err != nil {
 		return nil, err
 	}
-	text := "All nodes of the cluster are here, so no acknowledged sample is missing in these copies."
+	text := "All nodes of the cluster are here, so no acknowledged sample is missing in these replicas."
 	unsure := slices.ContainsFunc(plan, func(r recovered) bool { return r.mayMiss(len(from.state.Shard(r.shard).Replicas)) })
 	if lost := from.missingNodes(); len(lost) > 0 {
 		text = "Not here: " + strings.Join(lost, ", ") + ". What only lost nodes had acknowledged may be missing: at most what was written after the times above."
 	} else if unsure {
-		text = "All nodes of the cluster are here, but most copies of some shards are damaged: what only those had may be missing."
+		text = "All nodes of the cluster are here, but most replicas of some shards are damaged: what only those had may be missing."
 	}
-	_, err = fmt.Fprintf(out, "%d of %d shards have a copy. %s\n", len(plan)-len(missing), len(plan), text)
+	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n", len(plan)-len(missing), len(plan), text)
 	return missing, err
 }
 
-// mayMiss reports whether so many copies are damaged that an acknowledged write may be in none of the others. A majority
-// of the shard's replicas had each.
+// mayMiss reports whether so many replicas are damaged that an acknowledged write, which a quorum had, may be in none
+// of the others.
 func (r recovered) mayMiss(replicas int) bool {
 	damaged := 0
-	for i := range r.copies {
-		if r.copies[i].Damage != nil {
+	for i := range r.replicas {
+		if r.replicas[i].Damage != nil {
 			damaged++
 		}
 	}
@@ -65,7 +65,7 @@ func (r recovered) name() string {
 // newest returns the time of the last sample.
 func (r recovered) newest() string {
 	at := time.UnixMicro(0)
-	for _, c := range []*backup.Copy{r.choice.File, r.choice.Log} {
+	for _, c := range []*backup.Replica{r.choice.File, r.choice.Log} {
 		if c != nil && c.Newest > 0 && time.UnixMicro(int64(c.Newest)).After(at) {
 			at = time.UnixMicro(int64(c.Newest))
 		}
@@ -76,11 +76,11 @@ func (r recovered) newest() string {
 	return at.UTC().Format(time.RFC3339)
 }
 
-// others describes the copies that are not used, and what is wrong with any.
+// others describes the replicas that are not used, and what is wrong with any.
 func (r recovered) others() string {
 	var list []string
-	for i := range r.copies {
-		c := &r.copies[i]
+	for i := range r.replicas {
+		c := &r.replicas[i]
 		end := c.End()
 		switch {
 		case c.Damage != nil:

@@ -9,20 +9,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestRecoverSaysWhatMayBeMissing damages one copy of three, which loses nothing, and then two.
+// TestRecoverSaysWhatMayBeMissing damages one replica of three, which loses nothing, and then two.
 func TestRecoverSaysWhatMayBeMissing(t *testing.T) {
 	from := &salvage{state: states.New(t, "a", "b", "c"), sources: []*source{{node: "a"}, {node: "b"}, {node: "c"}}}
 	end := backup.Position{Term: 1, Index: 9}
-	copies := []backup.Copy{{Source: "a", Path: "a", File: end}, {Source: "b", Path: "b", File: end}, {Source: "c", Path: "c", File: end}}
+	replicas := []backup.Replica{{Source: "a", Path: "a", File: end}, {Source: "b", Path: "b", File: end}, {Source: "c", Path: "c", File: end}}
 	for damaged, want := range []string{"so no acknowledged sample is missing", "so no acknowledged sample is missing", "may be missing"} {
 		if damaged > 0 {
-			copies[damaged] = backup.Copy{Source: copies[damaged].Source, Damage: errors.New("a bit flipped")}
+			replicas[damaged] = backup.Replica{Source: replicas[damaged].Source, Damage: errors.New("a bit flipped")}
 		}
-		r := recovered{copies: copies}
-		r.choice, r.found = backup.Choose(copies)
+		r := recovered{replicas: replicas}
+		r.choice, r.found = backup.Choose(replicas)
 		var out strings.Builder
 		if _, err := showPlan(&out, from, []recovered{r}); err != nil || !strings.Contains(out.String(), want) {
-			t.Errorf("%d of 3 copies are damaged: %v\n%s, want %q", damaged, err, out.String(), want)
+			t.Errorf("%d of 3 replicas are damaged: %v\n%s, want %q", damaged, err, out.String(), want)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// documentTextBytesMax bounds the content of a document before it is compressed.
-const documentTextBytesMax = 8 << 20
+// documentBytesMax bounds the content of a document before it is compressed.
+const documentBytesMax = 8 << 20
 
 // Documents implements outbound.Documents with the cluster's state.
 type Documents struct {
@@ -65,7 +65,7 @@ func (d *Documents) Get(kind, name string) (outbound.Document, error) {
 	if !found {
 		return outbound.Document{}, cluster.ErrNoConfigObject(kind, name)
 	}
-	return unpack(stored)
+	return decompress(stored)
 }
 
 // List implements outbound.Documents.
@@ -79,11 +79,11 @@ func (d *Documents) List(kind string) ([]outbound.Document, error) {
 		if stored.Kind != kind {
 			continue
 		}
-		unpacked, err := unpack(stored)
+		decompressed, err := decompress(stored)
 		if err != nil {
 			return nil, err
 		}
-		documents = append(documents, unpacked)
+		documents = append(documents, decompressed)
 	}
 	return documents, nil
 }
@@ -96,18 +96,18 @@ func (d *Documents) Put(ctx context.Context, document outbound.Document) (outbou
 	if err := d.check(); err != nil {
 		return outbound.Document{}, err
 	}
-	if len(document.Content) > documentTextBytesMax {
+	if len(document.Content) > documentBytesMax {
 		return outbound.Document{}, fault.Newf(fault.Invalid, "document_too_large", "the %s named %q has %d bytes, and may have %d; split it",
-			document.Kind, document.Name, len(document.Content), documentTextBytesMax)
+			document.Kind, document.Name, len(document.Content), documentBytesMax)
 	}
-	packed, err := pack(document)
+	compressed, err := compress(document)
 	if err != nil {
 		return outbound.Document{}, err
 	}
-	if err := d.change(ctx, meta.Command{Document: &packed}); err != nil {
+	if err := d.change(ctx, meta.Command{Document: &compressed}); err != nil {
 		return outbound.Document{}, err
 	}
-	return d.Get(document.Kind, document.Name) // unless it was removed since, then that is the answer
+	return d.Get(document.Kind, document.Name) // NotFound if it was removed since
 }
 
 // Delete implements outbound.Documents.
@@ -127,23 +127,23 @@ func (d *Documents) check() error {
 	return err
 }
 
-func pack(d outbound.Document) (cluster.ConfigObject, error) {
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+func compress(d outbound.Document) (cluster.ConfigObject, error) {
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
 	if _, err := w.Write(d.Content); err != nil {
 		return cluster.ConfigObject{}, fmt.Errorf("compress a document: %w", err)
 	}
 	if err := w.Close(); err != nil {
 		return cluster.ConfigObject{}, fmt.Errorf("compress a document: %w", err)
 	}
-	return cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: packed.Bytes()}, nil
+	return cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: compressed.Bytes()}, nil
 }
 
-func unpack(d cluster.ConfigObject) (outbound.Document, error) {
+func decompress(d cluster.ConfigObject) (outbound.Document, error) {
 	r, err := gzip.NewReader(bytes.NewReader(d.Content))
 	var text []byte
 	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(r, documentTextBytesMax))
+		text, err = io.ReadAll(io.LimitReader(r, documentBytesMax))
 	}
 	if err != nil {
 		return outbound.Document{}, fault.Wrap(err, fault.Corrupt, "document_corrupt", fmt.Sprintf("the %s named %q cannot be read", d.Kind, d.Name))

@@ -46,10 +46,10 @@ func (s *Service) ChangeKey(ctx context.Context) (inbound.KeyChange, error) {
 	if err != nil {
 		return inbound.KeyChange{}, err
 	}
-	return inbound.KeyChange{Pending: true, WaitsFor: silentNodes(reports)}, nil
+	return inbound.KeyChange{Pending: true, WaitsFor: unreachableNodes(reports)}, nil
 }
 
-func silentNodes(reports []outbound.HeardReport) []cluster.NodeID {
+func unreachableNodes(reports []outbound.HeardReport) []cluster.NodeID {
 	var silent []cluster.NodeID
 	for _, r := range reports {
 		if r.Age > lead.SilentAfter {

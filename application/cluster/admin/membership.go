@@ -21,7 +21,7 @@ var errSingleNode = fault.New(fault.Conflict, "single_node",
 var (
 	errNoSecret = fault.New(fault.Conflict, "cluster_secret_missing", "nodes can be added by request only while the nodes trust each other by a CLUSTER_SECRET "+
 		"of at least 16 characters that is not AUTH_TOKEN; set it on every node, or name the node in WORKER_HOSTS of a control node")
-	errNoNode = fault.New(fault.Unavailable, "no_node", "no node answers at this address; the log of this node says more")
+	errNoNode = fault.New(fault.Unavailable, "no_node", "no node responds at this address; the log of this node says more")
 )
 
 // isSingle reports whether this node is a whole cluster, which no other node can join.
@@ -49,7 +49,7 @@ func (s *Service) AddNode(ctx context.Context, address string) (inbound.AddedNod
 	late := s.Timer.After(noNodeAfter)
 	who, err := s.Recruiter.RecruitBy(ctx, address, s.join)
 	if err != nil {
-		return inbound.AddedNode{}, s.unadded(ctx, address, err, late)
+		return inbound.AddedNode{}, s.addNodeError(ctx, address, err, late)
 	}
 	if _, member := s.View.State().Node(who.Node); !member {
 		// The node was removed from the cluster, but does not know that and still says that it is a member.
@@ -68,7 +68,7 @@ func (s *Service) AddNode(ctx context.Context, address string) (inbound.AddedNod
 	return added, nil
 }
 
-// relocate changes the address of a member, which must prove that it answers there.
+// relocate changes the address of a member, which must prove its identity there.
 func (s *Service) relocate(ctx context.Context, node cluster.Node, address string) error {
 	moved, err := node.WithAddress(address)
 	if err != nil {
@@ -88,12 +88,13 @@ func (s *Service) relocate(ctx context.Context, node cluster.Node, address strin
 		"the address of node %s was changed, but this node has not received the change yet, or it was changed again", node.ID()))
 }
 
-// noNodeAfter is how long it takes to answer that no node is at an address: longer than to wait for one that is silent.
+// noNodeAfter is the fixed delay of the response that no node is at an address. It exceeds the wait for an unresponsive
+// address.
 const noNodeAfter = join.ContactMax + time.Second/2
 
-// unadded returns the error of AddNode for err. All that is not a node gets the same one, and not before late, because clients
-// must not search the network with it.
-func (s *Service) unadded(ctx context.Context, address string, err error, late <-chan time.Time) error {
+// addNodeError returns the error of AddNode for err. Everything that is not a node gets the same error, and not before
+// late, so that clients cannot scan the network with it.
+func (s *Service) addNodeError(ctx context.Context, address string, err error, late <-chan time.Time) error {
 	switch {
 	case errors.Is(err, outbound.ErrNoNode):
 		s.Observer.NodeNotFound(address, err)
@@ -102,7 +103,7 @@ func (s *Service) unadded(ctx context.Context, address string, err error, late <
 		case <-ctx.Done():
 		}
 		return errNoNode
-	case fault.KindOf(err) == fault.Unauthenticated: // the other node refuses this one, not the client's token
+	case fault.KindOf(err) == fault.Unauthenticated: // the other node rejects this one, not the client's token
 		return fault.New(fault.Conflict, fault.From(err).Code(), fault.From(err).Message())
 	}
 	return err
@@ -132,8 +133,8 @@ func (s *Service) join(ctx context.Context, known cluster.Node, who outbound.Int
 	}, fault.Newf(fault.Unavailable, "join_unseen", "node %s was added, but this node has not received the change yet; try again", node.ID()))
 }
 
-// silentFor asks the meta group's leader for its reports. The result reports whether a node has been silent for longer
-// than a duration.
+// silentFor fetches the reports from the meta group's leader. The result reports whether a node has not reported for
+// longer than a duration.
 func (s *Service) silentFor(ctx context.Context) (func(cluster.NodeID, time.Duration) bool, error) {
 	_, reports, err := s.reports(ctx)
 	if err != nil {
@@ -145,7 +146,8 @@ func (s *Service) silentFor(ctx context.Context) (func(cluster.NodeID, time.Dura
 	}, nil
 }
 
-// RemoveNode implements inbound.Cluster. Once it has answered Gone, this node refuses the links of the removed one.
+// RemoveNode implements inbound.Cluster. Once it has returned Gone, this node rejects the connections of the removed
+// one.
 func (s *Service) RemoveNode(ctx context.Context, id cluster.NodeID) (inbound.Removal, error) {
 	removal, err := s.drain(ctx, id)
 	if err != nil || !removal.Gone || id == s.Self { // who is removed receives no changes any more
@@ -199,7 +201,7 @@ func removalOf(err error) (inbound.Removal, error) {
 }
 
 // Rebalance implements inbound.Cluster: it does one round of lead.Balancer now. Both may plan concurrently,
-// because a move is refused if its placement has changed since it was planned.
+// because a move is rejected if its placement has changed since it was planned.
 func (s *Service) Rebalance(ctx context.Context) (inbound.Rebalance, error) {
 	state, err := s.state()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Overview implements inbound.Cluster. While the meta group has no leader, it only contains what this node knows:
-// the cluster state, which nodes answer this one, and the status of its own replicas.
+// Overview implements inbound.Cluster. While the meta group has no leader, it only contains what this node knows: the
+// cluster state, which nodes it can reach, and the status of its own replicas.
 func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error) {
 	state, err := s.state()
 	if err != nil {
@@ -34,12 +34,12 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 	}
 	for _, n := range state.Nodes() {
 		r, known := heard[n.ID()]
-		results := r.Age <= lead.SilentAfter
+		reachable := r.Age <= lead.SilentAfter
 		if !leads {
-			results, r.Age, known = s.contact(n.ID())
+			reachable, r.Age, known = s.contact(n.ID())
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
-			Node: n, State: stateOf(n, results, known), LastHeard: r.Age, DiskFree: r.DiskFree, ClockOffset: r.ClockOffset, Version: r.Version,
+			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree, ClockOffset: r.ClockOffset, Version: r.Version,
 		})
 	}
 	own := heard[s.Self]
@@ -52,18 +52,18 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 }
 
 // contact is Contact for all nodes.
-func (s *Service) contact(id cluster.NodeID) (results bool, age time.Duration, known bool) {
+func (s *Service) contact(id cluster.NodeID) (reachable bool, age time.Duration, known bool) {
 	if id == s.Self {
 		return true, 0, true
 	}
 	return s.Locator.Contact(id)
 }
 
-func stateOf(n cluster.Node, results, known bool) inbound.NodeState {
+func stateOf(n cluster.Node, reachable, known bool) inbound.NodeState {
 	switch {
 	case !known:
 		return inbound.NodeUnknown
-	case !results:
+	case !reachable:
 		return inbound.NodeSilent
 	case n.Draining():
 		return inbound.NodeDraining

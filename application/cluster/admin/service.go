@@ -1,12 +1,13 @@
-// Package admin carries out what operators ask of the cluster, on any of its nodes. Its types are Service, and Documents, which keeps small texts of other use cases in the cluster's state.
+// Package admin serves operators' requests about the cluster, on any of its nodes. Its types are Service, and
+// Documents, which stores the config objects of other use cases in the cluster state.
 //
-// A question or change usually needs the meta group's leader: Service finds it on this node or another (atLeader), and
-// either proposes a command there or reads the reports that the leader has received. A change returns when this node's own
-// view of the cluster state shows it, so a client that asks the same node again sees its change.
+// A read or change usually needs the meta group's leader: Service finds it on this node or another (atLeader), and
+// either proposes a command there or reads the reports that the leader has received. A change returns when this node's
+// own view of the cluster state shows it, so a client reads its own changes from the same node.
 //
-// GET /cluster is Overview: the cluster state of this node, with the leader's reports of every node, or without a leader
-// with which nodes answer this one. To show another
-// value of a node there, follow application/cluster/DESIGN.md, "The path of a reported value".
+// GET /cluster is Overview: the cluster state of this node, with the leader's reports of every node, or without a
+// leader with the nodes that this one can reach. To show another value of a node there, follow
+// application/cluster/DESIGN.md, "The path of a reported value".
 package admin
 
 import (
@@ -42,7 +43,7 @@ type Config struct {
 	Recruiter *join.Recruiter
 	Prober    outbound.MemberProber
 	Locator   outbound.Locator
-	// RepairAfter is the time after which the cluster replaces the replicas of a silent node.
+	// RepairAfter is the time after which the cluster replaces the replicas of an unreachable node.
 	RepairAfter time.Duration
 	Timer       outbound.Timer
 	Entropy     outbound.Entropy
@@ -51,7 +52,7 @@ type Config struct {
 	Observer      outbound.Observer
 }
 
-// Service answers operators. It is safe for concurrent use.
+// Service serves operators' requests. It is safe for concurrent use.
 type Service struct{ Config }
 
 // New returns a service.
@@ -69,7 +70,7 @@ func (s *Service) state() (*cluster.State, error) {
 var errInDoubt = fault.New(fault.Unavailable, "outcome_unknown",
 	"the cluster may have made the change or not; send the same request again, it does no harm if the change was made")
 
-// propose replicates a change of the cluster state. It returns an error if the change was refused.
+// propose replicates a change of the cluster state. It returns an error if the change was rejected.
 func (s *Service) propose(ctx context.Context, c meta.Command) error {
 	_, err := s.proposeFor(ctx, c)
 	return err

@@ -51,7 +51,8 @@ func codeOf(err error) string {
 	return fault.From(err).Code()
 }
 
-// TestAProposalIsRepeatedOnlyIfItWasNotMade calls a node that is down, one that does not lead, and one whose answer is lost.
+// TestAProposalIsRepeatedOnlyIfItWasNotMade calls a node that is down, one that does not lead, and one whose response
+// is lost.
 func TestAProposalIsRepeatedOnlyIfItWasNotMade(t *testing.T) {
 	s, _, node := service(t)
 	gomock.InOrder(
@@ -63,14 +64,14 @@ func TestAProposalIsRepeatedOnlyIfItWasNotMade(t *testing.T) {
 	if codeOf(err) != codeOf(outbound.ErrAmbiguous) || strings.Contains(fault.From(err).Message(), "Idempotency-Key") {
 		t.Errorf("RemoveNode=%v, want the unknown outcome, without advice that is for writes", err)
 	}
-	wantAsked(t, s.Peers, "a", "b", "c")
+	wantCalled(t, s.Peers, "a", "b", "c")
 }
 
-func wantAsked(t *testing.T, peers outbound.Peers, names ...string) {
+func wantCalled(t *testing.T, peers outbound.Peers, names ...string) {
 	t.Helper()
 	members, _ := peers.(*states.Members)
 	if got := fmt.Sprint(members.Asked()); got != fmt.Sprint(names) {
-		t.Errorf("asked %v, want %v", got, names)
+		t.Errorf("called %v, want %v", got, names)
 	}
 }
 

@@ -63,7 +63,8 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// TestUpgradeWaitsForReports asks just after a start, when no node has reported. The reports come a second later, or never.
+// TestUpgradeWaitsForReports upgrades just after a start, when no node has reported. The reports come a second later,
+// or never.
 func TestUpgradeWaitsForReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _, node := service(t)

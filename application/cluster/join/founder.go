@@ -15,20 +15,20 @@ import (
 )
 
 // Founder founds a cluster. It runs on a control node that belongs to no cluster. It waits until all configured hosts
-// answer, and then founds a cluster with them if none of them belongs to one. If there are several control nodes, the one
+// respond, and then founds a cluster with them if none of them belongs to one. If there are several control nodes, the one
 // with the smallest NODE_ID founds it.
 //
 // Otherwise the node waits to be adopted. So a control node that lost its disk never founds a second cluster while its
 // workers still belong to the first one.
 type Founder struct {
-	self    cluster.Node
-	hosts   []string
-	plan    cluster.Blueprint
-	storage string
-	contact outbound.Recruiter
-	refuser *refuser
-	timer   outbound.Timer
-	mu      struct {
+	self     cluster.Node
+	hosts    []string
+	plan     cluster.Blueprint
+	storage  string
+	contact  outbound.Recruiter
+	rejecter *rejecter
+	timer    outbound.Timer
+	mu       struct {
 		sync.Mutex
 		waiting string
 	}
@@ -40,7 +40,7 @@ func NewFounder(
 	self cluster.Node, hosts []string, plan cluster.Blueprint, storage string,
 	contact outbound.Recruiter, clock outbound.Clock, timer outbound.Timer,
 ) *Founder {
-	f := &Founder{self: self, hosts: slices.Clone(hosts), plan: plan, storage: storage, contact: contact, refuser: newRefuser(contact, clock), timer: timer}
+	f := &Founder{self: self, hosts: slices.Clone(hosts), plan: plan, storage: storage, contact: contact, rejecter: newRejecter(contact, clock), timer: timer}
 	f.mu.waiting = "has not contacted its hosts yet"
 	return f
 }
@@ -71,7 +71,7 @@ func (f *Founder) Run(ctx context.Context) (*cluster.State, error) {
 	}
 }
 
-// result is what the node at one address said about itself.
+// result is the introduction of the node at one address.
 type result struct {
 	address string
 	who     outbound.Introduction
@@ -131,7 +131,7 @@ func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Se
 	return cluster.NewState(plan, nodes, level)
 }
 
-// rejectRepeated refuses node if another one in nodes has the same NODE_ID. It returns nil if none has.
+// rejectRepeated rejects node if another one in nodes has the same NODE_ID. It returns nil if none has.
 func (f *Founder) rejectRepeated(ctx context.Context, nodes []cluster.Node, node cluster.Node) error {
 	i := slices.IndexFunc(nodes, func(n cluster.Node) bool { return n.ID() == node.ID() })
 	if i < 0 || nodes[i].Incarnation() == node.Incarnation() { // the same node under two addresses
@@ -140,13 +140,13 @@ func (f *Founder) rejectRepeated(ctx context.Context, nodes []cluster.Node, node
 	return f.reject(ctx, node.Address(), ErrLivingNode(nodes[i], node.Address()))
 }
 
-// reject sends the node at address the reason why it is refused. It returns an error for Waiting.
+// reject sends the node at address the reason why it is rejected. It returns an error for Waiting.
 func (f *Founder) reject(ctx context.Context, address string, err error) error {
 	reason := fault.From(err).Message()
-	if err := f.refuser.reject(ctx, address, reason); err != nil {
-		return fmt.Errorf("refuses a node, but could not send it the reason (%s): %s", reasonOf(err), reason)
+	if err := f.rejecter.reject(ctx, address, reason); err != nil {
+		return fmt.Errorf("rejects a node, but could not send it the reason (%s): %s", reasonOf(err), reason)
 	}
-	return errors.New("refuses a node: " + reason)
+	return errors.New("rejects a node: " + reason)
 }
 
 // introduce contacts all hosts concurrently.
@@ -165,13 +165,13 @@ func (f *Founder) introduce(ctx context.Context) []result {
 	return results
 }
 
-// reasonOf returns in few words why a host did not answer.
+// reasonOf returns in few words why a host did not respond.
 func reasonOf(err error) string {
 	if f, ok := errors.AsType[*fault.Error](err); ok && f.Kind() != fault.Internal {
 		return f.Message()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "no answer within " + ContactMax.String()
+		return "no response within " + ContactMax.String()
 	}
 	return err.Error()
 }

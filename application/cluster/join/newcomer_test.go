@@ -138,7 +138,7 @@ func TestAdoption(t *testing.T) {
 			t.Errorf("adoption of another incarnation=%v, want ErrWrongNode", err)
 		}
 		membership, state = offer(t, "a", control, worker)
-		for range 2 { // a control node repeats an offer when it missed the answer
+		for range 2 { // a control node repeats an offer when it missed the response
 			if err := n.Adopt(membership, state); err != nil {
 				t.Fatal(err)
 			}
@@ -167,7 +167,7 @@ func TestAControlNodeFoundsACluster(t *testing.T) {
 			t.Errorf("state=%s, %v, want both nodes", r.state, err)
 		}
 		if got := strings.Join(*reasons, "\n"); !strings.Contains(got, "worker:1 (connection refused)") {
-			t.Errorf("reasons=%q, want the host that did not answer", got)
+			t.Errorf("reasons=%q, want the host that did not response", got)
 		}
 	})
 }
@@ -190,7 +190,7 @@ func TestAdoptionWhileFounding(t *testing.T) {
 
 func TestRejections(t *testing.T) {
 	n, r, _, _ := newNewcomer(t, node(t, "worker", cluster.Worker, 1))
-	if !n.Reject(Rejection{Reason: "a"}) || n.Reject(Rejection{Reason: "a"}) || !strings.HasSuffix(n.Waiting(), "; refused: a") {
+	if !n.Reject(Rejection{Reason: "a"}) || n.Reject(Rejection{Reason: "a"}) || !strings.HasSuffix(n.Waiting(), "; rejected: a") {
 		t.Errorf("Waiting=%q, want the first rejection to be new and the second not", n.Waiting())
 	}
 	for i := range 3 * rejectionsMax {

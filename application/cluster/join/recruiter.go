@@ -21,11 +21,11 @@ const (
 )
 
 // Recruiter makes waiting nodes members of the cluster. It contacts the addresses that this node was configured with,
-// and those of silent members, which may be waiting with an empty disk. Every member may adopt a node that the cluster
-// state already contains. Only the meta group's leader adds new nodes, or new incarnations, to the state.
+// and those of unreachable members, which may be waiting with an empty disk. Every member may adopt a node that the
+// cluster state already contains. Only the meta group's leader adds new nodes, or new incarnations, to the state.
 type Recruiter struct {
 	RecruiterConfig
-	refuser *refuser
+	rejecter *rejecter
 }
 
 // RecruiterConfig is what a Recruiter needs.
@@ -45,7 +45,7 @@ type RecruiterConfig struct {
 
 // NewRecruiter returns a recruiter that begins with Run.
 func NewRecruiter(c RecruiterConfig) *Recruiter {
-	return &Recruiter{RecruiterConfig: c, refuser: newRefuser(c.Contact, c.Clock)}
+	return &Recruiter{RecruiterConfig: c, rejecter: newRejecter(c.Contact, c.Clock)}
 }
 
 // Run takes a round every recruitInterval until ctx ends.
@@ -76,7 +76,7 @@ func (r *Recruiter) Round(ctx context.Context) {
 	}
 }
 
-// targets returns the configured addresses. On the meta group's leader it leaves out living members and adds silent ones.
+// targets returns the configured addresses. On the meta group's leader it omits live members and adds unreachable ones.
 func (r *Recruiter) targets(state *cluster.State) []string {
 	leads := r.Balancer.LeadsMeta()
 	targets := slices.Clone(r.Hosts)
@@ -134,13 +134,13 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 	return who, r.adopt(ctx, address, who)
 }
 
-// reject returns reason. If the node can never join as it is, refuse sends it the reason first; anything else is retried.
+// reject returns reason. If the node can never join as it is, it is sent the reason first; anything else is retried.
 func (r *Recruiter) reject(ctx context.Context, address string, reason error) error {
 	if kind := fault.KindOf(reason); kind != fault.Conflict && kind != fault.Invalid {
 		return reason
 	}
-	if err := r.refuser.reject(ctx, address, fault.From(reason).Message()); err != nil && ctx.Err() == nil {
-		r.Observer.TaskFailed("send "+address+" the reason why it is refused", err)
+	if err := r.rejecter.reject(ctx, address, fault.From(reason).Message()); err != nil && ctx.Err() == nil {
+		r.Observer.TaskFailed("send "+address+" the reason why it is rejected", err)
 	}
 	return reason
 }
@@ -166,7 +166,7 @@ func (r *Recruiter) join(ctx context.Context, known cluster.Node, who outbound.I
 	return r.Balancer.Propose(ctx, meta.Command{Join: &node})
 }
 
-// ErrLivingNode returns the error for a node at address that uses the id of a living member.
+// ErrLivingNode returns the error for a node at address that uses the id of a live member.
 func ErrLivingNode(known cluster.Node, address string) error {
 	return fault.Newf(fault.Conflict, "node_exists", "NODE_ID %s at %s belongs to the living node at %s; give each node its own",
 		known.ID(), address, known.Address())

@@ -70,7 +70,7 @@ func TestRecruiterRetriesAnAdoption(t *testing.T) {
 	})
 }
 
-// TestRecruiterSendsAReasonAgainThatWasNotReceived refuses a node of another cluster.
+// TestRecruiterSendsAReasonAgainThatWasNotReceived rejects a node of another cluster.
 func TestRecruiterSendsAReasonAgainThatWasNotReceived(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, contact, failures := recruiter(t, false)
@@ -83,13 +83,13 @@ func TestRecruiterSendsAReasonAgainThatWasNotReceived(t *testing.T) {
 			r.Round(t.Context())
 		}
 		if len(*failures) != 4 {
-			t.Errorf("failures %q, want three refusals and one that was not sent", *failures)
+			t.Errorf("failures %q, want three rejections and one that was not sent", *failures)
 		}
 	})
 }
 
-// TestRecruiterLeavesItselfOut is about a leader that has heard of nobody for a while, not even of itself.
-func TestRecruiterLeavesItselfOut(t *testing.T) {
+// TestRecruiterSkipsItself has a leader that has received no report for a while, not even its own.
+func TestRecruiterSkipsItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, contact, _ := recruiter(t, true)
 		if _, err := r.Balancer.Reports(t.Context()); err != nil { // It counts the silence from now on.
@@ -115,7 +115,7 @@ func TestFounderWaitsForEveryHost(t *testing.T) {
 		contact.EXPECT().Introduce(gomock.Any(), "c:1").Return(outbound.Introduction{}, errUnreachable)
 		f := join.NewFounder(self, []string{"b:1", "c:1"}, states.New(t, "a").Blueprint(), "duckdb", contact, states.Clock{}, states.Clock{})
 		state, err := f.Round(t.Context())
-		if want := "waits for b:1 (no answer within 2s), c:1 (no answer)"; state != nil || err == nil || err.Error() != want {
+		if want := "waits for b:1 (no response within 2s), c:1 (no answer)"; state != nil || err == nil || err.Error() != want {
 			t.Errorf("Round=%v, %v, want %q", state, err, want)
 		}
 	})

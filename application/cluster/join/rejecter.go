@@ -11,9 +11,9 @@ import (
 // rejectInterval is the time after which a node gets the same reason again: it may have restarted since.
 const rejectInterval = 30 * time.Second
 
-// refuser sends nodes the reason why they are refused. It sends the same reason to an address once every rejectInterval.
-// It is safe for concurrent use.
-type refuser struct {
+// rejecter sends nodes the reason why they are rejected. It sends the same reason to an address once every
+// rejectInterval. It is safe for concurrent use.
+type rejecter struct {
 	contact outbound.Recruiter
 	clock   outbound.Clock
 	mu      struct {
@@ -27,15 +27,15 @@ type rejection struct {
 	at     time.Duration // monotonic
 }
 
-func newRefuser(contact outbound.Recruiter, clock outbound.Clock) *refuser {
-	r := &refuser{contact: contact, clock: clock}
+func newRejecter(contact outbound.Recruiter, clock outbound.Clock) *rejecter {
+	r := &rejecter{contact: contact, clock: clock}
 	r.mu.sent = map[string]rejection{}
 	return r
 }
 
 // reject sends the reason to the node at address unless the node has it already. After an error the next call sends it
 // again.
-func (r *refuser) reject(ctx context.Context, address, reason string) error {
+func (r *rejecter) reject(ctx context.Context, address, reason string) error {
 	if !r.isDue(address, reason) {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (r *refuser) reject(ctx context.Context, address, reason string) error {
 	return err
 }
 
-// isDue records a refusal and reports whether it must be sent. It also removes old records.
-func (r *refuser) isDue(address, reason string) bool {
+// isDue records a rejection and reports whether it must be sent. It also removes old records.
+func (r *rejecter) isDue(address, reason string) bool {
 	now := r.clock.Monotonic()
 	r.mu.Lock()
 	defer r.mu.Unlock()

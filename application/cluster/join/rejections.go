@@ -13,7 +13,7 @@ const rejectionsMax = 32
 type Rejection struct {
 	By        cluster.Node
 	ClusterID string // By's cluster; "" before it is founded
-	Reason    string // for people
+	Reason    string // human-readable
 }
 
 // rejections remembers why other nodes rejected this one. It is safe for concurrent use.
@@ -65,5 +65,5 @@ func (s *rejections) after(waiting string) string {
 	if s.mu.reason == "" {
 		return waiting
 	}
-	return waiting + "; refused: " + s.mu.reason
+	return waiting + "; rejected: " + s.mu.reason
 }

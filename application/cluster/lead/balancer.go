@@ -40,7 +40,7 @@ type Balancer struct {
 	}
 }
 
-// NewBalancer returns a balancer that begins with Run. It replaces the replicas of a node that has been silent for
+// NewBalancer returns a balancer that begins with Run. It replaces the replicas of a node that has not reported for
 // repairAfter.
 func NewBalancer(
 	view *meta.View, replies outbound.LeaderReplies, proposer outbound.MetaGroup, clock outbound.Clock,
@@ -170,7 +170,7 @@ func (b *Balancer) proposeNode(ctx context.Context, state *cluster.State, node c
 func (b *Balancer) replaceCorrupt(ctx context.Context, state *cluster.State, r outbound.NodeReport) error {
 	for _, corrupt := range r.Corrupt {
 		p := state.Placement(corrupt.Group)
-		if _, on := p.On(r.Node); !on || !p.Settled || p.Epoch != corrupt.Epoch || !b.serveWithout(r.Node, corrupt.Group, p) {
+		if _, on := p.On(r.Node); !on || !p.Settled || p.Epoch != corrupt.Epoch || !b.hasQuorumWithout(r.Node, corrupt.Group, p) {
 			continue
 		}
 		m := cluster.Move{Group: corrupt.Group, From: r.Node, To: r.Node, Epoch: p.Epoch}
@@ -181,8 +181,8 @@ func (b *Balancer) replaceCorrupt(ctx context.Context, state *cluster.State, r o
 	return nil
 }
 
-// serveWithout reports whether a majority of the group's replicas is in order without the one on node.
-func (b *Balancer) serveWithout(node cluster.NodeID, group cluster.RaftGroup, p cluster.Placement) bool {
+// hasQuorumWithout reports whether a quorum of the group's replicas is healthy without the one on node.
+func (b *Balancer) hasQuorumWithout(node cluster.NodeID, group cluster.RaftGroup, p cluster.Placement) bool {
 	serving := 0
 	for _, r := range p.Replicas {
 		if r.Node != node && !b.isUnheard(r.Node) && b.serves(r.Node, group) {
@@ -217,7 +217,7 @@ func (b *Balancer) proposeUnlessChanged(ctx context.Context, c meta.Command) err
 	return nil
 }
 
-// Propose replicates a change of the cluster state. It returns an error if the change was refused.
+// Propose replicates a change of the cluster state. It returns an error if the change was rejected.
 func (b *Balancer) Propose(ctx context.Context, c meta.Command) error {
 	data, err := meta.EncodeCommand(c)
 	if err != nil {

@@ -89,8 +89,8 @@ func TestReportProposesOnlyWhatIsNew(t *testing.T) {
 	}
 }
 
-// TestACorruptReplicaStaysUntilTheOthersServe has a replica be the best copy while the others are dead or not up yet: its data
-// goes with it.
+// TestACorruptReplicaStaysUntilTheOthersServe has a corrupt replica be the best one while the others are dead or not up
+// yet: replacing it would delete its data.
 func TestACorruptReplicaStaysUntilTheOthersServe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a", "b", "c"))
@@ -130,7 +130,7 @@ func TestACorruptReplicaStaysUntilTheOthersServe(t *testing.T) {
 
 func kindText(k fault.Kind) string { return string(rune('0' + k)) }
 
-// TestProposalsHaveADeadline has the meta group never answer.
+// TestProposalsHaveADeadline has the meta group never respond.
 func TestProposalsHaveADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a"))

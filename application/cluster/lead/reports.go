@@ -82,7 +82,7 @@ func (b *Balancer) silence(id cluster.NodeID) time.Duration {
 // Silent reports whether the node has not reported for a while. It is valid on the meta group's leader only.
 func (b *Balancer) Silent(id cluster.NodeID) bool { return b.silence(id) > SilentAfter }
 
-// isLost reports whether the node has been silent for so long that its replicas are replaced.
+// isLost reports whether the node has not reported for so long that its replicas are replaced.
 func (b *Balancer) isLost(id cluster.NodeID) bool { return b.silence(id) > b.repairAfter }
 
 // isUnheard reports whether the node is silent or has never reported to this leader. Such a node may be dead, or may
@@ -118,7 +118,7 @@ func (b *Balancer) Clocks() (heard outbound.HeardClocks, ok bool) {
 	return b.clocks(state)
 }
 
-// clocks computes the median of the clocks of all living nodes, so a few that are wrong do not change it.
+// clocks computes the median of the clocks of all live nodes, so a few that are wrong do not change it.
 func (b *Balancer) clocks(state *cluster.State) (heard outbound.HeardClocks, ok bool) {
 	// If half of the clocks differ from the others, the half that is closer to the retention time is right.
 	retention := b.replies.Times().Retention.At

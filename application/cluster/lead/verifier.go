@@ -98,7 +98,7 @@ func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
 		return inbound.Verification{}, meta.ErrNotAdopted
 	}
 	result := inbound.Verification{Result: inbound.ReplicasEqual, Shards: make([]inbound.ShardVerification, state.Blueprint().Shards.Count())}
-	absent := &absentees{}
+	absent := &timedOutNodes{}
 	each(len(result.Shards), func(at int) {
 		id := shard.ID(at)
 		result.Shards[at] = v.verify(ctx, id, state.Shard(id).Replicas, absent)
@@ -110,19 +110,19 @@ func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
 }
 
 // verify compares one shard's replicas. If a replica no longer has the mark, it tries another one.
-func (v *Verifier) verify(ctx context.Context, id shard.ID, replicas []cluster.Replica, absent *absentees) inbound.ShardVerification {
+func (v *Verifier) verify(ctx context.Context, id shard.ID, replicas []cluster.Replica, absent *timedOutNodes) inbound.ShardVerification {
 	result := inbound.ShardVerification{Shard: id}
 	for range marksMax {
 		mark, err := v.mark(ctx, id)
 		if err != nil {
 			result = inbound.ShardVerification{Shard: id, Result: inbound.ReplicasIncomplete}
 			for _, r := range replicas {
-				result.Replicas = append(result.Replicas, inbound.ReplicaVerification{Node: r.Node, Failure: "not asked: " + failureOf(err)})
+				result.Replicas = append(result.Replicas, inbound.ReplicaVerification{Node: r.Node, Failure: "not compared: " + failureOf(err)})
 			}
 			return result
 		}
 		results := v.compare(ctx, id, mark, replicas, absent)
-		result = judge(id, results)
+		result = compareDigests(id, results)
 		if !slices.ContainsFunc(results, func(a digestResult) bool {
 			return fault.From(a.err) != nil && fault.From(a.err).Code() == "mark_unknown"
 		}) {
@@ -156,12 +156,12 @@ func (v *Verifier) mark(ctx context.Context, id shard.ID) (uint64, error) {
 func markOutcome(data []byte) error {
 	o, err := command.DecodeOutcome(data)
 	if err == nil && o.Verdict != command.Applied {
-		err = fault.Newf(fault.Internal, "mark_refused", "the mark was refused with verdict %d", o.Verdict)
+		err = fault.Newf(fault.Internal, "mark_refused", "the mark was rejected with verdict %d", o.Verdict)
 	}
 	return err
 }
 
-// digestResult is the answer of one replica.
+// digestResult is the response of one replica.
 type digestResult struct {
 	node   cluster.NodeID
 	digest outbound.ReplicaDigest
@@ -169,7 +169,7 @@ type digestResult struct {
 }
 
 // compare gets the digests of all replicas at the mark concurrently.
-func (v *Verifier) compare(ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *absentees) []digestResult {
+func (v *Verifier) compare(ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *timedOutNodes) []digestResult {
 	ctx, cancel := context.WithTimeout(ctx, v.digestTimeout(ctx))
 	defer cancel()
 	results := make([]digestResult, len(replicas))
@@ -194,8 +194,8 @@ func worse(a, b inbound.VerificationResult) inbound.VerificationResult {
 	return inbound.ReplicasEqual
 }
 
-// judge compares the digests. Missing answers make the result incomplete, not different.
-func judge(id shard.ID, results []digestResult) inbound.ShardVerification {
+// compareDigests compares the digests. Missing responses make the result incomplete, not different.
+func compareDigests(id shard.ID, results []digestResult) inbound.ShardVerification {
 	v := inbound.ShardVerification{Shard: id, Result: inbound.ReplicasEqual}
 	var first *outbound.ReplicaDigest
 	for _, a := range results {
@@ -227,7 +227,7 @@ func (v *Verifier) digestTimeout(ctx context.Context) time.Duration {
 	return max(digestWaitLeast, deadline.Sub(v.Clock.Now())/2)
 }
 
-func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, absent *absentees) (outbound.ReplicaDigest, error) {
+func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, absent *timedOutNodes) (outbound.ReplicaDigest, error) {
 	if absent.has(node) {
 		return outbound.ReplicaDigest{}, errAbsent
 	}
@@ -243,30 +243,30 @@ func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID,
 func failureOf(err error) string {
 	switch f := outbound.FaultOf(err); {
 	case f.Code() == outbound.CodeTimeout:
-		return "no answer in time"
+		return "no response in time"
 	case f.Kind() != fault.Internal:
 		return f.Message()
 	}
-	return "the node failed to answer"
+	return "the node failed to respond"
 }
 
-var errAbsent = fault.New(fault.Unavailable, "node_absent", "the node did not answer before")
+var errAbsent = fault.New(fault.Unavailable, "node_absent", "the node did not respond before")
 
-// absentees are the nodes that did not answer in time. They are not called again for other shards.
-type absentees struct {
+// timedOutNodes are the nodes that did not respond in time. They are not called again for other shards.
+type timedOutNodes struct {
 	mu struct {
 		sync.Mutex
 		nodes []cluster.NodeID
 	}
 }
 
-func (a *absentees) add(node cluster.NodeID) {
+func (a *timedOutNodes) add(node cluster.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mu.nodes = append(a.mu.nodes, node)
 }
 
-func (a *absentees) has(node cluster.NodeID) bool {
+func (a *timedOutNodes) has(node cluster.NodeID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Contains(a.mu.nodes, node)

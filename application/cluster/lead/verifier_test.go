@@ -22,17 +22,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// archive is three nodes that hold the shards and answer as a test says.
+// archive is three nodes that hold the shards and give scripted responses.
 type archive struct {
 	outbound.Proposer
 	state *cluster.State
 	mu    sync.Mutex
 	marks []uint64 // proposed, in order
-	// propose answers a mark, digest a question after one; flush a node's name.
+	// propose handles a mark, digest a request for a digest, and flush a flush of the named node.
 	propose func(id shard.ID) error
 	digest  func(ctx context.Context, node string, id shard.ID, attempt int) (string, error)
 	flush   func(node string) error
-	asked   map[string]int // of each node and shard
+	calls   map[string]int // of each node and shard
 	numbers atomic.Uint64
 }
 
@@ -50,7 +50,7 @@ func newArchive(t *testing.T, shards int) (*archive, *lead.Verifier) {
 		}
 		nodes = append(nodes, n)
 	}
-	a := &archive{asked: map[string]int{}}
+	a := &archive{calls: map[string]int{}}
 	if a.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 3}, nodes, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -84,11 +84,11 @@ func (a *archive) At(id cluster.NodeID) outbound.Node {
 	return archiveNode{archive: a, name: id.String()}
 }
 
-func (a *archive) answer(ctx context.Context, node string, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
+func (a *archive) respond(ctx context.Context, node string, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
 	a.mu.Lock()
 	key := node + id.String()
-	a.asked[key]++
-	attempt, known := a.asked[key], slices.Contains(a.marks, mark)
+	a.calls[key]++
+	attempt, known := a.calls[key], slices.Contains(a.marks, mark)
 	a.mu.Unlock()
 	if !known {
 		return outbound.ReplicaDigest{}, errors.New("a mark that nobody proposed")
@@ -110,7 +110,7 @@ type archiveNode struct {
 func (n archiveNode) Flush(context.Context) error { return n.archive.flush(n.name) }
 
 func (n archiveNode) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
-	return n.archive.answer(ctx, n.name, id, mark)
+	return n.archive.respond(ctx, n.name, id, mark)
 }
 
 func verified(t *testing.T, i *lead.Verifier, result inbound.VerificationResult) inbound.Verification {
@@ -168,7 +168,7 @@ func TestALostMarkIsSetAgain(t *testing.T) {
 	}
 }
 
-func TestReplicasThatDoNotAnswerAreNoEquals(t *testing.T) {
+func TestUnreachableReplicasAreNotEqual(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, i := newArchive(t, 2)
 		a.digest = func(ctx context.Context, node string, _ shard.ID, _ int) (string, error) {
@@ -188,7 +188,7 @@ func TestReplicasThatDoNotAnswerAreNoEquals(t *testing.T) {
 			t.Fatalf("%+v, %v", v, err)
 		}
 		for _, s := range v.Shards {
-			if s.Index != 7 || of(s, "b").Failure != "the file is damaged" || !strings.Contains(of(s, "c").Failure, "answer") {
+			if s.Index != 7 || of(s, "b").Failure != "the file is damaged" || !strings.Contains(of(s, "c").Failure, "respon") {
 				t.Errorf("shard %+v", s)
 			}
 		}
@@ -205,14 +205,14 @@ func TestAShardWithoutALeaderIsNotCompared(t *testing.T) {
 			return nil
 		}
 		v := verified(t, i, inbound.ReplicasIncomplete)
-		if s := v.Shards[0]; s.Result != inbound.ReplicasIncomplete || len(s.Replicas) != 3 || !strings.HasPrefix(s.Replicas[0].Failure, "not asked") {
+		if s := v.Shards[0]; s.Result != inbound.ReplicasIncomplete || len(s.Replicas) != 3 || !strings.HasPrefix(s.Replicas[0].Failure, "not compared") {
 			t.Errorf("shard %+v", s)
 		}
 		if v.Shards[1].Result != inbound.ReplicasEqual {
 			t.Errorf("shard %+v", v.Shards[1])
 		}
 		a.propose = func(shard.ID) error { return errors.New("disk on fire") }
-		if s := verified(t, i, inbound.ReplicasIncomplete).Shards[1]; s.Replicas[0].Failure != "not asked: the node failed to answer" {
+		if s := verified(t, i, inbound.ReplicasIncomplete).Shards[1]; s.Replicas[0].Failure != "not compared: the node failed to respond" {
 			t.Errorf("shard %+v", s)
 		}
 	})
@@ -254,7 +254,7 @@ func TestFlushNamesTheNodesThatFailed(t *testing.T) {
 		return errors.New("disk on fire at /somewhere")
 	}
 	message := fault.From(i.Flush(t.Context())).Message()
-	for _, want := range []string{"b (down)", "c (the node failed to answer)"} {
+	for _, want := range []string{"b (down)", "c (the node failed to respond)"} {
 		if !strings.Contains(message, want) {
 			t.Errorf("message %q, want %q in it", message, want)
 		}

@@ -65,16 +65,16 @@ func failures(s inbound.ShardVerification) map[string]string {
 	return found
 }
 
-// TestMarksThatFail has the shard's log not take the mark: no replica is asked for a digest.
+// TestMarksThatFail has the shard's log reject the mark: no digest is requested.
 func TestMarksThatFail(t *testing.T) {
 	for name, c := range map[string]struct {
 		outcome []byte
 		err     error
 		failure string
 	}{
-		"a lasting error":     {nil, fault.New(fault.DiskFull, "disk_full", "the disk is full"), "not asked: the disk is full"},
-		"refused":             {outcome(command.SeriesLimit), nil, "not asked: the node failed to answer"},
-		"an unreadable reply": {nil, nil, "not asked: the node failed to answer"},
+		"a lasting error":     {nil, fault.New(fault.DiskFull, "disk_full", "the disk is full"), "not compared: the disk is full"},
+		"refused":             {outcome(command.SeriesLimit), nil, "not compared: the node failed to respond"},
+		"an unreadable reply": {nil, nil, "not compared: the node failed to respond"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, m := mockedVerifier(t, states.New(t, "a", "b", "c"))
@@ -93,7 +93,7 @@ func TestMarksThatFail(t *testing.T) {
 	}
 }
 
-// TestAnAmbiguousMarkIsProposedUnderAnotherNumber has the first proposal end without an answer. Its mark may stand in the
+// TestAnAmbiguousMarkIsProposedUnderAnotherNumber has the first proposal end without an outcome. Its mark may be in the
 // log, so the digests must be those of the second.
 func TestAnAmbiguousMarkIsProposedUnderAnotherNumber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -133,9 +133,9 @@ func TestAReplicaThatLosesEveryMark(t *testing.T) {
 	}
 }
 
-// TestAnAbsentNodeIsNotAskedAgain has node c never answer. Two shards are compared at a time, and each waits for it until
-// the deadline; the third does not wait.
-func TestAnAbsentNodeIsNotAskedAgain(t *testing.T) {
+// TestTimedOutNodeIsNotCalledAgain has node c never respond. Two shards are compared at a time, and each waits for it
+// until the deadline; the third does not wait.
+func TestTimedOutNodeIsNotCalledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := newArchive(t, 3)
 		v, m := mockedVerifier(t, a.state)
@@ -160,14 +160,14 @@ func TestAnAbsentNodeIsNotAskedAgain(t *testing.T) {
 			reasons = append(reasons, failures(s)["c"])
 		}
 		slices.Sort(reasons)
-		if want := []string{"no answer in time", "no answer in time", "the node did not answer before"}; !slices.Equal(reasons, want) {
+		if want := []string{"no response in time", "no response in time", "the node did not respond before"}; !slices.Equal(reasons, want) {
 			t.Errorf("node c: %q, want %q", reasons, want)
 		}
 	})
 }
 
-// TestTheNodeItselfIsAskedAgain has its own replicas take too long, for every shard.
-func TestTheNodeItselfIsAskedAgain(t *testing.T) {
+// TestLocalNodeIsCalledAgain has the node's own replicas take too long, for every shard.
+func TestLocalNodeIsCalledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, v := newArchive(t, 3)
 		a.digest = func(ctx context.Context, node string, _ shard.ID, _ int) (string, error) {
@@ -184,7 +184,7 @@ func TestTheNodeItselfIsAskedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range got.Shards {
-			if why := failures(s)["a"]; why != "no answer in time" {
+			if why := failures(s)["a"]; why != "no response in time" {
 				t.Errorf("shard %v: %q", s.Shard, why)
 			}
 		}
@@ -200,7 +200,7 @@ func TestEveryNodeFlushesAlthoughOneFails(t *testing.T) {
 	m.nodes["c"].EXPECT().Flush(gomock.Any()).Return(context.DeadlineExceeded)
 	err := v.Flush(t.Context())
 	wantCode(t, err, "not_flushed")
-	if want := "nodes that did not flush: a (the disk is full), c (no answer in time); what they hold stays in their logs; try again"; fault.From(err).Message() != want || !errors.Is(err, full) {
+	if want := "nodes that did not flush: a (the disk is full), c (no response in time); what they hold stays in their logs; try again"; fault.From(err).Message() != want || !errors.Is(err, full) {
 		t.Errorf("Flush=%q, want %q", fault.From(err).Message(), want)
 	}
 }

@@ -12,19 +12,20 @@ const (
 	// clockTrusted is how far a node's clock may be from the cluster time and still count. Cluster time is less exact than
 	// clocks that are right: it comes with messages that may wait.
 	clockTrusted = metric.Timestamp(time.Second / time.Microsecond)
-	// clockLooks is how often a node compares its clock with the cluster time. It also does when the clock has jumped, and until it
-	// knows the cluster time.
-	clockLooks = time.Second
-	// lateLooksMax is how many comparisons in a row must show the cluster time earlier than before, while the node's clock has not jumped,
-	// until that counts. Reports and replies that wait, as on a busy machine, make it seem so for a few seconds.
-	lateLooksMax = 10
+	// compareInterval is how often a node compares its clock with the cluster time. It also does when the clock has
+	// jumped, and until it knows the cluster time.
+	compareInterval = time.Second
+	// lateComparisonsMax is how many comparisons in a row must show the cluster time earlier than before, while the
+	// node's clock has not jumped, until that counts. Delayed reports and replies, as on a busy machine, make it seem
+	// so for a few seconds.
+	lateComparisonsMax = 10
 )
 
 var _ outbound.ClusterClock = (*Clock)(nil)
 
-// Clock is a node's clock that Now corrects by the cluster time, if the node knows that. All that asks what time it is in
-// order to stamp samples or to choose them uses it, so that a node with a wrong clock does as the others. Once
-// that is known it takes a lock once a second. It is safe for concurrent use.
+// Clock is a node's clock, corrected by the cluster time once the node knows it. All code that timestamps or selects
+// samples by the current time uses it, so that a node with a wrong clock agrees with the others. Once the cluster time
+// is known, it takes a lock only once a second. It is safe for concurrent use.
 type Clock struct {
 	outbound.Clock
 	Replies outbound.LeaderReplies
@@ -32,12 +33,12 @@ type Clock struct {
 	last atomic.Pointer[comparison]
 }
 
-// comparison is what a node found when it looked at both times.
+// comparison is the result of comparing the node's clock with the cluster time.
 type comparison struct {
-	looked time.Duration    // monotonic
+	at     time.Duration    // monotonic
 	offset metric.Timestamp // of the node's clock to its monotonic time
 	behind metric.Timestamp // what Now adds to the node's clock
-	known  bool             // behind stands on a cluster time, and the node's clock has not jumped since
+	known  bool             // behind is based on a cluster time, and the node's clock has not jumped since
 	late   int              // comparisons in a row at which the cluster time was plainly earlier
 }
 
@@ -45,7 +46,7 @@ type comparison struct {
 func (c *Clock) Now() time.Time {
 	now, passed := c.Clock.Now(), c.Clock.Monotonic()
 	last := c.last.Load()
-	if last == nil || passed-last.looked >= clockLooks || distance(offsetOf(now, passed), last.offset) > clockTrusted {
+	if last == nil || passed-last.at >= compareInterval || distance(offsetOf(now, passed), last.offset) > clockTrusted {
 		last = c.compare(last, now, passed)
 	}
 	if last.behind == 0 {
@@ -57,19 +58,19 @@ func (c *Clock) Now() time.Time {
 // IsSynchronized implements outbound.ClusterClock.
 func (c *Clock) IsSynchronized() bool { return c.Replies.Times().Cluster != 0 }
 
-// compare looks at the cluster time. What Now adds changes only if it was plainly wrong, so that times keep their order.
+// compare reads the cluster time. The correction changes only if it was clearly wrong, so that times keep their order.
 func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *comparison {
-	next := &comparison{looked: passed, offset: offsetOf(now, passed)}
+	next := &comparison{at: passed, offset: offsetOf(now, passed)}
 	if last != nil {
 		next.behind, next.known = last.behind, last.known && distance(next.offset, last.offset) <= clockTrusted
 	}
 	if at := c.Replies.Times().Cluster; at == 0 {
-		next.looked -= clockLooks // so that the time is right as soon as it is known
+		next.at -= compareInterval // so that the time is right as soon as it is known
 	} else {
 		switch behind := at - metric.Timestamp(now.UnixMicro()); {
 		case distance(behind, 0) <= clockTrusted/2:
 			next.behind = 0
-		case next.known && behind < next.behind-clockTrusted && last.late+1 < lateLooksMax:
+		case next.known && behind < next.behind-clockTrusted && last.late+1 < lateComparisonsMax:
 			next.late = last.late + 1
 		case distance(behind, next.behind) > clockTrusted:
 			next.behind = behind

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ health.Surroundings = (*Heartbeat)(nil)
+var _ health.ClusterStatus = (*Heartbeat)(nil)
 
 // repairMax is how long repairs may take, after RepairAfter, before they are overdue.
 const repairMax = time.Minute
@@ -23,11 +23,11 @@ type repair struct {
 }
 
 // Silent reports whether the meta group's leader, at its last reply, had not received a report of the node for a while.
-// Without a leader it reports whether the node does not answer this one.
+// Without a leader it reports whether the node does not respond this one.
 func (h *Heartbeat) Silent(id cluster.NodeID) bool {
 	if !h.HasLeader() && id != h.Self.Node {
-		if results, _, known := h.Locator.Contact(id); known {
-			return !results
+		if reachable, _, known := h.Locator.Contact(id); known {
+			return !reachable
 		}
 	}
 	h.mu.Lock()
@@ -35,7 +35,7 @@ func (h *Heartbeat) Silent(id cluster.NodeID) bool {
 	return slices.Contains(h.mu.silent, id)
 }
 
-// Cluster implements health.Surroundings.
+// Cluster implements health.ClusterStatus.
 func (h *Heartbeat) Cluster() string {
 	if state := h.View.State(); state != nil {
 		return state.Blueprint().ClusterID
@@ -43,17 +43,17 @@ func (h *Heartbeat) Cluster() string {
 	return ""
 }
 
-// Rejection implements health.Surroundings: it returns the leader's message.
+// Rejection implements health.ClusterStatus: it returns the leader's message.
 func (h *Heartbeat) Rejection() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.mu.rejection
 }
 
-// Bypassed implements health.Surroundings.
+// Bypassed implements health.ClusterStatus.
 func (h *Heartbeat) Bypassed() bool { return len(h.Locator.Severed()) > 0 }
 
-// Impeded implements health.Surroundings. A shard is impeded if this node does not reach its leader, which others follow.
+// Impeded implements health.ClusterStatus. A shard is impeded if this node does not reach its leader, which others follow.
 // Otherwise one with a voter on this node is impeded if that voter knows no leader, and any other if it has lost its
 // majority, or if this node reaches no other member of the meta group.
 func (h *Heartbeat) Impeded(own []outbound.ShardStatus) []shard.ID {
@@ -81,10 +81,10 @@ func (h *Heartbeat) Impeded(own []outbound.ShardStatus) []shard.ID {
 func (h *Heartbeat) isCutOff() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.mu.unanswered >= unansweredMax
+	return h.mu.failedRounds >= failedRoundsMax
 }
 
-// ShardCount implements health.Surroundings.
+// ShardCount implements health.ClusterStatus.
 func (h *Heartbeat) ShardCount() int {
 	if state := h.View.State(); state != nil {
 		return state.Blueprint().Shards.Count()
@@ -106,7 +106,7 @@ func (h *Heartbeat) SilentNodes() (silent []cluster.NodeID) {
 	return silent
 }
 
-// UnderReplicated implements health.Surroundings.
+// UnderReplicated implements health.ClusterStatus.
 func (h *Heartbeat) UnderReplicated() []shard.ID {
 	state := h.View.State()
 	if state == nil {
@@ -115,7 +115,7 @@ func (h *Heartbeat) UnderReplicated() []shard.ID {
 	return state.UnderReplicated(h.Silent)
 }
 
-// Overdue implements health.Surroundings: it returns the shards whose repair takes longer than RepairAfter and
+// Overdue implements health.ClusterStatus: it returns the shards whose repair takes longer than RepairAfter and
 // repairMax, ascending, and the time when the first of these repairs began.
 func (h *Heartbeat) Overdue() (ids []shard.ID, since time.Time) {
 	h.mu.Lock()

@@ -1,7 +1,7 @@
-// Package member is what every node of a cluster does all the time, in three loops:
+// Package member runs on every node of a cluster, in three loops:
 //
 //   - Heartbeat reports to the meta group's leader about once a second. The reply brings the newest cluster state, the
-//     silent nodes and the cluster time. Heartbeat also answers what /health needs to know about the cluster.
+//     unreachable nodes and the cluster time. Heartbeat also provides what /health needs to know about the cluster.
 //   - ReplicaSync creates and destroys replicas until this node has those that the cluster state places on it.
 //   - Leadership changes the configuration of the Raft groups that this node leads until it matches their placement.
 //

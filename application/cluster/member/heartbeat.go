@@ -26,11 +26,12 @@ const (
 	refreshWait = 20 * time.Millisecond
 	// refreshMax bounds Refresh.
 	refreshMax = time.Second
-	// unansweredMax is how many rounds without an answer mean that this node is cut off.
-	unansweredMax = 3
+	// failedRoundsMax is how many rounds without a response mean that this node is cut off.
+	failedRoundsMax = 3
 	// timeKept is how long the cluster time goes on while the leader does not know it: a new one has not heard of most nodes yet.
 	timeKept = 20 * time.Second
-	// replyMaxAge is how old the leader's last reply may be to say which nodes are silent. An election is shorter.
+	// replyMaxAge is how long the leader's last reply is trusted on which nodes are unreachable. An election is
+	// shorter.
 	replyMaxAge = 5 * time.Second
 )
 
@@ -81,9 +82,9 @@ type HeartbeatConfig struct {
 	Locator    outbound.Locator
 	Witness    outbound.ClockWitness
 	Host       Host
-	// Version is the version of this program, for people.
+	// Version is the version of this program, for display.
 	Version string
-	// RepairAfter is the time after which the cluster replaces the replicas of a silent node.
+	// RepairAfter is the time after which the cluster replaces the replicas of an unreachable node.
 	RepairAfter time.Duration
 	Clock       outbound.Clock
 	Timer       outbound.Timer
@@ -97,14 +98,14 @@ type Heartbeat struct {
 	leader    cluster.NodeID  // the node that accepted the last report; only Round uses it
 	listed    string          // the address in the cluster state since that had Self.Address; only Round uses it
 	unreached bool            // by the leader's last reply; only Round uses it
-	requested chan chan error // by Refresh; each inner channel has room for the result
+	requested chan chan error // by Refresh; each inner channel is buffered for the result
 	mu        struct {
 		sync.Mutex
-		silent     []cluster.NodeID // by the leader's last reply
-		unanswered int              // consecutive rounds in which no other node answered
-		rejection  string           // why the leader or all others reject this node's reports, "" if the leader accepts them
-		confirmed  metric.Timestamp // for the next report, unless it is 0
-		repairs    map[shard.ID]repair
+		silent       []cluster.NodeID // by the leader's last reply
+		failedRounds int              // consecutive rounds in which no other node responded
+		rejection    string           // why the leader or all others reject this node's reports, "" if the leader accepts them
+		confirmed    metric.Timestamp // for the next report, unless it is 0
+		repairs      map[shard.ID]repair
 	}
 }
 
@@ -180,16 +181,16 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	defer h.watchRepairs()
 	report := h.report(state)
 	var errs []error
-	rejection := ""                  // by a node that may not be the leader
-	called, answered := false, false // other nodes
-	defer func() { h.countResults(!called || answered) }()
+	rejection := ""                   // by a node that may not be the leader
+	called, responded := false, false // other nodes
+	defer func() { h.countRound(!called || responded) }()
 	for _, node := range h.candidates(state) {
 		reply, err := h.send(ctx, node, report)
 		if node != h.Self.Node {
-			called, answered = true, answered || isResult(err)
+			called, responded = true, responded || wasReached(err)
 		}
 		if err == nil {
-			h.leader, answered = node, true
+			h.leader, responded = node, true
 			return h.accept(reply)
 		}
 		errs = append(errs, err)
@@ -211,7 +212,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// suspectAll has this node find out by itself which others answer, because no leader says it.
+// suspectAll has this node probe the others itself, because no leader reports on them.
 func (h *Heartbeat) suspectAll(state *cluster.State) {
 	for _, n := range state.Nodes() {
 		if n.ID() != h.Self.Node {
@@ -262,8 +263,8 @@ func (h *Heartbeat) send(ctx context.Context, node cluster.NodeID, report outbou
 	return h.Peers.At(node).Report(ctx, report)
 }
 
-// isResult reports whether the other node was reached, whatever it returned.
-func isResult(err error) bool {
+// wasReached reports whether the other node was reached, whatever it returned.
+func wasReached(err error) bool {
 	return err == nil || errors.Is(err, outbound.ErrNotProposed) ||
 		fault.KindOf(err) == fault.NotFound || fault.KindOf(err) == fault.Conflict
 }
@@ -311,11 +312,11 @@ func (h *Heartbeat) setRejection(reason string) {
 	h.mu.rejection = reason
 }
 
-func (h *Heartbeat) countResults(answered bool) {
+func (h *Heartbeat) countRound(responded bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.mu.unanswered++
-	if answered {
-		h.mu.unanswered = 0
+	h.mu.failedRounds++
+	if responded {
+		h.mu.failedRounds = 0
 	}
 }

@@ -52,7 +52,7 @@ func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockN
 	}), view, others
 }
 
-// TestHeartbeatSkipsAMemberThatHangs has one member never answer: the report reaches the leader after the deadline, and
+// TestHeartbeatSkipsAMemberThatHangs has one member never respond: the report reaches the leader after the deadline, and
 // the next one goes to the leader at once.
 func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -77,18 +77,18 @@ func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		members, _ := h.Peers.(*states.Members)
-		if asked := members.Asked(); !slices.Equal(asked, []cluster.NodeID{a, b, b}) {
-			t.Errorf("asked %v, want a, b and b again", asked)
+		if called := members.Asked(); !slices.Equal(called, []cluster.NodeID{a, b, b}) {
+			t.Errorf("called %v, want a, b and b again", called)
 		}
 	})
 }
 
-func TestHeartbeatIsCutOffUntilAnotherNodeAnswers(t *testing.T) {
+func TestHeartbeatIsCutOffUntilAnotherNodeResponds(t *testing.T) {
 	h, _, peers := heartbeat(t)
 	peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, errUnreachable).Times(6)
 	for round := range 3 {
 		if impeded := h.Impeded(nil); len(impeded) != 0 {
-			t.Fatalf("shards %v are impeded after %d rounds without an answer", impeded, round)
+			t.Fatalf("shards %v are impeded after %d rounds without a response", impeded, round)
 		}
 		if err := h.Round(t.Context()); !errors.Is(err, errUnreachable) {
 			t.Fatalf("Round=%v, want the error of the peers", err)
@@ -99,7 +99,7 @@ func TestHeartbeatIsCutOffUntilAnotherNodeAnswers(t *testing.T) {
 	}
 	peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, outbound.ErrNotProposed).Times(2)
 	if err := h.Round(t.Context()); !errors.Is(err, outbound.ErrNotProposed) || len(h.Impeded(nil)) != 0 {
-		t.Fatalf("Round=%v and shards %v are impeded though other nodes answer", err, h.Impeded(nil))
+		t.Fatalf("Round=%v and shards %v are impeded though other nodes response", err, h.Impeded(nil))
 	}
 }
 
@@ -119,8 +119,8 @@ func TestAShardIsImpededWhileOnlyOthersReachItsLeader(t *testing.T) {
 	}
 }
 
-// TestHeartbeatForgetsWhatAFormerLeaderKnew has the leader end, which had heard of a and not of b. Then this node goes by who
-// answers itself.
+// TestHeartbeatForgetsWhatAFormerLeaderKnew stops a leader that had heard of a and not of b. Then this node relies on
+// its own probes.
 func TestHeartbeatForgetsWhatAFormerLeaderKnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _, peers := heartbeat(t)
@@ -178,15 +178,15 @@ func TestTheClusterTimeGoesOnWithANewLeader(t *testing.T) {
 func TestHeartbeatKeepsTheRejectionUntilItIsAccepted(t *testing.T) {
 	h, _, peers := heartbeat(t)
 	rejection := fault.New(fault.Conflict, "other_incarnation", "used twice")
-	gomock.InOrder( // no other member is called after a refusal
+	gomock.InOrder( // no other member is called after a rejection
 		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, rejection),
 		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, nil),
 	)
 	if err := h.Round(t.Context()); !errors.Is(err, rejection) || h.Rejection() != "used twice" {
-		t.Fatalf("Round=%v with refusal %q", err, h.Rejection())
+		t.Fatalf("Round=%v with rejection %q", err, h.Rejection())
 	}
 	if err := h.Round(t.Context()); err != nil || h.Rejection() != "" {
-		t.Fatalf("Round=%v with refusal %q after it was accepted", err, h.Rejection())
+		t.Fatalf("Round=%v with rejection %q after it was accepted", err, h.Rejection())
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 const commandFormat = 1
 
 // Command is one change of the cluster state. Exactly one field is set. A command names the placement or node
-// that it was decided on, and is refused if that has changed. So it is safe to propose it again when the outcome
+// that it was decided on, and is rejected if that has changed. So it is safe to propose it again when the outcome
 // of the first attempt is unknown.
 type Command struct {
 	Join   *cluster.Node  // add a new node, or update a known one
@@ -114,7 +114,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	return c, nil
 }
 
-// apply changes s by the command, or returns why it refuses to.
+// apply changes s by the command, or returns why it rejects to.
 func (c Command) apply(s *cluster.State) error {
 	switch {
 	case c.Join != nil:
@@ -156,7 +156,7 @@ type outcomeRecord struct {
 	Epoch   uint64 `json:"epoch,omitempty"` // of the state after the command; missing: unknown
 }
 
-// encodeOutcome encodes the result of a command: nil if it was applied, else why it was refused. epoch is that of the state
+// encodeOutcome encodes the result of a command: nil if it was applied, else why it was rejected. epoch is that of the state
 // afterwards.
 func encodeOutcome(err error, epoch uint64) ([]byte, error) {
 	r := outcomeRecord{Format: commandFormat, Epoch: epoch}
@@ -170,7 +170,7 @@ func encodeOutcome(err error, epoch uint64) ([]byte, error) {
 	return data, nil
 }
 
-// DecodeOutcome returns nil for a command that was applied, else why it was refused.
+// DecodeOutcome returns nil for a command that was applied, else why it was rejected.
 func DecodeOutcome(data []byte) error {
 	_, err := DecodeOutcomeEpoch(data)
 	return err

@@ -11,7 +11,7 @@ import (
 // build a version of the next level with the linker's option -X. CONTRIBUTING.md, "A new format", says when to raise it.
 var supported = "4"
 
-// ErrNoDocumentsYet refuses documents while nodes of an earlier release may run, which would lose them.
+// ErrNoDocumentsYet rejects documents while nodes of an earlier release may run, which would lose them.
 var ErrNoDocumentsYet = fault.New(fault.Conflict, "upgrade_needed",
 	"the cluster still writes the formats of an earlier release, which cannot keep this; once all nodes run this version, send POST /cluster/upgrade")
 

@@ -118,7 +118,7 @@ func apply(s *cluster.State, data []byte) (outcome []byte, err error) {
 	return encodeOutcome(rejected, s.Epoch())
 }
 
-// applyCommand applies one command. A refused command changes nothing. All members refuse the same commands, because all
+// applyCommand applies one command. A rejected command changes nothing. All members reject the same commands, because all
 // nodes run the same version.
 func applyCommand(s *cluster.State, data []byte) error {
 	c, err := DecodeCommand(data)

@@ -139,7 +139,7 @@ func TestMachineRejectsACorruptState(t *testing.T) {
 	}
 }
 
-// TestViewOnlyGetsNewer offers an older state late, as a slow answer to a heartbeat does.
+// TestViewOnlyGetsNewer offers an older state late, as a slow reply to a heartbeat does.
 func TestViewOnlyGetsNewer(t *testing.T) {
 	older := state(t)
 	newer := older.Clone()

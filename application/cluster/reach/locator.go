@@ -2,7 +2,7 @@
 //
 // The cluster state has one address for each node. A node that moved reports its new address to the meta group's leader.
 // But if most nodes moved, none of them reaches a leader, and the state cannot be changed. Locator therefore remembers other
-// addresses at which a member may answer, and uses one of them while the address in the state does not work. The other end
+// addresses at which a member may respond, and uses one of them while the address in the state does not work. The other end
 // of each link proves that it is the expected member of this cluster. So a wrong address costs time, but no safety.
 package reach
 
@@ -46,7 +46,7 @@ type Config struct {
 	Observer outbound.Observer
 }
 
-// Locator knows where the members of the cluster answer. It is safe for concurrent use, except Round.
+// Locator knows where the members of the cluster respond. It is safe for concurrent use, except Round.
 type Locator struct {
 	Config
 	prober outbound.MemberProber
@@ -56,7 +56,7 @@ type Locator struct {
 		sync.Mutex
 		places map[cluster.NodeID]*place // of other nodes
 		own    string                    // where others reach this node, if they do not at its address in the state
-		unable bool                      // no other node reports to this leader, although some answer
+		unable bool                      // no other node reports to this leader, although some respond
 		// severed has the shards that are served where this node does not reach: by a leader that others follow.
 		severed map[shard.ID]cluster.NodeID
 	}
@@ -65,19 +65,19 @@ type Locator struct {
 // place is what is known of the addresses of another node.
 type place struct {
 	listed  string   // the address in the cluster state, which the rest refers to
-	learnt  []string // other addresses at which the node may answer, the newest first
-	suspect bool     // the node may not answer, by what was seen since the last round
+	learnt  []string // other addresses at which the node may respond, the newest first
+	suspect bool     // the node may not respond, by what was seen since the last round
 	instead string   // the learnt address that works while listed does not, or ""
-	failed  int      // consecutive rounds in which the node did not answer at listed
-	unheard int      // consecutive rounds in which the node answered, but this leader had no report from it
+	failed  int      // consecutive rounds in which the node did not respond at listed
+	unheard int      // consecutive rounds in which the node responded, but this leader had no report from it
 	failure error    // of the last probe
 	contact *contact // nil: not probed yet
 }
 
 // contact is the result of the last probe of a node.
 type contact struct {
-	results bool
-	since   time.Duration // monotonic: when the node last answered, or when it began not to
+	reachable bool
+	since     time.Duration // monotonic: when the node last responded, or became unreachable
 }
 
 var _ outbound.Locator = (*Locator)(nil)
@@ -112,7 +112,7 @@ func (l *Locator) Address(id cluster.NodeID) (string, bool) {
 	return p.listed, true
 }
 
-// Learn remembers an address at which another member may answer.
+// Learn remembers an address at which another member may respond.
 func (l *Locator) Learn(id cluster.NodeID, address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +135,7 @@ func (l *Locator) LearnFromLink(node cluster.Node, remote string) {
 	l.Learn(node.ID(), node.Address())
 }
 
-// Suspect records that a node may not answer. The next round looks for it.
+// Suspect records that a node may not respond. The next round looks for it.
 func (l *Locator) Suspect(id cluster.NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,19 +144,19 @@ func (l *Locator) Suspect(id cluster.NodeID) {
 	}
 }
 
-// Contact returns whether another node answered this one's last probe, and the time since its last answer, or since it began
-// not to answer. It returns false if the node was not probed yet.
-func (l *Locator) Contact(id cluster.NodeID) (results bool, age time.Duration, known bool) {
+// Contact returns whether another node responded to the last probe, and the time since its last response, or since it
+// became unreachable. It returns false if the node was not probed yet.
+func (l *Locator) Contact(id cluster.NodeID) (reachable bool, age time.Duration, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.place(id)
 	if p == nil || p.contact == nil {
 		return false, 0, false
 	}
-	return p.contact.results, l.Clock.Monotonic() - p.contact.since, true
+	return p.contact.reachable, l.Clock.Monotonic() - p.contact.since, true
 }
 
-// Failure returns why another node did not answer this one's last probe, nil if it did.
+// Failure returns why another node did not respond this one's last probe, nil if it did.
 func (l *Locator) Failure(id cluster.NodeID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// lastingRounds is how many rounds a node must not answer at its address before the address is changed.
+// lastingRounds is how many rounds a node must not respond at its address before the address is changed.
 const lastingRounds = 5
 
 var errUnreachable = fault.New(fault.Unavailable, "unreachable", "no answer")
@@ -56,8 +56,8 @@ func newRig(t *testing.T, leads bool) *rig {
 	return r
 }
 
-// answers sets what a node's addresses answer, as often as they are asked.
-func (r *rig) answers(node, address string, err error) {
+// responds sets the result of every probe of a node's address.
+func (r *rig) responds(node, address string, err error) {
 	r.prober.EXPECT().Probe(gomock.Any(), states.ID(r.t, node), address).Return(err).AnyTimes()
 }
 
@@ -68,12 +68,12 @@ func (r *rig) wantAddress(node, want string) {
 	}
 }
 
-// TestAFailedCorrectionIsRepeated has the change of an address end without an answer, and then be refused.
+// TestAFailedCorrectionIsRepeated has the change of an address end without a response, and then be rejected.
 func TestAFailedCorrectionIsRepeated(t *testing.T) {
 	r := newRig(t, true)
-	r.answers("b", "b:1", errUnreachable)
-	r.answers("b", "b:2", nil)
-	r.answers("c", "c:1", nil)
+	r.responds("b", "b:1", errUnreachable)
+	r.responds("b", "b:2", nil)
+	r.responds("c", "c:1", nil)
 	r.Learn(states.ID(t, "b"), "b:2")
 	for range lastingRounds - 1 { // the mock expects no proposal yet
 		r.Round(t.Context())
@@ -103,8 +103,8 @@ func TestAFailedCorrectionIsRepeated(t *testing.T) {
 // TestABadAddressIsNotProposed has another node report that it reaches this one at something that is no address.
 func TestABadAddressIsNotProposed(t *testing.T) {
 	r := newRig(t, true)
-	r.answers("b", "b:1", nil)
-	r.answers("c", "c:1", nil)
+	r.responds("b", "b:1", nil)
+	r.responds("c", "c:1", nil)
 	_, err := r.Report(t.Context(), outbound.NodeReport{
 		Node: states.ID(t, "b"), Incarnation: 1, Address: "b:1",
 		Relocations: []outbound.Relocation{{Node: states.ID(t, "a"), Address: "nowhere", Lasting: true}},
@@ -120,12 +120,12 @@ func TestABadAddressIsNotProposed(t *testing.T) {
 	}
 }
 
-// TestReportsTeachAddressesWithoutALeader has a node that does not lead the meta group get a report. It refuses the report
+// TestReportsTeachAddressesWithoutALeader has a node that does not lead the meta group get a report. It rejects the report
 // but uses the address in it.
 func TestReportsTeachAddressesWithoutALeader(t *testing.T) {
 	r := newRig(t, false)
-	r.answers("b", "b:1", errUnreachable)
-	r.answers("b", "b:2", nil)
+	r.responds("b", "b:1", errUnreachable)
+	r.responds("b", "b:2", nil)
 	_, err := r.Report(t.Context(), outbound.NodeReport{
 		Node: states.ID(t, "c"), Relocations: []outbound.Relocation{{Node: states.ID(t, "b"), Address: "b:2"}},
 	})
@@ -133,13 +133,13 @@ func TestReportsTeachAddressesWithoutALeader(t *testing.T) {
 		t.Errorf("Report=%v, want that this node does not lead", err)
 	}
 	r.Round(t.Context())
-	r.wantAddress("b", "b:1") // nothing says yet that it does not answer there
+	r.wantAddress("b", "b:1") // nothing says yet that it does not respond there
 	r.Suspect(states.ID(t, "b"))
 	r.Round(t.Context())
 	r.wantAddress("b", "b:2")
 }
 
-// TestACanceledRoundChangesNothing has the node stop while it looks for another, which answers nowhere then.
+// TestACanceledRoundChangesNothing has the node stop while it looks for another, which responds nowhere then.
 func TestACanceledRoundChangesNothing(t *testing.T) {
 	r := newRig(t, false)
 	b := states.ID(t, "b")
@@ -186,7 +186,7 @@ func TestAProbeOfAnOldAddressIsIgnored(t *testing.T) {
 	}
 }
 
-// TestAProbeHasADeadline has a node accept connections and never answer.
+// TestAProbeHasADeadline has a node accept connections and never respond.
 func TestAProbeHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, false)
@@ -205,15 +205,15 @@ func TestAProbeHasADeadline(t *testing.T) {
 	})
 }
 
-// TestContactCountsFromTheLastAnswer has a node answer, end, and come back at another address.
-func TestContactCountsFromTheLastAnswer(t *testing.T) {
+// TestContactCountsFromTheLastResponse has a node respond, stop, and come back at another address.
+func TestContactCountsFromTheLastResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, false)
 		b := states.ID(t, "b")
 		expect := func(when string, results bool, age time.Duration, known bool) {
 			t.Helper()
 			if a, since, k := r.Contact(b); a != results || since != age || k != known {
-				t.Errorf("%s: answers %v since %v, known %v; want %v, %v, %v", when, a, since, k, results, age, known)
+				t.Errorf("%s: responses %v since %v, known %v; want %v, %v, %v", when, a, since, k, results, age, known)
 			}
 		}
 		probe := func(address string, err error) {
@@ -226,7 +226,7 @@ func TestContactCountsFromTheLastAnswer(t *testing.T) {
 		time.Sleep(time.Minute) // virtual
 		expect("it answered", true, time.Minute, true)
 		if err := r.Failure(b); err != nil {
-			t.Errorf("it answered, and Failure=%v", err)
+			t.Errorf("it returned, and Failure=%v", err)
 		}
 		for range 2 {
 			probe("b:1", errUnreachable)

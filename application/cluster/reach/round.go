@@ -15,10 +15,10 @@ const (
 	roundInterval = 3 * time.Second
 	// probeMax bounds one probe.
 	probeMax = 2 * time.Second
-	// lastingRounds is how many rounds a node must not answer at its address before the cluster state is changed, or the
+	// lastingRounds is how many rounds a node must not respond at its address before the cluster state is changed, or the
 	// node gets a warning. A restart is shorter.
 	lastingRounds = 5
-	// unheardRounds is how many rounds a node may answer without a report. It may be opening its data.
+	// unheardRounds is how many rounds a node may respond without a report. It may be opening its data.
 	unheardRounds = 20
 )
 
@@ -34,7 +34,7 @@ func (l *Locator) Run(ctx context.Context) error {
 	}
 }
 
-// Round looks for the nodes that did not answer. On the meta group's leader it checks all nodes, and corrects the
+// Round looks for the nodes that did not respond. On the meta group's leader it checks all nodes, and corrects the
 // addresses in the cluster state.
 func (l *Locator) Round(ctx context.Context) {
 	leads := l.leader.LeadsMeta()
@@ -42,12 +42,12 @@ func (l *Locator) Round(ctx context.Context) {
 	for id, addresses := range l.targets(leads) {
 		probes.Go(func() {
 			var failure error
-			answered := slices.IndexFunc(addresses, func(address string) bool {
+			respondedAt := slices.IndexFunc(addresses, func(address string) bool {
 				failure = l.probe(ctx, id, address)
 				return failure == nil
 			})
 			if ctx.Err() == nil {
-				l.record(id, addresses, answered, failure)
+				l.record(id, addresses, respondedAt, failure)
 			}
 		})
 	}
@@ -78,23 +78,23 @@ func (l *Locator) probe(ctx context.Context, id cluster.NodeID, address string) 
 	return l.prober.Probe(ctx, id, address)
 }
 
-// record stores at which of the addresses the node answered, -1 for none, and why not at the last one.
-func (l *Locator) record(id cluster.NodeID, addresses []string, answered int, failure error) {
+// record stores at which of the addresses the node responded, -1 for none, and why not at the last one.
+func (l *Locator) record(id cluster.NodeID, addresses []string, respondedAt int, failure error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.place(id)
 	if p == nil || p.listed != addresses[0] {
 		return // the cluster state has changed meanwhile
 	}
-	if results := answered >= 0; results || p.contact == nil || p.contact.results {
-		p.contact = &contact{results: results, since: l.Clock.Monotonic()}
+	if reachable := respondedAt >= 0; reachable || p.contact == nil || p.contact.reachable {
+		p.contact = &contact{reachable: reachable, since: l.Clock.Monotonic()}
 	}
 	p.suspect, p.instead, p.failure = false, "", failure
-	if p.failed++; answered == 0 {
+	if p.failed++; respondedAt == 0 {
 		p.failed = 0
 	}
-	if answered > 0 {
-		p.instead = addresses[answered]
+	if respondedAt > 0 {
+		p.instead = addresses[respondedAt]
 	}
 }
 
@@ -121,7 +121,7 @@ func (l *Locator) countUnheard() {
 	l.mu.unable = !heard && rounds >= unheardRounds
 }
 
-// correct changes the addresses in the cluster state of the nodes that have answered only at others for a while.
+// correct changes the addresses in the cluster state of the nodes that have responded only at others for a while.
 func (l *Locator) correct(ctx context.Context) {
 	moved := map[cluster.NodeID]string{}
 	for _, r := range l.Relocations() {

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// severedAfter is how long a node must not answer before others are asked whether they follow it. When it has died, its
-// shards have other leaders by then, or none.
+// severedAfter is how long a node must be unreachable before this one checks whether others follow it. If it has died,
+// its shards have other leaders by then, or none.
 const severedAfter = 4 * time.Second
 
 // Severed returns the shards that other nodes serve and this one does not reach, with the nodes of their leaders. A shard
@@ -23,16 +23,16 @@ func (l *Locator) Severed() map[shard.ID]cluster.NodeID {
 	return maps.Clone(l.mu.severed)
 }
 
-// findSevered asks the nodes that answer whether they follow one that does not answer this node.
+// findSevered checks whether reachable nodes follow a leader that this node cannot reach.
 func (l *Locator) findSevered(ctx context.Context) {
 	state := l.View.State()
 	var others []cluster.NodeID
 	unreached := map[cluster.NodeID]bool{}
 	for _, n := range state.Nodes() {
-		results, age, known := l.Contact(n.ID())
+		reachable, age, known := l.Contact(n.ID())
 		switch {
 		case n.ID() == l.Self:
-		case !known || results:
+		case !known || reachable:
 			others = append(others, n.ID())
 		case age >= severedAfter:
 			unreached[n.ID()] = true
@@ -40,7 +40,7 @@ func (l *Locator) findSevered(ctx context.Context) {
 	}
 	severed := map[shard.ID]cluster.NodeID{}
 	if len(unreached) > 0 {
-		for _, s := range l.askShards(ctx, others) {
+		for _, s := range l.fetchShards(ctx, others) {
 			leader, placed := state.Placement(cluster.ShardGroup(s.Shard)).Locate(cluster.ReplicaID(s.LeaderReplica))
 			// A learner holds on to its last leader.
 			if s.Serving && !s.Learner && placed && unreached[leader] {
@@ -56,8 +56,8 @@ func (l *Locator) findSevered(ctx context.Context) {
 	l.mu.severed = severed
 }
 
-// askShards returns the status of the replicas on the nodes that say it in time.
-func (l *Locator) askShards(ctx context.Context, nodes []cluster.NodeID) (all []outbound.ShardStatus) {
+// fetchShards returns the status of the replicas on the nodes that respond in time.
+func (l *Locator) fetchShards(ctx context.Context, nodes []cluster.NodeID) (all []outbound.ShardStatus) {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
 	results := make([][]outbound.ShardStatus, len(nodes))

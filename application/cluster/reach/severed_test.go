@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestSeveredIsWhatOthersReach has node b not answer a, while c says which node it follows.
+// TestSeveredIsWhatOthersReach has node b not respond a, while c says which node it follows.
 func TestSeveredIsWhatOthersReach(t *testing.T) {
 	b := states.ID(t, "b")
 	for name, c := range map[string]struct {
@@ -45,7 +45,7 @@ func TestSeveredIsWhatOthersReach(t *testing.T) {
 				r.Suspect(b)
 				for round := range 4 {
 					r.Round(t.Context())
-					// An election may take until the third round; in the fourth b answers.
+					// An election may take until the third round; in the fourth b responds.
 					want := map[shard.ID]cluster.NodeID{}
 					if round == 2 && c.want {
 						want[0] = b

@@ -11,9 +11,9 @@ import (
 // unsetRetry is the pause that clients are advised until the clocks are set.
 const unsetRetry = 10 * time.Second
 
-// Ahead refuses samples that are further ahead of the cluster's time than most, with Unprocessable (timestamp_in_future); 0 means that
+// Ahead rejects samples that are further ahead of the cluster's time than most, with Unprocessable (timestamp_in_future); 0 means that
 // there is no limit. Such a sample would stay the newest of its series, and no retention would ever reach it. Only the gateway of a write
-// checks it: what is in a log is applied whenever it is replayed. A node that knows no time yet refuses nothing. While witness reports
+// checks it: what is in a log is applied whenever it is replayed. A node that knows no time yet rejects nothing. While witness reports
 // that the clocks may not be set yet, as on a machine that starts without a battery for its clock, the error is Unavailable
 // (clock_unset), so that agents try again.
 func Ahead(most time.Duration, witness outbound.ClockWitness) Check {

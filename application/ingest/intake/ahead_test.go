@@ -52,7 +52,7 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 	})
 }
 
-// TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is refused by what follows.
+// TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is rejected by what follows.
 func TestOthersAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
@@ -74,7 +74,7 @@ func TestOthersAreStored(t *testing.T) {
 		reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: rejections})
 		slices.Sort(rejections.Observations)
 		if err != nil || reply.Stored != 2 || !slices.Equal(rejections.Observations, []int{0, 2, 3, 4}) || n.expired != 1 || n.looked != len(batch) {
-			t.Errorf("Record = %+v, %v, refused %v, %d expired", reply, err, rejections.Observations, n.expired)
+			t.Errorf("Record = %+v, %v, rejected %v, %d expired", reply, err, rejections.Observations, n.expired)
 		}
 		if code := fault.From(rejections.First).Code(); code != "timestamp_in_future" {
 			t.Errorf("the first reason is %s", code)

@@ -19,7 +19,7 @@ type PolicySource interface {
 	Retention() metric.RetentionPolicy
 }
 
-// Expired refuses samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again by their own
+// Expired rejects samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again by their own
 // cut-offs, and a node that knows no time yet leaves it to them.
 func Expired(source PolicySource) Check {
 	return func(times outbound.Times) Rule {

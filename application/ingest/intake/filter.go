@@ -1,7 +1,8 @@
 // Package intake decides which samples may enter the cluster.
 //
-// Filter stands before ingest.Recorder on every node. It looks at the clocks once for a write, and runs all checks in one pass over its
-// samples. Each check is a function that returns a Check, such as Ahead and Expired; bootstrap lists those that run.
+// Filter wraps ingest.Recorder on every node. It reads the clocks once for a write, and runs all checks in one pass
+// over its samples. Each check is a function that returns a Check, such as Ahead and Expired; bootstrap lists those
+// that run.
 package intake
 
 import (
@@ -16,31 +17,31 @@ import (
 
 var _ inbound.Recorder = (*Filter)(nil)
 
-// Check returns what it refuses of a write that arrives at a time: the zero Rule if that is nothing.
+// Check returns the rule for a write that arrives at a time, or the zero Rule if it rejects nothing.
 type Check func(now outbound.Times) Rule
 
-// Rule refuses samples for one reason.
+// Rule rejects samples for one reason.
 type Rule struct {
 	// Rejects reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means that all may.
 	Rejects func(at metric.Timestamp, series metric.Series) bool
-	// Refuses returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for most, which saves
+	// Rejects returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for most, which saves
 	// time; a rule that does not go by time leaves both 0.
 	PassFrom, PassUntil metric.Timestamp
-	// Why returns the error for refused observations, of which there is at least one. If it is Unavailable, the whole write fails with
+	// Why returns the error for rejected observations, of which there is at least one. If it is Unavailable, the whole write fails with
 	// it, because its client shall try again.
 	Why func(Rejected) error
 }
 
-// Rejected are the samples that a rule refuses.
+// Rejected are the samples that a rule rejects.
 type Rejected struct {
 	Observations []metric.Observation // all of the write
-	Indexes      []int                // of the refused ones, ascending
+	Indexes      []int                // of the rejected ones, ascending
 }
 
 // shownMax bounds the samples that an error lists.
 const shownMax = 10
 
-// shown is a refused sample as clients are shown it.
+// shown is a rejected sample as clients are shown it.
 type shown struct {
 	Index     int    `json:"index"`
 	Metric    string `json:"metric_name"`
@@ -48,7 +49,7 @@ type shown struct {
 	Retention string `json:"retention,omitempty"`
 }
 
-// show returns the first refused samples.
+// show returns the first rejected samples.
 func (r Rejected) show() (list []shown) {
 	for _, i := range r.Indexes[:min(len(r.Indexes), shownMax)] {
 		o := r.Observations[i]
@@ -64,7 +65,7 @@ func (r Rejected) show() (list []shown) {
 // Config configures a Filter.
 type Config struct {
 	Next inbound.Recorder
-	// Checks are asked in this order. Without Refusals, the first one that refuses samples of a write says why.
+	// Checks run in this order. Without Rejections, the first one that rejects samples of a write gives the error.
 	Checks []Check
 	// Features decides about extended series. Nil allows them.
 	Features  outbound.Features
@@ -73,7 +74,7 @@ type Config struct {
 	Witness outbound.ClockWitness
 }
 
-// Filter refuses writes with samples that a check refuses, before any of them is stored. It passes all other writes on.
+// Filter rejects writes with samples that a check rejects, before any of them is stored. It passes all other writes on.
 type Filter struct{ config Config }
 
 // New returns a recorder before c.Next.
@@ -83,14 +84,14 @@ func New(c Config) *Filter {
 	return f
 }
 
-// rejection is what one check refuses of a write.
+// rejection is what one check rejects of a write.
 type rejection struct {
 	indexes []int
 	why     error
 }
 
 // Record implements inbound.Recorder. In addition to the errors of Next it returns those of the checks, and then stores nothing,
-// unless the request has Refusals. A retry under an Idempotency-Key gets its first answer, however old its samples are by then.
+// unless the request has Rejections. A retry under an Idempotency-Key gets its first response, however old its samples are by then.
 func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	now := f.config.Heartbeat.Times()
 	if f.config.Witness != nil {
@@ -132,7 +133,7 @@ func (f *Filter) countExpired(samples int) {
 	}
 }
 
-// check returns what the checks refuse, in their order. Each observation is refused once, by the first of them.
+// check returns what the checks reject, in their order. Each observation is rejected once, by the first of them.
 func (f *Filter) check(observations []metric.Observation, now outbound.Times) (rejections []rejection) {
 	rules := make([]Rule, 0, len(f.config.Checks))
 	from, until := metric.TimestampMin, metric.TimestampMax+1 // of all rules
@@ -169,11 +170,11 @@ func (f *Filter) check(observations []metric.Observation, now outbound.Times) (r
 	return rejections
 }
 
-// reject returns the error for a write that is refused whole, or the first answer if it is a retry of one whose samples have become too
+// reject returns the error for a write that is rejected whole, or the first response if it is a retry of one whose samples have become too
 // old since.
 func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r rejection) (inbound.RecordReply, error) {
 	if r.isExpired() {
-		if reply, known, err := f.answerAgain(ctx, req); known {
+		if reply, known, err := f.replayResponse(ctx, req); known {
 			return reply, err
 		}
 		f.countExpired(len(r.indexes))
@@ -181,8 +182,8 @@ func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r reject
 	return inbound.RecordReply{}, r.why
 }
 
-// answerAgain returns the answer to a write with samples that are too old, if its key is known.
-func (f *Filter) answerAgain(ctx context.Context, req inbound.RecordRequest) (reply inbound.RecordReply, known bool, err error) {
+// replayResponse returns the first response to a write with samples that are too old, if its key is known.
+func (f *Filter) replayResponse(ctx context.Context, req inbound.RecordRequest) (reply inbound.RecordReply, known bool, err error) {
 	if req.Idempotency == nil {
 		return reply, false, nil
 	}
@@ -194,7 +195,7 @@ func (f *Filter) answerAgain(ctx context.Context, req inbound.RecordRequest) (re
 	return reply, !unknown, err
 }
 
-// RecordOthers has next record the observations of a request that are not refused. The caller has noted those that are, whose
+// RecordOthers has next record the observations of a request that are not rejected. The caller has noted those that are, whose
 // indexes are ascending.
 func RecordOthers(ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, rejected []int) (inbound.RecordReply, error) {
 	if len(rejected) == 0 {

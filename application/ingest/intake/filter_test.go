@@ -28,7 +28,7 @@ type node struct {
 	unset   bool // the clock
 	policy  metric.RetentionPolicy
 	unknown bool // the time
-	expired int  // samples that were refused as too old
+	expired int  // samples that were rejected as too old
 	looked  int  // samples that the witness saw
 	refresh func()
 }
@@ -131,7 +131,7 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 		next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
 		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: []metric.Observation{observation(t, "cpu", nil)}})
 		if fault.From(err).Message() != "by a shard" || n.expired != 21 {
-			t.Errorf("what a shard refuses: %v, %d reported", err, n.expired)
+			t.Errorf("what a shard rejects: %v, %d reported", err, n.expired)
 		}
 
 		n.unknown = true
@@ -141,8 +141,8 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 	})
 }
 
-// TestARetryGetsItsAnswerHoweverOld: the samples were stored when they were young enough.
-func TestARetryGetsItsAnswerHoweverOld(t *testing.T) {
+// TestARetryGetsItsResponseHoweverOld retries samples that were stored before they expired.
+func TestARetryGetsItsResponseHoweverOld(t *testing.T) {
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
 	n := &node{policy: parse(t, "2d")}
 	recorder := n.filter(next, intake.Expired(n))
@@ -151,20 +151,20 @@ func TestARetryGetsItsAnswerHoweverOld(t *testing.T) {
 		Observations: []metric.Observation{observation(t, "cpu", new(now-metric.Timestamp((49*time.Hour).Microseconds())))},
 		Idempotency:  &inbound.Idempotency{Key: "k"},
 	}
-	asked := req
-	asked.Idempotency = &inbound.Idempotency{Key: "k", OnlyKnown: true}
+	retry := req
+	retry.Idempotency = &inbound.Idempotency{Key: "k", OnlyKnown: true}
 	want := inbound.RecordReply{Stored: 1}
-	next.EXPECT().Record(gomock.Any(), asked).Return(want, nil)
+	next.EXPECT().Record(gomock.Any(), retry).Return(want, nil)
 	if got, err := recorder.Record(t.Context(), req); err != nil || got != want || n.expired != 0 {
-		t.Errorf("a known key is answered %+v, %v, want %+v", got, err, want)
+		t.Errorf("a known key is returned %+v, %v, want %+v", got, err, want)
 	}
-	next.EXPECT().Record(gomock.Any(), asked).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
+	next.EXPECT().Record(gomock.Any(), retry).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
 	if _, err := recorder.Record(t.Context(), req); n.expired != 1 || len(fault.From(err).Details()) != 1 {
 		t.Errorf("an unknown key: %v, %d reported, want the list of samples", err, n.expired)
 	}
 }
 
-// TestAnyRuleIsACheck adds one that does not go by time: it refuses series with tags.
+// TestAnyRuleIsACheck adds one that does not go by time: it rejects series with tags.
 func TestAnyRuleIsACheck(t *testing.T) {
 	n := &node{}
 	untagged := func(outbound.Times) intake.Rule {
@@ -192,6 +192,6 @@ func TestAnyRuleIsACheck(t *testing.T) {
 		t.Errorf("Record = %+v, %v, first %v", reply, err, rejections.First)
 	}
 	if slices.Sort(rejections.Observations); !slices.Equal(rejections.Observations, []int{1, 2, 3}) {
-		t.Errorf("refused %v, want each once", rejections.Observations)
+		t.Errorf("rejected %v, want each once", rejections.Observations)
 	}
 }

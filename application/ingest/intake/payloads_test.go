@@ -37,7 +37,7 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		return result, func() {}, readErr
 	}
 	name, _ := metric.New("latency")
-	// f deletes a range, and expects that the next recorder is asked for want, or for nothing.
+	// f deletes a range, and expects that the next recorder deletes want, or nothing.
 	f := func(from, to metric.Timestamp, want ...metric.Timestamp) error {
 		t.Helper()
 		controller := gomock.NewController(t)
@@ -66,7 +66,7 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 	}
 	readErr = rawdata.ErrTooMany
 	if err := f(0, 1000, 0, 1000); err != nil {
-		t.Errorf("with too many samples to read: %v, want the deletion as it was asked for", err)
+		t.Errorf("with too many samples to read: %v, want the deletion as it was requested", err)
 	}
 	readErr = fault.New(fault.Unavailable, "no_quorum", "")
 	if f(0, 1000) == nil || f(1001, 1999) == nil {

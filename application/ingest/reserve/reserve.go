@@ -21,7 +21,7 @@ type Series struct {
 	OwnJob string // the job that scrapes the nodes
 }
 
-// Record implements inbound.Recorder. It repeats only writes that have Refusals.
+// Record implements inbound.Recorder. It repeats only writes that have Rejections.
 func (s Series) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	reply, err := s.Recorder.Record(ctx, req)
 	if err != nil || req.UseReserve || req.Rejections == nil || !isSeriesLimit(req.Rejections.First) {
@@ -49,7 +49,7 @@ func (s Series) isEssential(series metric.Series) bool {
 	return name.IsClusterState() || rules.IsBookkeeping(name) || target.IdentityOf(series.Tags()).Job == s.OwnJob
 }
 
-// recordPart records some observations of a request with UseReserve, and adds those that are rejected to its Refusals.
+// recordPart records some observations of a request with UseReserve, and adds those that are rejected to its Rejections.
 func recordPart(
 	ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, indexes []int,
 ) (inbound.RecordReply, error) {

@@ -16,7 +16,7 @@ const durationMetric = "scrape_duration_seconds"
 
 // Scrapes is the recorder of scrapes. It adds an entry of the scrape log (see target.LogEntry) for each target in a
 // write. On a full disk it stores only these entries and the nodes' own metrics, and notes the other samples in
-// Refusals.
+// Rejections.
 type Scrapes struct {
 	inbound.Recorder
 	OwnJob string // the job that scrapes the nodes
@@ -25,7 +25,7 @@ type Scrapes struct {
 // buffers has the memory for the observations of a write and its log entries.
 var buffers = sync.Pool{New: func() any { return new([]metric.Observation) }}
 
-// Record implements inbound.Recorder for requests that have Refusals.
+// Record implements inbound.Recorder for requests that have Rejections.
 func (s Scrapes) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	entries := logEntries(req)
 	if len(req.Observations)+len(entries) > metric.BatchSamplesMax {

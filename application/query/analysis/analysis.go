@@ -1,8 +1,8 @@
-// Package analysis answers questions in SQL, in which every metric is a table.
+// Package analysis serves SQL queries, in which every metric is a table.
 //
-// Service is the use case that clients call. An outbound.StatementEngine runs the statement and asks for the tables that
-// it names: as partial aggregates, as the result of PromQL, or page by page (scan.go). The service reads them through
-// inbound.Queries, so permissions and the limits on memory hold here as well.
+// Service is the use case that clients call. An outbound.StatementEngine runs the statement and requests the tables
+// that it names: as partial aggregates, as the result of PromQL, or page by page (scan.go). The service reads them
+// through inbound.Queries, so permissions and the limits on memory hold here as well.
 package analysis
 
 import (
@@ -57,7 +57,7 @@ func (s *Service) WriteSamples(ctx context.Context, found []rawdata.Series, form
 	return s.run(ctx, everything, given(found), to)
 }
 
-// run runs a statement once there is room for it.
+// run runs a statement once a slot is free.
 func (s *Service) run(ctx context.Context, text statement.Statement, source outbound.TableSource, to io.Writer) error {
 	select {
 	case s.running <- struct{}{}:

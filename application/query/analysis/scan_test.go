@@ -18,7 +18,7 @@ import (
 
 var errTooLarge = fault.New(fault.Unprocessable, "question_too_large", "the page does not fit")
 
-// store answers queries about one metric naively, and holds no more than samplesMax samples at once.
+// store serves queries about one metric naively, and holds no more than samplesMax samples at once.
 type store struct {
 	inbound.Queries
 	series     []rawdata.Series // each with one column

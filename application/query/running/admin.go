@@ -17,7 +17,7 @@ var _ inbound.Running = (*Admin)(nil)
 // errUnknown is the error of a query that does not run.
 var errUnknown = fault.New(fault.NotFound, "query_not_found", "no query of a request with this id runs; GET /queries lists those that do")
 
-// Admin shows and ends the queries that clients asked any node of the cluster.
+// Admin lists and cancels the client queries on any node of the cluster.
 type Admin struct {
 	journal *Journal
 	view    outbound.ClusterView
@@ -50,7 +50,7 @@ func (a *Admin) EndQuery(ctx context.Context, id string) error {
 	case slices.Max(append(ended, 0)) > 0:
 		return nil
 	case len(missing) > 0:
-		return fault.New(fault.Unavailable, "query_unseen", "no node that answered runs this query, but some did not answer; try again").
+		return fault.New(fault.Unavailable, "query_unseen", "no node that responded runs this query, but some did not respond; try again").
 			WithDetail("missing", missing)
 	}
 	return errUnknown

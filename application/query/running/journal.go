@@ -18,7 +18,7 @@ const recentSpan = 30 * time.Minute
 // errEnded is the error of a query that somebody ended.
 var errEnded = fault.New(fault.Conflict, "query_ended", "somebody ended the query")
 
-// Journal knows the queries that clients asked this node. It is safe for concurrent use.
+// Journal tracks this node's client queries. It is safe for concurrent use.
 type Journal struct {
 	node  string
 	clock outbound.Clock
@@ -60,7 +60,7 @@ func (j *Journal) Watch(ctx context.Context, timeout time.Duration, q running.Qu
 	}
 }
 
-// done counts a query that is over, and returns the error to answer with.
+// done counts a query that is over, and returns the error to respond with.
 func (j *Journal) done(w *watched, samplesRead int64, err error) error {
 	now := j.clock.Monotonic()
 	j.mu.Lock()

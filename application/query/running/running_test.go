@@ -81,7 +81,7 @@ func (o others) At(node cluster.NodeID) outbound.Node {
 	return silent{}
 }
 
-// heard is a node that answers for its journal.
+// heard is a node that serves its journal.
 type heard struct {
 	outbound.Node
 	*running.Journal
@@ -97,7 +97,7 @@ func (silent) Queries(context.Context) (domain.Report, error) { return domain.Re
 
 func (silent) EndQuery(context.Context, string) (int, error) { return 0, errSilent }
 
-// TestAdminReachesEveryNode ends a query of another node while a third one is silent.
+// TestAdminReachesEveryNode ends a query of another node while a third one is unreachable.
 func TestAdminReachesEveryNode(t *testing.T) {
 	a, b := newJournal("a"), newJournal("b")
 	state := states.New(t, "a", "b", "c")

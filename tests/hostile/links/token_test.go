@@ -60,7 +60,7 @@ func TestRequestsFindNoPorts(t *testing.T) {
 		_ = other.Close()
 		<-done
 	}()
-	const same = `{"error":{"code":"no_node","message":"no node answers at this address; the log of this node says more"}}`
+	const same = `{"error":{"code":"no_node","message":"no node responds at this address; the log of this node says more"}}`
 	for _, address := range []string{closed, l.Addr().String()} {
 		request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, address), http.StatusServiceUnavailable, same)
 		expectLog(t, f.Nodes[0], "no node responds at an address that was to be added", address)

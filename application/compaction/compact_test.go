@@ -17,8 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// pieces is storage in which a shard lies in a number of pieces, of which each step of a merge, taking a
-// second, joins two. It wants more than three joined.
+// pieces is storage in which a shard consists of pieces. Each compaction step takes a second and joins two. A shard
+// with more than three needs a compaction.
 type pieces struct {
 	outbound.ShardKeeper
 	t       *testing.T
@@ -108,10 +108,10 @@ func (p *pieces) flushes(r *rig, takes time.Duration) {
 		})
 }
 
-func TestShardsAreMergedWhenTheyWant(t *testing.T) {
+func TestShardsAreCompactedWhenNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPieces(t)
-		r := newMergingRig(t, 3, p)
+		r := newCompactingRig(t, 3, p)
 		p.flushes(r, time.Second)
 		p.set(0, 3)
 		p.set(1, 6)
@@ -127,10 +127,10 @@ func TestShardsAreMergedWhenTheyWant(t *testing.T) {
 	})
 }
 
-func TestFlushesGoBeforeMerges(t *testing.T) {
+func TestFlushesGoBeforeCompactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPieces(t)
-		r := newMergingRig(t, 5, p)
+		r := newCompactingRig(t, 5, p)
 		p.flushes(r, 4*time.Second)
 		p.set(4, 100)
 		for id := range shard.ID(5) {
@@ -157,20 +157,20 @@ func TestFlushesGoBeforeMerges(t *testing.T) {
 	})
 }
 
-func TestFlushMergesEverything(t *testing.T) {
+func TestFlushCompactsEverything(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPieces(t)
-		r := newMergingRig(t, 2, p)
+		r := newCompactingRig(t, 2, p)
 		p.flushes(r, time.Second)
 		p.set(0, 5)
 		p.set(1, 2)
-		r.pass(1500 * time.Millisecond) // a step of its own is under way, begun before what is asked for
+		r.pass(1500 * time.Millisecond) // a background step is running, begun before the request
 		r.apply(0, false)
 		r.apply(1, false)
 		if err := r.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		p.want("when the answer comes", 1, 1)
+		p.want("when Flush returns", 1, 1)
 		if !slices.Contains(p.taken(), "0 false") || !slices.Contains(p.taken(), "0 true") {
 			t.Fatalf("steps %v, want both kinds", p.taken())
 		}
@@ -182,10 +182,10 @@ func TestFlushMergesEverything(t *testing.T) {
 	})
 }
 
-func TestFailedMerges(t *testing.T) {
+func TestFailedCompactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPieces(t)
-		r := newMergingRig(t, 1, p)
+		r := newCompactingRig(t, 1, p)
 		p.flushes(r, 0)
 		p.err = errors.New("no luck")
 		p.set(0, 9)
@@ -209,16 +209,16 @@ func TestFailedMerges(t *testing.T) {
 	})
 }
 
-// TestStopEndsAMerge asks for everything to be merged, which takes long, and stops: the merge ends early and
-// every waiting caller learns of it.
-func TestStopEndsAMerge(t *testing.T) {
+// TestStopEndsACompaction requests a full compaction, which takes long, and stops: the compaction ends early and every
+// waiting caller learns of it.
+func TestStopEndsACompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPieces(t)
-		r := newMergingRig(t, 1, p)
+		r := newCompactingRig(t, 1, p)
 		p.flushes(r, 0)
 		p.set(0, 1000)
-		asked := make(chan error)
-		go func() { asked <- r.Flush(t.Context()) }()
+		req := make(chan error)
+		go func() { req <- r.Flush(t.Context()) }()
 		r.pass(10 * time.Second)
 		began := time.Now()
 		if err := r.stop(); err != nil {
@@ -227,7 +227,7 @@ func TestStopEndsAMerge(t *testing.T) {
 		if took := time.Since(began); took > time.Second {
 			t.Fatalf("the stop took %v", took)
 		}
-		if err := <-asked; fault.From(err).Code() != "stopping" {
+		if err := <-req; fault.From(err).Code() != "stopping" {
 			t.Fatalf("Flush = %v, want that the node stops", err)
 		}
 		if len(r.mu.failures) > 0 {

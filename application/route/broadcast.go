@@ -10,24 +10,24 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// resultMax bounds the wait for a node's answer to AskAll.
+// resultMax bounds the wait for a node's response in Broadcast.
 const resultMax = 2 * time.Second
 
-// AskAll asks all nodes at the same time and returns their answers, in no order. missing has the nodes that failed, with the
-// reasons.
+// Broadcast calls all nodes concurrently and returns their results, in no particular order. missing maps the nodes that
+// failed to the reasons.
 func AskAll[T any](
-	ctx context.Context, peers outbound.Peers, nodes []cluster.NodeID, ask func(context.Context, outbound.Node) (T, error),
+	ctx context.Context, peers outbound.Peers, nodes []cluster.NodeID, call func(context.Context, outbound.Node) (T, error),
 ) (results []T, missing map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, resultMax)
 	defer cancel()
 	var (
-		mu     sync.Mutex
-		asking sync.WaitGroup
+		mu    sync.Mutex
+		calls sync.WaitGroup
 	)
 	missing = map[string]string{}
 	for _, node := range nodes {
-		asking.Go(func() {
-			result, err := ask(ctx, peers.At(node))
+		calls.Go(func() {
+			result, err := call(ctx, peers.At(node))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -37,6 +37,6 @@ func AskAll[T any](
 			results = append(results, result)
 		})
 	}
-	asking.Wait()
+	calls.Wait()
 	return results, missing
 }
