@@ -20,7 +20,7 @@ const stateVersion = 2
 // errState means that stored bytes are not a ledger.
 var errState = fault.New(fault.Corrupt, "machine_state_corrupt", "the shard's stored sessions and keys fail their check")
 
-// encode returns the ledger's bytes, equal for equal ledgers: every list stands in the order of its
+// encode returns the ledger's bytes, equal for equal ledgers: every list is in the order of its
 // touches, forgotten by shard. Log time and the data of pages are not part of them but of outbound.AppliedState.
 //
 //	version                          byte

@@ -133,7 +133,7 @@ func TestAnotherReplicaHelps(t *testing.T) {
 	}
 }
 
-func TestABrokenCopyIsNotContinued(t *testing.T) {
+func TestABrokenTransferIsNotContinued(t *testing.T) {
 	n := &nodes{ending: errors.New("the connection broke")}
 	m, to := newMaker(t, n, nil)
 	if err := m.WriteBackup(t.Context(), io.Discard); !errors.Is(err, n.ending) || to.finished != nil || len(n.called) != 1 {

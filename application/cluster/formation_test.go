@@ -162,7 +162,7 @@ func (n *simNode) wantRejections(t *testing.T, count int, text string) {
 	}
 }
 
-func TestANodeThatDidNotHearItsRejectionIsToldAgain(t *testing.T) {
+func TestALostRejectionIsResent(t *testing.T) {
 	w := trio(t)
 	stranger := w.start(worker3, cluster.Worker)
 	stranger.clusterID, stranger.deaf = "foreign", true

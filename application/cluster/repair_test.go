@@ -291,8 +291,8 @@ func TestAFounderRejectsANodeThatCouldNotStart(t *testing.T) {
 	n.wantRejections(t, 1, want)
 }
 
-// TestARepairThatDoesNotEndIsTold has a node die that no other can replace.
-func TestARepairThatDoesNotEndIsTold(t *testing.T) {
+// TestAStuckRepairIsReported has a node die that no other can replace.
+func TestAStuckRepairIsReported(t *testing.T) {
 	w := trio(t)
 	w.nodes[worker2].alive = false
 	aware := w.nodes[worker1].heartbeat

@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 )
 
-func TestCompactTellsKnownSeriesByNumber(t *testing.T) {
+func TestCompactNumbersKnownSeries(t *testing.T) {
 	var f command.Frame
 	var c command.SeriesNumbering
 	h := command.Header{Session: 7, Sequence: 300, Lowest: 290}

@@ -132,7 +132,7 @@ func (r *run) settleCompaction(done compactionResult) {
 	r.respond()
 }
 
-// noCompactor stands for storage that has nothing to compact.
+// noCompactor is the compactor of storage that has nothing to compact.
 type noCompactor struct{ outbound.ShardKeeper }
 
 func (noCompactor) WantsMerge(shard.ID) bool { return false }

@@ -355,7 +355,7 @@ func TestStopFlushesEverything(t *testing.T) {
 	})
 }
 
-func TestStopTellsWhatFailed(t *testing.T) {
+func TestStopReportsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		broken := errors.New("no luck")
@@ -435,7 +435,7 @@ func TestRequestedFlushesTakeTurns(t *testing.T) {
 	})
 }
 
-func TestFlushOnRequestTellsWhatFailed(t *testing.T) {
+func TestFlushOnRequestReportsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2)
 		corrupt := fault.New(fault.Corrupt, "file_corrupt", "broken")

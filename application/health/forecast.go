@@ -5,7 +5,7 @@ import "time"
 const (
 	// forecastStep is the time between two values that a Forecast keeps.
 	forecastStep = 10 * time.Minute
-	// forecastSteps bounds them: the forecast goes by the last 6 hours.
+	// forecastSteps bounds them: the forecast is based on the last 6 hours.
 	forecastSteps = 36
 	// forecastStepsMin is how many there must be: an hour is the least that says something of days.
 	forecastStepsMin = 6

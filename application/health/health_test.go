@@ -200,7 +200,7 @@ func TestAMemberOfACluster(t *testing.T) {
 	check(inbound.Health{Status: inbound.Stopping, Message: "worker-1 is stopping", Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2})
 }
 
-func TestAnOverdueRepairIsTold(t *testing.T) {
+func TestAnOverdueRepairIsReported(t *testing.T) {
 	observer := outboundmock.NewMockReplication(gomock.NewController(t))
 	observer.EXPECT().Shards().AnyTimes().Return(shards(1))
 	r := health.New(health.Node{ID: "a", Role: "worker"}, wall{})

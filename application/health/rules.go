@@ -27,7 +27,7 @@ const (
 	EndsSoon = 14 * 24 * time.Hour
 	// clockOffsetMax is how much this node's clock may differ from the cluster's.
 	clockOffsetMax = time.Second
-	// clockJumpMost is by how much the cluster's clocks may differ from the retention time. Samples go by whole hours, so
+	// clockJumpMost is by how much the cluster's clocks may differ from the retention time. Samples expire by whole hours, so
 	// nobody notices less.
 	clockJumpMost = 2 * time.Hour
 )

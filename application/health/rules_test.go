@@ -75,8 +75,8 @@ func TestRules(t *testing.T) {
 	f(TokenEnds(now, []TokenEnd{{4, now.Add(-time.Hour)}}), "ended on 2026-03-01, so its clients are rejected")
 }
 
-// TestSilentNodesGetACommandThatWorks reads the command as it is typed.
-func TestSilentNodesGetACommandThatWorks(t *testing.T) {
+// TestAdviceOnUnreachableNodesIsAValidCommand reads the command as it is typed.
+func TestAdviceOnUnreachableNodesIsAValidCommand(t *testing.T) {
 	nodes := states.New(t, "w1", "w2").Nodes()
 	if got := NodesUnreachable(nil, true) + NodesUnreachable(nil, false); got != "" {
 		t.Errorf("%q without silent nodes", got)

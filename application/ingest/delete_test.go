@@ -55,8 +55,8 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 	}
 }
 
-// TestDeleteSaysHowMany counts the samples of all shards, also if some proposals never reached a log.
-func TestDeleteSaysHowMany(t *testing.T) {
+// TestDeleteCountsSamples counts the samples of all shards, also if some proposals never reached a log.
+func TestDeleteCountsSamples(t *testing.T) {
 	n := newNode(t, 16)
 	name := metricName(t, "m")
 	ids := n.shards.OfMetric(name)

@@ -107,7 +107,7 @@ func TestQueueFullUntilTheDeadline(t *testing.T) {
 	})
 }
 
-func TestNonsenseIsInDoubt(t *testing.T) {
+func TestAMalformedOutcomeIsAmbiguous(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 1)
 		o := n.options()
@@ -168,8 +168,8 @@ func TestVerdictsBecomeErrors(t *testing.T) {
 	f(command.Write, command.SequenceAhead, fault.Unavailable, "outcome_unknown", fault.Detail{Name: "unknown", Value: 2})
 }
 
-// TestDoubtBesideOtherShards has one shard of several in doubt: the error counts each kind.
-func TestDoubtBesideOtherShards(t *testing.T) {
+// TestOneAmbiguousShardAmongOthers has one shard of several in doubt: the error counts each kind.
+func TestOneAmbiguousShardAmongOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 4)
 		batch := observations(t, 50)
@@ -216,8 +216,8 @@ func TestCallerGone(t *testing.T) {
 	})
 }
 
-// TestWaitingForARegistrationTellsWhy has a write wait for the session that another cannot open.
-func TestWaitingForARegistrationTellsWhy(t *testing.T) {
+// TestWaitingForARegistrationReportsItsFailure has a write wait for the session that another cannot open.
+func TestWaitingForARegistrationReportsItsFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, 1)
 		n.onPropose(times(1<<30, command.Register, false, outbound.ErrNotProposed))

@@ -164,7 +164,7 @@ func TestLevelNoneSkipsTheFence(t *testing.T) {
 	}
 }
 
-func TestFreshnessIsLookedAtBeforeReading(t *testing.T) {
+func TestFreshnessIsCheckedBeforeReading(t *testing.T) {
 	r := newRig(t)
 	need, err := consistency.FreshWithin(5 * time.Second)
 	if err != nil {

@@ -58,7 +58,7 @@ func TestTenLargeQueriesShareOneBudget(t *testing.T) {
 		}
 	}
 	if len(results) != 3 {
-		t.Errorf("%d queries of some 20 MB each were returned within %d bytes, want 3", len(results), poolBytes)
+		t.Errorf("%d queries of some 20 MB each were served within %d bytes, want 3", len(results), poolBytes)
 	}
 	for i := range results {
 		results[i].Release()

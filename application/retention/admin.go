@@ -63,7 +63,7 @@ func (a *Admin) Retention(ctx context.Context) (metric.RetentionPolicy, error) {
 }
 
 // SetRetention implements inbound.Cluster. In addition to the errors of ReplacePolicy it returns Unavailable with code
-// retention_pending where the policy is changed and some shards do not go by it yet, and the errors of checkPatterns.
+// retention_pending where the policy is changed and some shards do not follow it yet, and the errors of checkPatterns.
 func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy) error {
 	if err := a.checkPatterns(ctx, policy); err != nil {
 		return err

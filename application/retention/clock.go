@@ -32,7 +32,7 @@ const (
 
 // Clock is the retention time: the time from which cut-offs are computed. It follows the clocks of the cluster, but it
 // advances no faster than real time passes, whatever they show. If it is behind them, it catches up once the timestamps of
-// clients agree with the clocks, or a person confirms these. It does no I/O; times without a date are monotonic.
+// clients agree with the clocks, or an operator confirms these. It does no I/O; times without a date are monotonic.
 type Clock struct {
 	at      metric.Timestamp // 0: not known yet
 	looked  time.Duration    // when Advance was last called
@@ -87,7 +87,7 @@ func (c *Clock) Advance(now time.Duration, heard outbound.HeardClocks) outbound.
 	return outbound.RetentionTime{At: c.at, Young: c.young}
 }
 
-// Confirm sets the retention time to what a person has confirmed.
+// Confirm sets the retention time to what an operator has confirmed.
 func (c *Clock) Confirm(at metric.Timestamp) { c.at, c.young = at, false }
 
 // NeverSet reports whether a clock that shows at was never set.

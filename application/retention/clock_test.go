@@ -91,7 +91,7 @@ func TestRetentionTime(t *testing.T) {
 	l.suspend = 400 * day
 	l.pass(time.Second)
 	l.clock.Confirm(l.true())
-	near("a person confirms", l.pass(time.Second), 0)
+	near("an operator confirms", l.pass(time.Second), 0)
 
 	l = newcomer()
 	near("a new cluster", l.pass(time.Second), 0)

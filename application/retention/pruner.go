@@ -55,7 +55,7 @@ func (c *Pruner) Run(ctx context.Context) error {
 	}
 }
 
-// Round looks at each shard once.
+// Round checks each shard once.
 func (c *Pruner) Round(ctx context.Context) error {
 	var errs []error
 	for _, s := range c.config.Replicas.Shards() {

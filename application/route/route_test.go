@@ -342,7 +342,7 @@ func TestLostShardsAreNamedInTime(t *testing.T) {
 	})
 }
 
-func TestWhatNobodyHasFreshEnoughIsStale(t *testing.T) {
+func TestReadIsStaleWithoutAFreshReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFakeCluster(t, 2, 2, "here", "b")
 		need, err := consistency.FreshWithin(time.Second)
@@ -457,7 +457,7 @@ func TestWritesGoToTheLeaderThatTheReplicaFollows(t *testing.T) {
 	}
 }
 
-func TestWritesFindALeaderNobodyKnows(t *testing.T) {
+func TestWritesFindAnUnknownLeader(t *testing.T) {
 	w := newFakeCluster(t, 4, 1, "here", "b", "c", "d")
 	var foreign shard.ID
 	for _, s := range w.state.Blueprint().Shards.All() {
@@ -471,7 +471,7 @@ func TestWritesFindALeaderNobodyKnows(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatNobodyTookIsOfferedAgain(t *testing.T) {
+func TestOnlyUnproposedCommandsAreRetried(t *testing.T) {
 	w := newFakeCluster(t, 1, 3, "here", "b", "c")
 	p, _ := w.router(t)
 	w.respond = func(_ context.Context, node string, _ []shard.ID) error {
@@ -553,7 +553,7 @@ func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 	})
 }
 
-func TestWhateverThisNodeHasNeedsNoOtherNode(t *testing.T) {
+func TestStaleReadNeedsNoOtherNode(t *testing.T) {
 	w := newFakeCluster(t, 4, 3, "here", "b", "c")
 	for i := range w.here {
 		w.here[i].Serving = false

@@ -202,7 +202,7 @@ type Cluster interface {
 	// (not_adopted) on a node without a cluster.
 	Retention(ctx context.Context) (metric.RetentionPolicy, error)
 	// SetRetention replaces the policy and returns once all shards follow it: samples that it does not keep are
-	// deleted for good, and samples that it keeps are accepted from then on. It is idempotent. It returns Invalid for
+	// deleted permanently, and samples that it keeps are accepted from then on. It is idempotent. It returns Invalid for
 	// an invalid policy, Unavailable (no_leader) if the meta group has no leader, and Unavailable
 	// (retention_pending) if the policy was replaced but some shards do not follow it yet.
 	SetRetention(ctx context.Context, policy metric.RetentionPolicy) error

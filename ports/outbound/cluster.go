@@ -92,7 +92,7 @@ type Recruiter interface {
 	// if the node belongs to another cluster or is not the one that the adoption names.
 	Adopt(ctx context.Context, address string, adoption Adoption) error
 	// Reject sends the node at address the reason why this cluster does not adopt it, so that the node can log it
-	// too. The reason is a sentence for people and is cut if it is long. The node's state does not change. An error
+	// too. The reason is a human-readable sentence and is cut if it is long. The node's state does not change. An error
 	// only means that the node may not have received the reason.
 	Reject(ctx context.Context, address, reason string) error
 }

@@ -28,14 +28,14 @@ type NodeReport struct {
 	Clock metric.Timestamp
 	// DiskFree is how many bytes are free on the disk of the node's data, for display. It is nil if unknown.
 	DiskFree *int64
-	// Version is the program's version, for people, and FormatLevel the highest level of formats that it reads.
+	// Version is the program's version, for display, and FormatLevel the highest level of formats that it reads.
 	Version     string
 	FormatLevel cluster.FormatLevel
 	// Relocations lists the nodes that the reporting one reaches only at other addresses than those in the cluster state.
 	Relocations []Relocation
 	// Witness is what clients' own timestamps say about the cluster time.
 	Witness Witness
-	// Confirmed is the time that a person has confirmed through this node since its last report, or 0: cut-offs of
+	// Confirmed is the time that an operator has confirmed through this node since its last report, or 0: cut-offs of
 	// retention follow it from now on.
 	Confirmed metric.Timestamp
 	// Setup is a digest of the files that say what the node evaluates and scrapes, or "" without any.

@@ -157,7 +157,7 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	var out strings.Builder
 	missing, err := r.Show(&out)
 	if err != nil || missing != nil {
-		t.Fatalf("Show=%v, %v, want a copy of the shard", missing, err)
+		t.Fatalf("Show=%v, %v, want a replica of the shard", missing, err)
 	}
 	for _, want := range []string{"a at 4, behind", "c damaged (it has no Raft log)", "1 of 1 shards have a replica. All nodes of the cluster are here"} {
 		if !strings.Contains(out.String(), want) {

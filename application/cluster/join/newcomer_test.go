@@ -167,7 +167,7 @@ func TestAControlNodeFoundsACluster(t *testing.T) {
 			t.Errorf("state=%s, %v, want both nodes", r.state, err)
 		}
 		if got := strings.Join(*reasons, "\n"); !strings.Contains(got, "worker:1 (connection refused)") {
-			t.Errorf("reasons=%q, want the host that did not response", got)
+			t.Errorf("reasons=%q, want the host that did not respond", got)
 		}
 	})
 }

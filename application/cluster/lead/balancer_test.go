@@ -26,8 +26,8 @@ func balancer(t *testing.T, state *cluster.State) (*lead.Balancer, *outboundmock
 	})), proposer
 }
 
-// TestANewLeaderTakesNobodyForSilent has a node lead the meta group after a long time in which others reported elsewhere.
-func TestANewLeaderTakesNobodyForSilent(t *testing.T) {
+// TestANewLeaderMarksNoNodeUnreachable has a node lead the meta group after a long time in which others reported elsewhere.
+func TestANewLeaderMarksNoNodeUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a", "b", "c"))
 		leads := false

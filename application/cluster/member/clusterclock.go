@@ -12,7 +12,7 @@ import (
 var errUnconfirmed = fault.New(fault.Conflict, "time_not_confirmed",
 	"the cluster's clocks do not show this time any more, or its leader runs an older version; look at the time again")
 
-// Confirm makes the retention time what a person has confirmed. When it returns nil, this node knows that the leader did.
+// Confirm makes the retention time what an operator has confirmed. When it returns nil, this node knows that the leader did.
 func (h *Heartbeat) Confirm(ctx context.Context, at metric.Timestamp) error {
 	h.mu.Lock()
 	h.mu.confirmed = at

@@ -28,7 +28,7 @@ const (
 	refreshMax = time.Second
 	// failedRoundsMax is how many rounds without a response mean that this node is cut off.
 	failedRoundsMax = 3
-	// timeKept is how long the cluster time goes on while the leader does not know it: a new one has not heard of most nodes yet.
+	// timeKept is how long the cluster time keeps advancing while the leader does not know it: a new one has not heard of most nodes yet.
 	timeKept = 20 * time.Second
 	// replyMaxAge is how long the leader's last reply is trusted on which nodes are unreachable. An election is
 	// shorter.

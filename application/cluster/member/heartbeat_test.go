@@ -99,7 +99,7 @@ func TestHeartbeatIsCutOffUntilAnotherNodeResponds(t *testing.T) {
 	}
 	peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, outbound.ErrNotProposed).Times(2)
 	if err := h.Round(t.Context()); !errors.Is(err, outbound.ErrNotProposed) || len(h.Impeded(nil)) != 0 {
-		t.Fatalf("Round=%v and shards %v are impeded though other nodes response", err, h.Impeded(nil))
+		t.Fatalf("Round=%v and shards %v are impeded though other nodes respond", err, h.Impeded(nil))
 	}
 }
 

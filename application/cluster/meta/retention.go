@@ -10,7 +10,7 @@ import (
 // retentionRecord is the encoded retention policy in the cluster state and in commands.
 type retentionRecord struct {
 	Epoch        uint64                `json:"epoch,omitempty"`         // the epoch of the state in which it was set; not in commands
-	DefaultHours int64                 `json:"default_hours,omitempty"` // 0: for ever
+	DefaultHours int64                 `json:"default_hours,omitempty"` // 0: forever
 	Rules        []retentionRuleRecord `json:"rules,omitempty"`
 }
 

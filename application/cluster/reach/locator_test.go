@@ -213,7 +213,7 @@ func TestContactCountsFromTheLastResponse(t *testing.T) {
 		expect := func(when string, results bool, age time.Duration, known bool) {
 			t.Helper()
 			if a, since, k := r.Contact(b); a != results || since != age || k != known {
-				t.Errorf("%s: responses %v since %v, known %v; want %v, %v, %v", when, a, since, k, results, age, known)
+				t.Errorf("%s: reachable %v since %v, known %v; want %v, %v, %v", when, a, since, k, results, age, known)
 			}
 		}
 		probe := func(address string, err error) {
@@ -226,7 +226,7 @@ func TestContactCountsFromTheLastResponse(t *testing.T) {
 		time.Sleep(time.Minute) // virtual
 		expect("it answered", true, time.Minute, true)
 		if err := r.Failure(b); err != nil {
-			t.Errorf("it returned, and Failure=%v", err)
+			t.Errorf("it responded, and Failure=%v", err)
 		}
 		for range 2 {
 			probe("b:1", errUnreachable)

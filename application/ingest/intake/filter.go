@@ -25,7 +25,7 @@ type Rule struct {
 	// Rejects reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means that all may.
 	Rejects func(at metric.Timestamp, series metric.Series) bool
 	// Rejects returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for most, which saves
-	// time; a rule that does not go by time leaves both 0.
+	// time; a rule that does not depend on time leaves both 0.
 	PassFrom, PassUntil metric.Timestamp
 	// Why returns the error for rejected observations, of which there is at least one. If it is Unavailable, the whole write fails with
 	// it, because its client shall try again.

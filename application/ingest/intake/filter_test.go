@@ -156,7 +156,7 @@ func TestARetryGetsItsResponseHoweverOld(t *testing.T) {
 	want := inbound.RecordReply{Stored: 1}
 	next.EXPECT().Record(gomock.Any(), retry).Return(want, nil)
 	if got, err := recorder.Record(t.Context(), req); err != nil || got != want || n.expired != 0 {
-		t.Errorf("a known key is returned %+v, %v, want %+v", got, err, want)
+		t.Errorf("a known key returned %+v, %v, want %+v", got, err, want)
 	}
 	next.EXPECT().Record(gomock.Any(), retry).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
 	if _, err := recorder.Record(t.Context(), req); n.expired != 1 || len(fault.From(err).Details()) != 1 {
@@ -164,7 +164,7 @@ func TestARetryGetsItsResponseHoweverOld(t *testing.T) {
 	}
 }
 
-// TestAnyRuleIsACheck adds one that does not go by time: it rejects series with tags.
+// TestAnyRuleIsACheck adds one that does not depend on time: it rejects series with tags.
 func TestAnyRuleIsACheck(t *testing.T) {
 	n := &node{}
 	untagged := func(outbound.Times) intake.Rule {

@@ -15,7 +15,7 @@ import (
 // report covers one to two of it.
 const recentSpan = 30 * time.Minute
 
-// errEnded is the error of a query that somebody ended.
+// errEnded is the error of a query that EndQuery canceled.
 var errEnded = fault.New(fault.Conflict, "query_ended", "somebody ended the query")
 
 // Journal tracks this node's client queries. It is safe for concurrent use.
@@ -35,7 +35,7 @@ type watched struct {
 	query  running.Query
 	began  time.Duration
 	cancel context.CancelFunc
-	ended  bool // by somebody; guarded by the journal's lock
+	ended  bool // by End; guarded by the journal's lock
 }
 
 // NewJournal returns the journal of a node.
