@@ -135,7 +135,7 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
-		Shelf: &archive.Shelf{
+		Store: &archive.Shelf{
 			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
 		},
 	})

@@ -58,9 +58,9 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	m.replication = m.replicas.Raft()
 	m.maintainer = compaction.New(compaction.Options{
 		Machine: m.machine, Replication: m.replication,
-		Flusher: m.flushFailures.Flusher(n.metrics.Flusher(shards)),
-		Merger:  m.compactionFailures.Merger(n.metrics.Compactor(shards)),
-		Short:   m.storage.memoryShort(), AgeMax: n.config.FlushEvery,
+		Flusher:   m.flushFailures.Flusher(n.metrics.Flusher(shards)),
+		Compactor: m.compactionFailures.Compactor(n.metrics.Compactor(shards)),
+		Short:     m.storage.memoryShort(), AgeMax: n.config.FlushEvery,
 		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})
 	return nil

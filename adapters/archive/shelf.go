@@ -31,7 +31,7 @@ type Shelf struct {
 	FreeBytesMin int64
 }
 
-var _ outbound.BackupShelf = (*Shelf)(nil)
+var _ outbound.BackupStore = (*Shelf)(nil)
 
 func (s *Shelf) prefix() string { return "raftmetrics-" + s.Node + "-" }
 
@@ -57,7 +57,7 @@ func (s *Shelf) path(at time.Time) string {
 	return filepath.Join(s.Dir, s.prefix()+at.UTC().Format(timeLayout)+backupSuffix)
 }
 
-// Newest implements outbound.BackupShelf.
+// Newest implements outbound.BackupStore.
 func (s *Shelf) Newest() (time.Time, error) {
 	all, err := s.times(backupSuffix)
 	if err != nil || len(all) == 0 {
@@ -66,7 +66,7 @@ func (s *Shelf) Newest() (time.Time, error) {
 	return all[len(all)-1], nil
 }
 
-// Add implements outbound.BackupShelf.
+// Add implements outbound.BackupStore.
 func (s *Shelf) Add(at time.Time, write func(io.Writer) error) error {
 	if err := s.removePartial(); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (s *Shelf) removePartial() error {
 	return err
 }
 
-// Keep implements outbound.BackupShelf.
+// Keep implements outbound.BackupStore.
 func (s *Shelf) Keep(last time.Time, count int) error {
 	all, err := s.times(backupSuffix)
 	if err != nil {

@@ -89,7 +89,7 @@ func (o Observer) ProblemChanged(p inbound.Problem, over bool) {
 	switch {
 	case p.Rejects:
 		level = zerolog.ErrorLevel
-	case p.Notification:
+	case p.Informational:
 		level = zerolog.InfoLevel
 	}
 	o.Logger.WithLevel(level).Str("problem", p.Code).Msg(p.Message)

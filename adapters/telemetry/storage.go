@@ -58,10 +58,10 @@ func (t *Telemetry) Compactor(next outbound.ShardKeeper) outbound.ShardKeeper {
 	}
 }
 
-// Merge implements outbound.ShardKeeper. A canceled compaction does not count as failed.
-func (m *compactor) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
+// Compact implements outbound.ShardKeeper. A canceled compaction does not count as failed.
+func (m *compactor) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	began := time.Now()
-	more, err := m.ShardKeeper.Merge(ctx, id, all)
+	more, err := m.ShardKeeper.Compact(ctx, id, all)
 	m.seconds.Observe(time.Since(began).Seconds())
 	switch {
 	case err == nil:

@@ -28,19 +28,19 @@ func TestStorageIsMeasured(t *testing.T) {
 	flusher, compactor := tel.Flusher(flushes), tel.Compactor(merges)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), nil)
 	flushes.EXPECT().Flush(ctx, shard.ID(1)).Return(uint64(7), errDisk)
-	merges.EXPECT().Merge(gomock.Any(), shard.ID(1), true).Return(true, nil)
-	merges.EXPECT().Merge(gomock.Any(), shard.ID(1), true).Return(false, errDisk).Times(2)
+	merges.EXPECT().Compact(gomock.Any(), shard.ID(1), true).Return(true, nil)
+	merges.EXPECT().Compact(gomock.Any(), shard.ID(1), true).Return(false, errDisk).Times(2)
 	for _, want := range []error{nil, errDisk} {
 		if durable, err := flusher.Flush(ctx, 1); durable != 7 || !errors.Is(err, want) {
 			t.Errorf("Flush=%d, %v, want 7, %v", durable, err, want)
 		}
-		if more, err := compactor.Merge(ctx, 1, true); more != (want == nil) || !errors.Is(err, want) {
+		if more, err := compactor.Compact(ctx, 1, true); more != (want == nil) || !errors.Is(err, want) {
 			t.Errorf("Merge=%v, %v, want %v", more, err, want)
 		}
 	}
 	stopped, stop := context.WithCancel(ctx)
 	stop()
-	if _, err := compactor.Merge(stopped, 1, true); !errors.Is(err, errDisk) {
+	if _, err := compactor.Compact(stopped, 1, true); !errors.Is(err, errDisk) {
 		t.Errorf("Merge=%v", err)
 	}
 	contains(

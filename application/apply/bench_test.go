@@ -23,7 +23,7 @@ type nowhere struct {
 }
 
 func (nowhere) Append(context.Context, shard.ID, outbound.Columns) error { return nil }
-func (nowhere) WantsCut(shard.ID) bool                                   { return false }
+func (nowhere) NeedsCut(shard.ID) bool                                   { return false }
 func (nowhere) Cut(shard.ID, outbound.AppliedState)                      {}
 
 // BenchmarkApply applies entries of as many commands as sub-benchmarks say, of 1250 or 1 samples.

@@ -81,7 +81,7 @@ func (m *machine) apply(ctx context.Context, entries []inbound.Entry) (outcomes 
 			m.mu.broken = fmt.Errorf("apply entry %d of shard %v: %w", entries[i].Index, m.id, err)
 			return nil, cut, m.mu.broken
 		}
-		if m.keeper.WantsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax {
+		if m.keeper.NeedsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax {
 			m.freeze()
 			cut = true
 		}

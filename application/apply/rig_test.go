@@ -101,7 +101,7 @@ func (r *rig) NumberSeries(_ shard.ID, _ []string, numbers []uint32) uint32 {
 	return 1
 }
 
-func (r *rig) WantsCut(shard.ID) bool { return r.wants }
+func (r *rig) NeedsCut(shard.ID) bool { return r.wants }
 
 func (r *rig) Cut(_ shard.ID, state outbound.AppliedState) {
 	state.Machine, state.Membership = bytes.Clone(state.Machine), bytes.Clone(state.Membership)

@@ -31,7 +31,7 @@ type Source interface {
 // ScheduleConfig is what a Schedule needs.
 type ScheduleConfig struct {
 	Source   Source
-	Shelf    outbound.BackupShelf
+	Store    outbound.BackupStore
 	Every    time.Duration // between the beginnings of two backups
 	Keep     int           // how many are kept
 	Clock    outbound.Clock
@@ -69,7 +69,7 @@ func (s *Schedule) Problem() string {
 // Run makes a backup whenever the newest one is old enough, until ctx ends.
 func (s *Schedule) Run(ctx context.Context) error {
 	next := s.c.Clock.Now().Add(firstWait)
-	newest, err := s.c.Shelf.Newest()
+	newest, err := s.c.Store.Newest()
 	switch {
 	case err != nil:
 		s.ended(next, err)
@@ -102,7 +102,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 // make makes a backup, and returns when the next one is due.
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
-	err := s.c.Shelf.Add(at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
+	err := s.c.Store.Add(at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
 	switch {
 	case ctx.Err() != nil:
 		return at.Add(s.c.Every) // the node stops
@@ -113,7 +113,7 @@ func (s *Schedule) make(ctx context.Context) time.Time {
 	s.mu.Lock()
 	s.mu.newest = at
 	s.mu.Unlock()
-	if err = s.c.Shelf.Keep(at, s.c.Keep); err != nil {
+	if err = s.c.Store.Keep(at, s.c.Keep); err != nil {
 		err = fmt.Errorf("remove old backups: %w", err)
 	}
 	s.ended(at, err)

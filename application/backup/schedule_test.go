@@ -70,7 +70,7 @@ func TestSchedule(t *testing.T) {
 					}
 				})
 				s := backup.NewSchedule(backup.ScheduleConfig{
-					Source: r, Observer: observer, Shelf: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{}, Timer: states.Clock{},
+					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{}, Timer: states.Clock{},
 				})
 				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) || r.kept != 7 {
 					t.Errorf("%v, %d failures, backups at %v, %d kept; want %v", err, failed, r.stored, r.kept, want)

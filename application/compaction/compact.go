@@ -61,7 +61,7 @@ func (r *run) maybeCompact(id shard.ID) {
 	if p := r.compactions.of(id); p.retryAfter > r.options.Clock.Monotonic() || r.progress(id).broken {
 		return
 	}
-	if r.options.Merger.WantsMerge(id) {
+	if r.options.Compactor.NeedsCompaction(id) {
 		r.compactions.enqueue(id)
 	}
 }
@@ -91,7 +91,7 @@ func (r *run) startCompaction(ctx context.Context) {
 	all := p.all
 	m.running++
 	go func() {
-		more, err := r.options.Merger.Merge(ctx, id, all)
+		more, err := r.options.Compactor.Compact(ctx, id, all)
 		m.results <- compactionResult{id: id, all: all, more: more, err: err}
 	}()
 }
@@ -135,6 +135,6 @@ func (r *run) settleCompaction(done compactionResult) {
 // noCompactor is the compactor of storage that has nothing to compact.
 type noCompactor struct{ outbound.ShardKeeper }
 
-func (noCompactor) WantsMerge(shard.ID) bool { return false }
+func (noCompactor) NeedsCompaction(shard.ID) bool { return false }
 
-func (noCompactor) Merge(context.Context, shard.ID, bool) (more bool, err error) { return false, nil }
+func (noCompactor) Compact(context.Context, shard.ID, bool) (more bool, err error) { return false, nil }

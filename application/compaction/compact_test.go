@@ -34,13 +34,13 @@ func newPieces(t *testing.T) *pieces {
 	return &pieces{t: t, count: map[shard.ID]int{}}
 }
 
-func (p *pieces) WantsMerge(id shard.ID) bool {
+func (p *pieces) NeedsCompaction(id shard.ID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.count[id] > 3
 }
 
-func (p *pieces) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
+func (p *pieces) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	p.mu.Lock()
 	if p.running++; p.running > 1 {
 		p.t.Errorf("two merges at once")

@@ -60,7 +60,7 @@ type cutter struct {
 
 func (cutter) PagesStored(shard.ID) uint64 { return 0 }
 
-func (r cutter) WantsCut(id shard.ID) bool {
+func (r cutter) NeedsCut(id shard.ID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.wants[id]
@@ -135,7 +135,7 @@ func newCompactingRig(t *testing.T, shards int, compactor outbound.ShardKeeper) 
 		r.mu.unfinished += shards
 	})
 	r.Maintainer = compaction.New(compaction.Options{
-		Machine: r.machine, Flusher: r.flusher, Merger: compactor, Clock: r, Timer: r,
+		Machine: r.machine, Flusher: r.flusher, Compactor: compactor, Clock: r, Timer: r,
 		Replication: replication, Observer: observer,
 	})
 	go func() { r.ended <- r.Run(ctx) }()

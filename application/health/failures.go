@@ -75,11 +75,13 @@ type compactor struct {
 }
 
 // Compactor wraps next and records its failed compactions.
-func (f *Failures) Merger(next outbound.ShardKeeper) outbound.ShardKeeper { return compactor{next, f} }
+func (f *Failures) Compactor(next outbound.ShardKeeper) outbound.ShardKeeper {
+	return compactor{next, f}
+}
 
 // Compact implements outbound.ShardKeeper.
-func (m compactor) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
-	more, err := m.ShardKeeper.Merge(ctx, id, all)
+func (m compactor) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
+	more, err := m.ShardKeeper.Compact(ctx, id, all)
 	m.failures.note(ctx, id, err)
 	return more, err
 }

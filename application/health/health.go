@@ -215,7 +215,7 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	return h
 }
 
-func isWrong(p inbound.Problem) bool { return !p.Notification }
+func isWrong(p inbound.Problem) bool { return !p.Informational }
 
 // overdue returns the problem of a repair that does not end.
 func overdue(around ClusterStatus) []inbound.Problem {

@@ -232,7 +232,7 @@ func (f *findings) set(code, text string) {
 }
 
 func (f *findings) check(code string, after time.Duration) health.Check {
-	return health.Check{Code: code, After: after, Rejects: code == "full", Notification: code == "odd", Find: func() string {
+	return health.Check{Code: code, After: after, Rejects: code == "full", Informational: code == "odd", Find: func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return f.messages[code]

@@ -13,10 +13,10 @@ const watchInterval = time.Second
 
 // Check finds one lasting condition that needs an operator's attention.
 type Check struct {
-	Code         string        // of the problem
-	Rejects      bool          // requests are rejected while it lasts
-	Notification bool          // it may be intended
-	After        time.Duration // how long it must last before it is a problem
+	Code          string        // of the problem
+	Rejects       bool          // requests are rejected while it lasts
+	Informational bool          // it may be intended
+	After         time.Duration // how long it must last before it is a problem
 	// Find returns at once what is wrong and what to do, or "".
 	Find func() string
 }
@@ -43,7 +43,7 @@ func (r *Reporter) Watch(ctx context.Context, timer outbound.Timer, checks []Che
 			if now-found[c.Code] < c.After {
 				continue
 			}
-			if p, begins := r.raise(inbound.Problem{Code: c.Code, Message: message, Rejects: c.Rejects, Notification: c.Notification}); begins {
+			if p, begins := r.raise(inbound.Problem{Code: c.Code, Message: message, Rejects: c.Rejects, Informational: c.Informational}); begins {
 				changed(p, false)
 			}
 		}

@@ -111,7 +111,7 @@ func (n *node) Monotonic() time.Duration                  { return n.Now().Sub(t
 func (n *node) Uint64() uint64                            { return 1 }
 func (n *node) Admit(context.Context, int) error          { return nil }
 func (n *node) AdmitToReserve(context.Context, int) error { return nil }
-func (n *node) WantsCut(shard.ID) bool                    { return false }
+func (n *node) NeedsCut(shard.ID) bool                    { return false }
 func (n *node) Cut(shard.ID, outbound.AppliedState)       {}
 func (n *node) After(d time.Duration) <-chan time.Time    { return time.After(d) }
 

@@ -93,7 +93,7 @@ func newWorld(t *rapid.T, shards int) *world {
 }
 
 func (w *world) Uint64() uint64                      { return rapid.Uint64().Draw(w.t, "entropy") }
-func (w *world) WantsCut(shard.ID) bool              { return false }
+func (w *world) NeedsCut(shard.ID) bool              { return false }
 func (w *world) Cut(shard.ID, outbound.AppliedState) {}
 
 // NumberSeries knows every series: none is rejected or removed.

@@ -25,7 +25,7 @@ const (
 var (
 	ErrTableTooLarge = fault.New(fault.Unprocessable, "question_too_large",
 		"the query needs more memory than QUERY_MEMORY_LIMIT allows; select fewer series, groups, windows or steps")
-	ErrNoRoom = fault.New(fault.Exhausted, "question_memory",
+	ErrMemoryInUse = fault.New(fault.Exhausted, "question_memory",
 		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").WithRetryAfter(retryAfter)
 )
 
@@ -90,7 +90,7 @@ func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation,
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
-			return nil, ErrNoRoom
+			return nil, ErrMemoryInUse
 		}
 	}
 	return s, nil
@@ -122,7 +122,7 @@ func (s *reservation) Take(bytes int64) error {
 	case s.used+bytes > s.pool.limit, missing > mu.free && s.used+bytes > s.pool.limit-s.pool.limit/othersShare:
 		return ErrTableTooLarge.WithDetail("limit", s.pool.limit)
 	case missing > mu.free:
-		return ErrNoRoom
+		return ErrMemoryInUse
 	case missing > 0:
 		mu.free -= missing
 		s.held += missing

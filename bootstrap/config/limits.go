@@ -90,7 +90,7 @@ var queryLimits = []limit{
 	{"items of a listing", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
 	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(queryMemoryMax), query.ErrTableTooLarge},
-	{"the same of all queries on a node", ByteSize(queryMemoryMax), query.ErrNoRoom},
+	{"the same of all queries on a node", ByteSize(queryMemoryMax), query.ErrMemoryInUse},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
 	{"client connections to a node, fewer with a low limit of open files; idle ones are closed first", httpapi.ConnectionsMaxDefault, admission.ErrTooManyConnections},

@@ -37,11 +37,11 @@ type Health struct {
 
 // Problem is a lasting condition of the node or its cluster.
 type Problem struct {
-	Code         string // machine-readable, such as disk_full
-	Message      string // human-readable; says what to do
-	Since        time.Time
-	Rejects      bool // it causes rejected requests now; false: only if nobody acts
-	Notification bool // it may be intended, so it does not make the node Degraded
+	Code          string // machine-readable, such as disk_full
+	Message       string // human-readable; says what to do
+	Since         time.Time
+	Rejects       bool // it causes rejected requests now; false: only if nobody acts
+	Informational bool // it may be intended, so it does not make the node Degraded
 }
 
 // HealthReporter returns the node's condition.

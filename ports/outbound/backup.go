@@ -65,7 +65,7 @@ type NodeBuilder interface {
 }
 
 // BackupStore stores the scheduled backups of a node.
-type BackupShelf interface {
+type BackupStore interface {
 	// Newest returns the time of the newest backup, or the zero time without one.
 	Newest() (time.Time, error)
 	// Add stores the backup that write writes, as of at: whole and durable, or not at all. It returns DiskFull

@@ -222,7 +222,7 @@ type ShardKeeper interface {
 	Quarantine(ctx context.Context, id shard.ID) error
 
 	// NeedsCut reports, at once, whether the shard has enough recent samples for a cut.
-	WantsCut(id shard.ID) bool
+	NeedsCut(id shard.ID) bool
 	// Cut freezes everything appended so far as the content of state. It returns at once. It must not run
 	// concurrently with Append of the same shard. If the previous cut is not flushed yet, the two become one.
 	Cut(id shard.ID, state AppliedState)
@@ -237,8 +237,8 @@ type ShardKeeper interface {
 	// is missing.
 	ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byte, error)
 	// NeedsCompaction reports, at once, whether a compaction would speed up queries or free disk space.
-	WantsMerge(id shard.ID) bool
+	NeedsCompaction(id shard.ID) bool
 	// Compact does one bounded step and reports whether there is more to do. With all set, it compacts everything that
 	// it can, not only what is worthwhile. If ctx ends it stops early and loses nothing.
-	Merge(ctx context.Context, id shard.ID, all bool) (more bool, err error)
+	Compact(ctx context.Context, id shard.ID, all bool) (more bool, err error)
 }

@@ -191,7 +191,7 @@ func testGate(t env) {
 	if err := s.store.Admit(s.ctx, 1<<10); err != nil {
 		t.Fatalf("Admit(1 KiB) to an empty store: %v", err)
 	}
-	if s.store.WantsCut(0) {
+	if s.store.NeedsCut(0) {
 		t.Error("an empty shard wants a cut")
 	}
 }

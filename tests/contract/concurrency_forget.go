@@ -89,7 +89,7 @@ func (l *forgetLoad) tidy(ctx context.Context, cuts <-chan struct{}) error {
 		if _, err := l.store.Flush(ctx, 0); err != nil {
 			return fmt.Errorf("flush: %w", err)
 		}
-		if _, err := l.store.Merge(ctx, 0, true); err != nil {
+		if _, err := l.store.Compact(ctx, 0, true); err != nil {
 			return fmt.Errorf("merge: %w", err)
 		}
 	}

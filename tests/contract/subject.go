@@ -160,7 +160,7 @@ func (s *subject) merge(id shard.ID, all bool) {
 	s.Helper()
 	for more, steps := true, 0; more; steps++ {
 		var err error
-		if more, err = s.store.Merge(s.ctx, id, all); err != nil || steps == mergeStepsMax {
+		if more, err = s.store.Compact(s.ctx, id, all); err != nil || steps == mergeStepsMax {
 			s.Fatalf("Merge(%d): step %d: %v", id, steps, err)
 		}
 	}

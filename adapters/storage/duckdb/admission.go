@@ -72,7 +72,7 @@ func (s *Store) wake() {
 	s.mu.freed = make(chan struct{})
 }
 
-// WantsCut implements outbound.ShardKeeper. A few large runs are better than many small ones, so a shard requests a cut
+// NeedsCut implements outbound.ShardKeeper. A few large runs are better than many small ones, so a shard requests a cut
 // only under memory pressure:
 //
 //   - at three quarters of the limit, the shard with the most samples;
@@ -81,7 +81,7 @@ func (s *Store) wake() {
 //   - at any time, a shard that alone uses half of the limit, since the other half is needed while it is flushed;
 //   - when the samples would reach the limit if uncompressed, every shard large enough to be worth a flush. This bounds
 //     the log replayed at startup and the data that a flush decodes.
-func (s *Store) WantsCut(id shard.ID) bool {
+func (s *Store) NeedsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	if err != nil {
 		return false
@@ -117,7 +117,7 @@ func (s *Store) largestActiveBytes() (most int64) {
 }
 
 // Short returns a channel that is signaled when a write waits for memory and no running flush will free any. Shards
-// must then be cut; otherwise WantsCut is polled only when a shard applies an entry.
+// must then be cut; otherwise NeedsCut is polled only when a shard applies an entry.
 func (s *Store) Short() <-chan struct{} { return s.short }
 
 // Admit implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed its

@@ -50,7 +50,7 @@ func TestMemoryFull(t *testing.T) {
 	if f := fault.From(err); f.Kind() != fault.Exhausted || f.Code() != "memtable_full" || f.RetryAfter() <= 0 {
 		t.Fatalf("Admit: %v, want memtable_full with advice", err)
 	}
-	if !s.WantsCut(0) {
+	if !s.NeedsCut(0) {
 		t.Fatal("a full shard wants no cut")
 	}
 	s.Cut(0, outbound.AppliedState{Index: 1})
@@ -62,7 +62,7 @@ func TestMemoryFull(t *testing.T) {
 	if err := <-admitted; err != nil {
 		t.Fatalf("Admit after the flush: %v", err)
 	}
-	if s.WantsCut(0) || s.WantsCut(1) {
+	if s.NeedsCut(0) || s.NeedsCut(1) {
 		t.Fatal("an empty shard, or one that is not open, wants a cut")
 	}
 }
@@ -81,7 +81,7 @@ func TestSomeShardAlwaysWantsACut(t *testing.T) {
 			if err := s.Append(t.Context(), id, columns(5, 200*int(id+1), index)); err != nil {
 				t.Fatal(err)
 			}
-			if !s.WantsCut(id) {
+			if !s.NeedsCut(id) {
 				continue
 			}
 			s.Cut(id, outbound.AppliedState{Index: index})
@@ -119,7 +119,7 @@ func TestUncompressedSizeTriggersCuts(t *testing.T) {
 				}
 			}
 			waiting[id] += 2_000
-			if s.WantsCut(id) {
+			if s.NeedsCut(id) {
 				s.Cut(id, outbound.AppliedState{Index: index})
 				if _, err := s.Flush(t.Context(), id); err != nil {
 					t.Fatal(err)
@@ -146,7 +146,7 @@ func TestIdleShardDoesNotBlockCuts(t *testing.T) {
 	if err := s.Append(t.Context(), 0, columns(5, 120_000, 1)); err != nil {
 		t.Fatal(err)
 	}
-	if s.WantsCut(0) || s.WantsCut(1) {
+	if s.NeedsCut(0) || s.NeedsCut(1) {
 		t.Fatal("a cut is wanted while memory is available")
 	}
 	for index := uint64(1); index <= 100; index++ {
@@ -154,7 +154,7 @@ func TestIdleShardDoesNotBlockCuts(t *testing.T) {
 			if err := s.Append(t.Context(), id, columns(5, 1000, index)); err != nil {
 				t.Fatal(err)
 			}
-			if s.WantsCut(id) {
+			if s.NeedsCut(id) {
 				return
 			}
 		}

@@ -117,7 +117,7 @@ func loadSteps(b *testing.B, s *duckdb.Store, step int64) {
 			if err := s.Append(ctx, id, l.batch(id, tick)); err != nil {
 				b.Fatal(err)
 			}
-			if s.WantsCut(id) {
+			if s.NeedsCut(id) {
 				flush(id, uint64(tick+1))
 			}
 		}

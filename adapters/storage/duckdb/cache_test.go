@@ -188,7 +188,7 @@ func (p *twins) step(t *testing.T) {
 		if p.random.IntN(4) == 0 {
 			p.each(t, func(s *duckdb.Store) (err error) {
 				for more := true; more && err == nil; {
-					more, err = s.Merge(t.Context(), 0, true)
+					more, err = s.Compact(t.Context(), 0, true)
 				}
 				return err
 			})

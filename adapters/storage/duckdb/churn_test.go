@@ -86,7 +86,7 @@ func (c *churner) settle() {
 	_, err = c.store.Flush(c.Context(), 0)
 	c.must(err)
 	for more := true; more; {
-		more, err = c.store.Merge(c.Context(), 0, false)
+		more, err = c.store.Compact(c.Context(), 0, false)
 		c.must(err)
 	}
 }

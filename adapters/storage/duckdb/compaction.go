@@ -13,15 +13,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// WantsMerge implements outbound.ShardKeeper.
-func (s *Store) WantsMerge(id shard.ID) bool {
+// NeedsCompaction implements outbound.ShardKeeper.
+func (s *Store) NeedsCompaction(id shard.ID) bool {
 	r, err := s.usable(id)
 	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planCompaction(r, false).isEmpty())
 }
 
-// Merge implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is set,
+// Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is set,
 // it does nothing else while a digest may need the rows.
-func (s *Store) Merge(ctx context.Context, id shard.ID, all bool) (more bool, err error) {
+func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, err error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)

@@ -64,7 +64,7 @@ func compactAll(b *testing.B, s *duckdb.Store) time.Duration {
 	before := cpu(b)
 	for more := true; more; {
 		var err error
-		if more, err = s.Merge(b.Context(), 0, true); err != nil {
+		if more, err = s.Compact(b.Context(), 0, true); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -59,7 +59,7 @@ func compactForever(directory string, rewriteFrom int64) error {
 		fmt.Println(durable)
 		// The file gets much longer than it needs to be, so that it is rewritten now and then.
 		for more := true; more; {
-			if more, err = s.Merge(ctx, 0, true); err != nil {
+			if more, err = s.Compact(ctx, 0, true); err != nil {
 				return err
 			}
 		}

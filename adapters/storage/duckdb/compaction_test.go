@@ -25,7 +25,7 @@ func compactFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 	t.Helper()
 	for more := true; more; steps++ {
 		var err error
-		if more, err = s.Merge(t.Context(), 0, all); err != nil {
+		if more, err = s.Compact(t.Context(), 0, all); err != nil {
 			t.Fatal(err)
 		}
 		if steps > 1000 {
@@ -179,8 +179,8 @@ func TestCompactionIsTiered(t *testing.T) {
 	compactions := 0
 	for index := uint64(1); index <= flushes; index++ {
 		fill(t, s, 0, 5, samples, index)
-		for s.WantsMerge(0) {
-			if _, err := s.Merge(t.Context(), 0, false); err != nil {
+		for s.NeedsCompaction(0) {
+			if _, err := s.Compact(t.Context(), 0, false); err != nil {
 				t.Fatal(err)
 			}
 			compactions++

@@ -190,7 +190,7 @@ func TestRangesEndWithinMetrics(t *testing.T) {
 	}
 	for more := true; more; {
 		var err error
-		if more, err = p.duck.Merge(t.Context(), 0, true); err != nil {
+		if more, err = p.duck.Compact(t.Context(), 0, true); err != nil {
 			t.Fatal(err)
 		}
 	}

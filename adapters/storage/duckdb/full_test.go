@@ -165,7 +165,7 @@ func TestFailuresTakeNoSpace(t *testing.T) {
 	if err := flush(); err != nil {
 		t.Fatal(err)
 	}
-	fail("compaction", func() error { _, err := s.Merge(t.Context(), 0, true); return err })
+	fail("compaction", func() error { _, err := s.Compact(t.Context(), 0, true); return err })
 	t.Log("all failed")
 }
 

@@ -78,7 +78,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	}
 	for more := true; more; {
 		var err error
-		if more, err = s.Merge(t.Context(), 0, true); err != nil {
+		if more, err = s.Compact(t.Context(), 0, true); err != nil {
 			t.Fatal(err)
 		}
 	}

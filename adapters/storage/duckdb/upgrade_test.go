@@ -126,7 +126,7 @@ func TestCompactionEncodesOldRuns(t *testing.T) {
 	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 800 {
 		t.Errorf("a flush has left %d rows of the old form, want all", got)
 	}
-	if !p.duck.WantsMerge(0) {
+	if !p.duck.NeedsCompaction(0) {
 		t.Error("the file is not rewritten by itself")
 	}
 	compactFully(t, p.duck, false)

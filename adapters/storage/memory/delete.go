@@ -29,15 +29,15 @@ func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) e
 	return nil
 }
 
-// WantsMerge implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found stale
+// NeedsCompaction implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found stale
 // remain to be built.
-func (s *Store) WantsMerge(id shard.ID) bool {
+func (s *Store) NeedsCompaction(id shard.ID) bool {
 	table, err := s.table(id)
 	return err == nil && table.WantsIndex()
 }
 
-// Merge implements outbound.ShardKeeper.
-func (s *Store) Merge(ctx context.Context, id shard.ID, _ bool) (more bool, err error) {
+// Compact implements outbound.ShardKeeper.
+func (s *Store) Compact(ctx context.Context, id shard.ID, _ bool) (more bool, err error) {
 	table, err := s.table(id)
 	if err != nil {
 		return false, err

@@ -49,15 +49,15 @@ func cutAndFlush(t *testing.T, s *memory.Store, index uint64) {
 
 func TestFullMemoryRejectsWrites(t *testing.T) {
 	s := open(t, memory.Options{BytesMax: 100_000, CutBytes: 10_000})
-	if err := s.Admit(t.Context(), 99_000); err != nil || s.WantsCut(0) {
-		t.Fatalf("empty store: Admit=%v WantsCut=%v", err, s.WantsCut(0))
+	if err := s.Admit(t.Context(), 99_000); err != nil || s.NeedsCut(0) {
+		t.Fatalf("empty store: Admit=%v WantsCut=%v", err, s.NeedsCut(0))
 	}
 	write(t, s, "a", 0, 3000)
-	if !s.WantsCut(0) {
+	if !s.NeedsCut(0) {
 		t.Error("48,000 bytes of samples want no cut at 10,000")
 	}
 	cutAndFlush(t, s, 1)
-	if s.WantsCut(0) || s.WantsCut(1) {
+	if s.NeedsCut(0) || s.NeedsCut(1) {
 		t.Error("a flushed or a closed shard wants a cut")
 	}
 	err := s.Admit(t.Context(), 60_000)

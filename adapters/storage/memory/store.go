@@ -183,8 +183,8 @@ func (s *Store) Append(_ context.Context, id shard.ID, columns outbound.Columns)
 	return r.table.Append(columns)
 }
 
-// WantsCut implements outbound.ShardKeeper. A shard that is not open wants no cut.
-func (s *Store) WantsCut(id shard.ID) bool {
+// NeedsCut implements outbound.ShardKeeper. A shard that is not open wants no cut.
+func (s *Store) NeedsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	return err == nil && r.table.Usage().Active >= s.options.CutBytes
 }

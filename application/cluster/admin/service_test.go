@@ -70,7 +70,7 @@ func TestAProposalIsRepeatedOnlyIfItWasNotMade(t *testing.T) {
 func wantCalled(t *testing.T, peers outbound.Peers, names ...string) {
 	t.Helper()
 	members, _ := peers.(*states.Members)
-	if got := fmt.Sprint(members.Asked()); got != fmt.Sprint(names) {
+	if got := fmt.Sprint(members.Called()); got != fmt.Sprint(names) {
 		t.Errorf("called %v, want %v", got, names)
 	}
 }

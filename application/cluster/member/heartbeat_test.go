@@ -77,7 +77,7 @@ func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		members, _ := h.Peers.(*states.Members)
-		if called := members.Asked(); !slices.Equal(called, []cluster.NodeID{a, b, b}) {
+		if called := members.Called(); !slices.Equal(called, []cluster.NodeID{a, b, b}) {
 			t.Errorf("called %v, want a, b and b again", called)
 		}
 	})

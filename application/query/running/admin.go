@@ -36,7 +36,7 @@ func (a *Admin) Watch(ctx context.Context, timeout time.Duration, q running.Quer
 
 // Queries implements inbound.Running.
 func (a *Admin) Queries(ctx context.Context) inbound.QueryOverview {
-	reports, missing := route.AskAll(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (running.Report, error) { return n.Queries(ctx) })
+	reports, missing := route.Broadcast(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (running.Report, error) { return n.Queries(ctx) })
 	return inbound.QueryOverview{Report: running.Merge(reports...), Missing: missing}
 }
 
@@ -45,7 +45,7 @@ func (a *Admin) EndQuery(ctx context.Context, id string) error {
 	if a.journal.End(id) > 0 { // without waiting for nodes that are down
 		return nil
 	}
-	ended, missing := route.AskAll(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (int, error) { return n.EndQuery(ctx, id) })
+	ended, missing := route.Broadcast(ctx, a.peers, a.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (int, error) { return n.EndQuery(ctx, id) })
 	switch {
 	case slices.Max(append(ended, 0)) > 0:
 		return nil

@@ -5018,8 +5018,8 @@ func (c *MockShardKeeperFlushCall) DoAndReturn(f func(context.Context, shard.ID)
 	return c
 }
 
-// Merge mocks base method.
-func (m *MockShardKeeper) Merge(ctx context.Context, id shard.ID, all bool) (bool, error) {
+// Compact mocks base method.
+func (m *MockShardKeeper) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "Merge", ctx, id, all)
 	ret0, _ := ret[0].(bool)
@@ -5027,10 +5027,10 @@ func (m *MockShardKeeper) Merge(ctx context.Context, id shard.ID, all bool) (boo
 	return ret0, ret1
 }
 
-// Merge indicates an expected call of Merge.
-func (mr *MockShardKeeperMockRecorder) Merge(ctx, id, all any) *MockShardKeeperMergeCall {
+// Compact indicates an expected call of Compact.
+func (mr *MockShardKeeperMockRecorder) Compact(ctx, id, all any) *MockShardKeeperMergeCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Merge", reflect.TypeOf((*MockShardKeeper)(nil).Merge), ctx, id, all)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Merge", reflect.TypeOf((*MockShardKeeper)(nil).Compact), ctx, id, all)
 	return &MockShardKeeperMergeCall{Call: call}
 }
 
@@ -5211,18 +5211,18 @@ func (c *MockShardKeeperReadPageCall) DoAndReturn(f func(context.Context, shard.
 	return c
 }
 
-// WantsCut mocks base method.
-func (m *MockShardKeeper) WantsCut(id shard.ID) bool {
+// NeedsCut mocks base method.
+func (m *MockShardKeeper) NeedsCut(id shard.ID) bool {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "WantsCut", id)
 	ret0, _ := ret[0].(bool)
 	return ret0
 }
 
-// WantsCut indicates an expected call of WantsCut.
-func (mr *MockShardKeeperMockRecorder) WantsCut(id any) *MockShardKeeperWantsCutCall {
+// NeedsCut indicates an expected call of NeedsCut.
+func (mr *MockShardKeeperMockRecorder) NeedsCut(id any) *MockShardKeeperWantsCutCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsCut", reflect.TypeOf((*MockShardKeeper)(nil).WantsCut), id)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsCut", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCut), id)
 	return &MockShardKeeperWantsCutCall{Call: call}
 }
 
@@ -5249,18 +5249,18 @@ func (c *MockShardKeeperWantsCutCall) DoAndReturn(f func(shard.ID) bool) *MockSh
 	return c
 }
 
-// WantsMerge mocks base method.
-func (m *MockShardKeeper) WantsMerge(id shard.ID) bool {
+// NeedsCompaction mocks base method.
+func (m *MockShardKeeper) NeedsCompaction(id shard.ID) bool {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "WantsMerge", id)
 	ret0, _ := ret[0].(bool)
 	return ret0
 }
 
-// WantsMerge indicates an expected call of WantsMerge.
-func (mr *MockShardKeeperMockRecorder) WantsMerge(id any) *MockShardKeeperWantsMergeCall {
+// NeedsCompaction indicates an expected call of NeedsCompaction.
+func (mr *MockShardKeeperMockRecorder) NeedsCompaction(id any) *MockShardKeeperWantsMergeCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsMerge", reflect.TypeOf((*MockShardKeeper)(nil).WantsMerge), id)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsMerge", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCompaction), id)
 	return &MockShardKeeperWantsMergeCall{Call: call}
 }
 

@@ -28,7 +28,7 @@ func (m *Members) At(id cluster.NodeID) outbound.Node {
 }
 
 // Called returns the nodes in the order in which they were called.
-func (m *Members) Asked() []cluster.NodeID {
+func (m *Members) Called() []cluster.NodeID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.called

@@ -103,7 +103,7 @@ func (d *Distributor) append(ctx context.Context, id shard.ID, c outbound.Column
 	if err := d.target.Append(ctx, id, c); err != nil {
 		return err
 	}
-	if d.target.WantsCut(id) {
+	if d.target.NeedsCut(id) {
 		return d.flush(ctx, id)
 	}
 	return nil
