@@ -15,7 +15,7 @@ import (
 
 // TestRemovedGroup also expects nothing while a file is replaced, and a new key if the alert comes back.
 func TestRemovedGroup(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		w.fire("a")
 		w.evaluate(1)
 		first := w.expect("a fires")[0].Key()
@@ -31,7 +31,7 @@ func TestRemovedGroup(t *testing.T) {
 		w.removed.Store(false)
 		w.evaluate(3)
 		if w.expect("a fires")[0].Key() == first {
-			t.Errorf("the key is %s again", first)
+			w.t.Errorf("the key is %s again", first)
 		}
 		w.failOver()
 		w.evaluate(3)
@@ -44,14 +44,14 @@ func TestRemovedGroup(t *testing.T) {
 
 // TestOldEntriesAreDeleted expects that those which are needed stay, even after days without a node.
 func TestOldEntriesAreDeleted(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		w.fire("a")
 		w.fire("b")
 		w.evaluate(1)
 		w.resolve("a")
 		w.evaluate(1)
 		if got, entries := len(w.webhook.take()), w.samples.Count(metric.NotificationLedgerName); got != 3 || entries != 2 {
-			t.Fatalf("%d notifications and %d entries, want 3 and 2", got, entries)
+			w.t.Fatalf("%d notifications and %d entries, want 3 and 2", got, entries)
 		}
 		w.kill()
 		wait(9 * 24 * time.Hour)
@@ -63,7 +63,7 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 		wait(25 * time.Hour)
 		for _, name := range []string{metric.NotificationLedgerName, metric.NotificationStoreName} {
 			if got := w.samples.Count(name); got != 1 {
-				t.Errorf("%s has %d series, want that of b", name, got)
+				w.t.Errorf("%s has %d series, want that of b", name, got)
 			}
 		}
 		w.resolve("b")

@@ -9,28 +9,28 @@ import (
 
 // TestAlertmanagersGetResends expects an alert each minute, with an end in the future, and then its resolution.
 func TestAlertmanagersGetResends(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		w.fire("a")
 		began := time.Now()
 		w.evaluate(24) // 2 minutes
 		w.resolve("a")
 		w.evaluate(1)
 		if len(w.managers.got) != 3 {
-			t.Fatalf("Alertmanagers got %d notifications, want 2 firing and 1 resolved", len(w.managers.got))
+			w.t.Fatalf("Alertmanagers got %d notifications, want 2 firing and 1 resolved", len(w.managers.got))
 		}
 		for i, n := range w.managers.got {
 			lasts := n.Until.After(began.Add(4*time.Minute - 1))
 			if n.Fires() != (i < 2) || !n.Fired.Equal(began) || !lasts || n.Labels["cluster"] != "eu" {
-				t.Errorf("notification %d is %+v", i, n)
+				w.t.Errorf("notification %d is %+v", i, n)
 			}
 		}
 		if source := w.managers.got[0].Source; source != "http://here/graph?g0.expr=x" {
-			t.Errorf("the source is %q", source)
+			w.t.Errorf("the source is %q", source)
 		}
 		w.fire("a")
 		w.evaluate(1)
 		if len(w.managers.got) != 4 {
-			t.Error("a new firing waits for the next resend")
+			w.t.Error("a new firing waits for the next resend")
 		}
 	})
 }

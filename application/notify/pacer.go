@@ -20,10 +20,10 @@ const (
 	streakProven = 20
 	// tolerance is the inverse of the fraction that a gap may exceed the ideal one, and jitter may add to a pause.
 	tolerance = 20
-	// A limit may be lifted, so it is forgotten after pausesRemembered times the last pause, but not before memoryMin.
+	// A limit may be lifted, so it is forgotten after pausesRemembered times the last pause, but not before shortestMemory.
 	// Finding it again costs about ten pauses.
 	pausesRemembered = 200
-	memoryMin        = 10 * time.Minute
+	shortestMemory   = 10 * time.Minute
 )
 
 // pauseBackoff is the pause after a 429 without Retry-After.
@@ -73,7 +73,7 @@ func (p *pacer) untilStart(now time.Duration) time.Duration { return max(p.start
 // start records the start of a request.
 func (p *pacer) start(now time.Duration) {
 	p.started = now
-	if p.lastPause > 0 && now-p.cycleStart > max(pausesRemembered*p.lastPause, memoryMin) {
+	if p.lastPause > 0 && now-p.cycleStart > max(pausesRemembered*p.lastPause, shortestMemory) {
 		p.gap, p.tooShort, p.sufficient, p.lastPause = 0, 0, 0, 0
 	}
 }

@@ -107,7 +107,7 @@ func TestDrain(t *testing.T) {
 			if testing.Short() && !c.short {
 				t.Skip("one of the longer variants")
 			}
-			inWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(w *world) {
 				w.ledger = &indexedLedger{NotificationLedger: w.ledger}
 				w.failOver()
 				began := time.Now()
@@ -132,9 +132,9 @@ func TestDrain(t *testing.T) {
 					}
 				}
 				ratio := float64(time.Since(began)) / float64(c.ideal)
-				t.Logf("%.2f times the ideal time", ratio)
+				w.t.Logf("%.2f times the ideal time", ratio)
 				if len(keys) != alerts || accepted != alerts || ratio > 1.2 {
-					t.Errorf("%d alerts arrived in %d notifications, in %.2f times the ideal time", len(keys), accepted, ratio)
+					w.t.Errorf("%d alerts arrived in %d notifications, in %.2f times the ideal time", len(keys), accepted, ratio)
 				}
 			})
 		})
@@ -142,7 +142,7 @@ func TestDrain(t *testing.T) {
 }
 
 func TestRetryAfterPausesTheWholeQueue(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		w.webhook.respondWith(tooMany(time.Minute))
 		for i := range 50 {
 			w.fire(strconv.Itoa(i))
@@ -151,19 +151,19 @@ func TestRetryAfterPausesTheWholeQueue(t *testing.T) {
 		inFlight := w.webhook.requests
 		w.evaluate(2)
 		if inFlight > 8 || w.webhook.requests != inFlight+1 {
-			t.Errorf("%d requests before the pause ended, %d after; want at most 8, and one more", inFlight, w.webhook.requests)
+			w.t.Errorf("%d requests before the pause ended, %d after; want at most 8, and one more", inFlight, w.webhook.requests)
 		}
 		w.webhook.respondWith(nil)
 		w.evaluate(13)
 		if got := len(w.webhook.take()); got != 50 {
-			t.Errorf("%d of 50 arrived after the next pause", got)
+			w.t.Errorf("%d of 50 arrived after the next pause", got)
 		}
 	})
 }
 
 // TestPaceFollowsChanges has a ledger that becomes slow, which must not add to the gap, and a limit that is lifted.
 func TestPaceFollowsChanges(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		l := &indexedLedger{NotificationLedger: w.ledger}
 		w.ledger = l
 		w.failOver()
@@ -179,12 +179,12 @@ func TestPaceFollowsChanges(t *testing.T) {
 		wait(100 * time.Second)
 		paced := len(w.webhook.take())
 		if paced < 94 {
-			t.Errorf("%d arrived in 100 seconds", paced)
+			w.t.Errorf("%d arrived in 100 seconds", paced)
 		}
 		w.webhook.respondWith(nil)
 		wait(9 * time.Minute)
 		if got := early + paced + len(w.webhook.take()); got != 1000 {
-			t.Errorf("%d of 1000 arrived", got)
+			w.t.Errorf("%d of 1000 arrived", got)
 		}
 	})
 }

@@ -18,7 +18,7 @@ func TestRandomHistories(t *testing.T) {
 		seeds = 3
 	}
 	for seed := range seeds {
-		inWorld(t, func(t *testing.T, w *world) {
+		inWorld(t, func(w *world) {
 			random, fired := rand.New(rand.NewPCG(seed, 0)), map[string][]time.Time{}
 			w.handover = 3 * time.Second
 			for range 100 {
@@ -45,13 +45,13 @@ func TestRandomHistories(t *testing.T) {
 				case n.Fires() && len(fired[name]) > 0 && n.Fired.Equal(fired[name][0].Truncate(time.Millisecond)):
 					fired[name] = fired[name][1:]
 				case n.Fires() || !last[name].Fires() || !n.Fired.Equal(last[name].Fired):
-					t.Fatalf("seed %d: unexpected %+v after %+v", seed, n, last[name])
+					w.t.Fatalf("seed %d: unexpected %+v after %+v", seed, n, last[name])
 				}
 				last[name] = n
 			}
 			for name, a := range w.alerts {
 				if len(fired[name]) > 0 || last[name].Fires() != a.ResolvedAt.IsZero() {
-					t.Errorf("seed %d: alert %s lacks the firings %v, or its end", seed, name, fired[name])
+					w.t.Errorf("seed %d: alert %s lacks the firings %v, or its end", seed, name, fired[name])
 				}
 			}
 		})

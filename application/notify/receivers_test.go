@@ -10,11 +10,11 @@ import (
 )
 
 func TestWebhookDelivery(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(w *world) {
 		expect := func(when string, want ownership.Delivery) {
-			t.Helper()
+			w.t.Helper()
 			if got := w.node.Delivery(); got != [ownership.Receivers]ownership.Delivery{ownership.Webhook: want} {
-				t.Errorf("%s: Delivery = %v, want %v for the webhook only", when, got, want)
+				w.t.Errorf("%s: Delivery = %v, want %v for the webhook only", when, got, want)
 			}
 		}
 		expect("at the start", ownership.Working)

@@ -187,14 +187,14 @@ type world struct {
 }
 
 // inWorld runs a test in virtual time.
-func inWorld(t *testing.T, test func(*testing.T, *world)) {
+func inWorld(t *testing.T, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, alerts: map[string]rule.Alert{}}
 		l := ledger.New(&w.samples, &w.samples, clock{})
 		w.ledger, w.store = l, l
 		w.failOver()
-		test(t, w)
+		test(w)
 	})
 }
 
