@@ -77,7 +77,7 @@ func (s server) pid(ctx context.Context) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(out)))
 }
 
-// stop ends the server in order. A container outlives a client that was interrupted, so it is removed.
+// stop shuts the server down gracefully. A container outlives an interrupted client, so it is removed.
 func (s server) stop() (code int, err error) {
 	defer s.kill(context.Background())
 	return s.Stop()

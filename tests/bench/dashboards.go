@@ -18,18 +18,18 @@ import (
 )
 
 const (
-	viewers        = 8 // each looks at the dashboard of an application
+	viewers        = 8 // each loads the dashboard of one application
 	panelsEach     = 20
-	repeatsMin     = 3 // of a question about everything
+	repeatsMin     = 3 // of a query over all metrics
 	repeatsMax     = 30
 	repeatSpan     = 3 * time.Second
 	emptyResponse  = `"result":[]`
-	rejectedFigure = "refused"
+	rejectedFigure = "rejected"
 )
 
-// query is what a kind of question took of each system.
+// query is what a kind of query cost each system.
 type query struct {
-	says  string
+	title string
 	times []timing
 }
 
@@ -43,9 +43,9 @@ func (t timing) cpuEach() float64 { return float64(t.cpu) / milliseconds / float
 
 func (t timing) median() float64 { return float64(middle(t.latencies)) / milliseconds }
 
-// ask has people look at dashboards and ask about everything, or about days, while samples come in at the pace of life: before
-// and after a restart.
-func (t *trial) ask(ctx context.Context) error {
+// runQueries loads dashboards and queries all metrics, or queries by day, before and after a restart. Samples keep
+// arriving in real time.
+func (t *trial) runQueries(ctx context.Context) error {
 	began := time.Now()
 	now := func() time.Time { return t.load.Begin.Add(t.shape.Span() + time.Since(began)) }
 	for _, state := range []string{"in memory", "after a restart"} {
@@ -58,25 +58,25 @@ func (t *trial) ask(ctx context.Context) error {
 				return err
 			}
 		}
-		// The samples go on where the load ended.
+		// The samples continue where the load ended.
 		life := t.shape
 		life.Speed = 1
 		sending, stop := context.WithCancel(ctx)
 		sent := make(chan error, 1)
-		go func() { sent <- t.goOn(sending, life.New(t.seed, now().Add(t.shape.Span()))) }()
-		err := t.profiled(ctx, t.shape.Name+"."+strings.ReplaceAll(state, " ", "-"), t.systems, func() error { return t.askAll(ctx, state, now) })
+		go func() { sent <- t.keepSending(sending, life.New(t.seed, now().Add(t.shape.Span()))) }()
+		err := t.profiled(ctx, t.shape.Name+"."+strings.ReplaceAll(state, " ", "-"), t.systems, func() error { return t.runAll(ctx, state, now) })
 		stop()
 		if err := errors.Join(err, <-sent); err != nil {
 			return err
 		}
-		if err := t.check(ctx); err != nil {
+		if err := t.check(ctx, t.load.Checks()); err != nil {
 			return fmt.Errorf("%s: %w", state, err)
 		}
 	}
 	return nil
 }
 
-// watch has people look at their dashboards while the load is sent, if that is wanted, until ctx ends. A refusal is an error.
+// watch loads dashboards while the load is sent, with -watched, until ctx ends. A rejection is an error.
 func (t *trial) watch(ctx context.Context) error {
 	if !t.watched {
 		return nil
@@ -90,19 +90,19 @@ func (t *trial) watch(ctx context.Context) error {
 		for fleet.Pause(ctx, compressed(time.Minute, t.shape.Speed)) == nil {
 			taken, err := t.view(context.WithoutCancel(ctx), s, now)
 			if err != nil || taken.rejected != "" {
-				return cmp.Or(err, errors.New("a panel was refused"))
+				return cmp.Or(err, errors.New("a panel was rejected"))
 			}
 			latencies = append(latencies, taken.latencies...)
 		}
 		if len(latencies) > 0 {
-			progress("%s answered %d panels meanwhile: median %v, at most %v", s.name, len(latencies), middle(latencies), slices.Max(latencies))
+			progress("%s served %d panels meanwhile: median %v, at most %v", s.name, len(latencies), middle(latencies), slices.Max(latencies))
 		}
 		return nil
 	})
 }
 
-// goOn sends a load to all systems until ctx ends.
-func (t *trial) goOn(ctx context.Context, load *scrape.Load) error {
+// keepSending sends a load to all systems until ctx ends.
+func (t *trial) keepSending(ctx context.Context, load *scrape.Load) error {
 	queues := produce(ctx, source{load.Next, load.Shape.Speed}, len(t.systems))
 	return onAll(t.systems, func(i int, s *system) error {
 		if _, err := consume(ctx, s, queues[i], t.connections); ctx.Err() == nil {
@@ -112,11 +112,11 @@ func (t *trial) goOn(ctx context.Context, load *scrape.Load) error {
 	})
 }
 
-func (t *trial) askAll(ctx context.Context, state string, now func() time.Time) error {
+func (t *trial) runAll(ctx context.Context, state string, now func() time.Time) error {
 	if t.shape.ByDay {
-		return t.askByDay(ctx, state, now())
+		return t.queryByDay(ctx, state, now())
 	}
-	dashboards := query{says: fmt.Sprintf("a panel of %d dashboards, %s", viewers, state)}
+	dashboards := query{title: fmt.Sprintf("a panel of %d dashboards, %s", viewers, state)}
 	for _, s := range t.systems {
 		taken, err := t.view(ctx, s, now)
 		if err != nil {
@@ -124,22 +124,22 @@ func (t *trial) askAll(ctx context.Context, state string, now func() time.Time) 
 		}
 		dashboards.times = append(dashboards.times, taken)
 	}
-	t.asked = append(t.asked, dashboards)
+	t.queryCosts = append(t.queryCosts, dashboards)
 	says, paths := t.shape.Everything(now())
 	for i, path := range paths {
-		if err := t.askEach(ctx, "`"+says[i]+"`, "+state, slices.Repeat([]string{path}, repeatsMax)); err != nil {
+		if err := t.runEach(ctx, "`"+says[i]+"`, "+state, slices.Repeat([]string{path}, repeatsMax)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// askByDay asks for days: what nobody has asked before, and the same again.
-func (t *trial) askByDay(ctx context.Context, state string, now time.Time) error {
+// queryByDay runs queries with windows of a day, first cold and then warm.
+func (t *trial) queryByDay(ctx context.Context, state string, now time.Time) error {
 	says, paths := t.shape.Days(now)
 	for i := range paths {
 		for _, again := range []string{"", "the same again, "} {
-			if err := t.askEach(ctx, says[i]+", "+again+state, paths[i]); err != nil {
+			if err := t.runEach(ctx, says[i]+", "+again+state, paths[i]); err != nil {
 				return err
 			}
 		}
@@ -147,21 +147,21 @@ func (t *trial) askByDay(ctx context.Context, state string, now time.Time) error
 	return nil
 }
 
-// askEach sends requests to one system after the other.
-func (t *trial) askEach(ctx context.Context, says string, paths []string) error {
-	q := query{says: says}
+// runEach sends requests to one system after the other.
+func (t *trial) runEach(ctx context.Context, says string, paths []string) error {
+	q := query{title: says}
 	for _, s := range t.systems {
-		taken, err := askRepeatedly(ctx, s, paths)
+		taken, err := repeatRequests(ctx, s, paths)
 		if err != nil {
 			return err
 		}
 		q.times = append(q.times, taken)
 	}
-	t.asked = append(t.asked, q)
+	t.queryCosts = append(t.queryCosts, q)
 	return nil
 }
 
-// view has all viewers look at their dashboards at the same time.
+// view loads the dashboards of all viewers concurrently.
 func (t *trial) view(ctx context.Context, s *system, now func() time.Time) (all timing, err error) {
 	each, errs := make([]timing, viewers), make([]error, viewers)
 	cpu := s.cpu()
@@ -172,7 +172,7 @@ func (t *trial) view(ctx context.Context, s *system, now func() time.Time) (all 
 			for range t.refreshes {
 				paths = append(paths, t.shape.Panels(viewer%t.shape.Apps, panelsEach, now())...)
 			}
-			each[viewer], errs[viewer] = askRepeatedly(ctx, s, paths)
+			each[viewer], errs[viewer] = repeatRequests(ctx, s, paths)
 		})
 	}
 	wg.Wait()
@@ -184,8 +184,9 @@ func (t *trial) view(ctx context.Context, s *system, now func() time.Time) (all 
 	return all, errors.Join(errs...)
 }
 
-// askRepeatedly sends requests one after the other, equal ones for repeatSpan at most. An answer without a result is an error, a refusal is none.
-func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, err error) {
+// repeatRequests sends requests sequentially, equal ones for at most repeatSpan. An empty result is an error, but a
+// rejection is not.
+func repeatRequests(ctx context.Context, s *system, paths []string) (t timing, err error) {
 	client := node.NewClient(s.urls[0], 1)
 	defer client.Close()
 	cpu, began := s.cpu(), time.Now()
@@ -200,7 +201,7 @@ func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, er
 		}
 		t.latencies = append(t.latencies, time.Since(sent))
 		if a.Status != http.StatusOK {
-			progress("%s of %s answered %d: %.300s", path, s.name, a.Status, a.Body)
+			progress("%s of %s responded %d: %.300s", path, s.name, a.Status, a.Body)
 			t.rejected = rejectedFigure
 		} else if strings.Contains(a.Body, emptyResponse) {
 			return t, fmt.Errorf("%s: %s is empty: %.300s", s.name, path, a.Body)
@@ -210,14 +211,14 @@ func askRepeatedly(ctx context.Context, s *system, paths []string) (t timing, er
 	return t, nil
 }
 
-// printQueries prints what questions took in Markdown, if there were any.
+// printQueries prints the cost of the queries in Markdown, if there were any.
 func (t *trial) printQueries(out io.Writer) {
-	if len(t.asked) == 0 {
+	if len(t.queryCosts) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(out, "\n| question \t| system \t| CPU ms \t| median, ms \t|\n|---\t|---\t|---\t|---\t|")
+	_, _ = fmt.Fprintln(out, "\n| query \t| system \t| CPU ms \t| median, ms \t|\n|---\t|---\t|---\t|---\t|")
 	peer := t.peer()
-	for _, q := range t.asked {
+	for _, q := range t.queryCosts {
 		for i, s := range t.systems {
 			if i == peer {
 				continue
@@ -226,7 +227,7 @@ func (t *trial) printQueries(out io.Writer) {
 			if q.times[i].rejected != "" {
 				cpu, median = rejectedFigure, rejectedFigure
 			}
-			_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %s \t| %s \t|\n", q.says, s.name, cpu, median)
+			_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %s \t| %s \t|\n", q.title, s.name, cpu, median)
 		}
 	}
 }

@@ -33,16 +33,16 @@ func starters(o options) []starter {
 	})
 }
 
-// measured is what the engine part found out about one system.
+// measured holds the results of the engine benchmark for one system.
 type measured struct {
 	system *system
 	loads  []loaded
 	lone   lone
-	asked  []asked // by question
+	stats  []queryStats // by query
 }
 
-// measureEngine loads one node, three nodes and, if it is there, the peer with the same samples, asks them
-// the same questions in alternation, checks every answer, and prints how they compare.
+// measureEngine loads one node, three nodes and, if given, the peer with the same samples. It runs the same queries on
+// them in alternation, checks every result, and prints a comparison.
 func measureEngine(ctx context.Context, o options, folder string, out io.Writer) (err error) {
 	all, err := loadAll(ctx, o, folder)
 	defer func() {
@@ -61,16 +61,16 @@ func measureEngine(ctx context.Context, o options, folder string, out io.Writer)
 	for i, m := range all {
 		systems[i] = m.system
 	}
-	var results [][]asked
-	if err := o.profiled(ctx, "questions", systems, func() (err error) {
-		results, err = askAll(ctx, systems, queries, o.rounds)
+	var results [][]queryStats
+	if err := o.profiled(ctx, "queries", systems, func() (err error) {
+		results, err = runAll(ctx, systems, queries, o.rounds)
 		return err
 	}); err != nil {
 		return err
 	}
 	for i, m := range all {
 		for q := range queries {
-			m.asked = append(m.asked, results[q][i])
+			m.stats = append(m.stats, results[q][i])
 		}
 		if m.lone, err = measureLone(ctx, m.system, o); err != nil {
 			return fmt.Errorf("lone writes to %s: %w", m.system.name, err)
@@ -80,8 +80,8 @@ func measureEngine(ctx context.Context, o options, folder string, out io.Writer)
 	return failures(queries, all)
 }
 
-// loadAll loads every system and returns those that run with their last load, also when it fails. They are loaded
-// in turn, so that hours at which the machine is slow are the same for all.
+// loadAll loads every system and returns those that are still running, even after an error. They are loaded in turn, so
+// that slow periods of the machine affect all alike.
 func loadAll(ctx context.Context, o options, folder string) (all []*measured, err error) {
 	load := encode(o.shape())
 	list := starters(o)
@@ -115,7 +115,7 @@ func (m *measured) drop() error {
 	return errors.Join(s.stop(), os.RemoveAll(s.folder))
 }
 
-// load loads a system that is started afresh.
+// load starts an empty system and loads it.
 func (m *measured) load(ctx context.Context, o options, s starter, load *encoded, folder string) (err error) {
 	if m.system, err = s.start(ctx, o, folder); err != nil {
 		return err
@@ -133,21 +133,21 @@ func (m *measured) load(ctx context.Context, o options, s starter, load *encoded
 	return nil
 }
 
-// progress reports on standard error what goes on, because a run takes minutes.
+// progress reports progress on standard error, because a run takes minutes.
 func progress(format string, values ...any) {
 	_, _ = fmt.Fprintf(os.Stderr, format+"\n", values...)
 }
 
-// queries returns those that were asked for.
+// queries returns those that -ask selects.
 func (o options) queries(shape workload.Shape) ([]workload.Query, error) {
 	all := shape.Queries()
-	if o.ask == "" {
+	if o.chosen == "" {
 		return all, nil
 	}
-	wanted := strings.Split(o.ask, ",")
+	wanted := strings.Split(o.chosen, ",")
 	chosen := slices.DeleteFunc(all, func(q workload.Query) bool { return !slices.Contains(wanted, q.Name) })
-	if len(chosen) != len(wanted) && o.ask != "none" {
-		return nil, fmt.Errorf("-ask is %q, expected a comma list of Q1 to Q8, or none", o.ask)
+	if len(chosen) != len(wanted) && o.chosen != "none" {
+		return nil, fmt.Errorf("-ask is %q, expected a comma list of Q1 to Q8, or none", o.chosen)
 	}
 	return chosen, nil
 }

@@ -17,8 +17,8 @@ import (
 // loadConnections is how many clients send a load; each sends hosts of its own.
 const loadConnections = 4
 
-// heldSamplesMax is how many samples are kept encoded: a larger load is encoded while it is sent, which
-// takes from the processors that the servers need, but is not counted as theirs.
+// heldSamplesMax is how many samples are encoded in advance. A larger load is encoded while it is sent, which competes
+// with the servers for CPU time but is not counted as theirs.
 const heldSamplesMax = 20_000_000
 
 // encoded is a load that is ready to be sent, any number of times.
@@ -61,22 +61,22 @@ func (e *encoded) each(connection int, send func(body string) error) error {
 	return nil
 }
 
-// loaded says what a load took. Bytes are per sample and copy, times of processors over all nodes.
+// loaded is the cost of a load. Bytes are per sample and replica; CPU times are summed over all nodes.
 type loaded struct { //nolint:recvcheck // one method fills it
 	samples        int
 	wall, settling time.Duration // until the last acknowledgement, and from there until settled
-	acked, settled time.Duration // processor time until then
+	acked, settled time.Duration // CPU time until then
 	data, all      int64         // bytes on disk when settled, without and with the logs
 	memory         node.Memory
 	logMost        int64 // bytes of one node's log while the load was sent; only of shapes
-	copies         int   // of each sample
+	replicas       int   // of each sample
 }
 
 func (l loaded) rate() float64           { return float64(l.samples) / l.wall.Seconds() }
 func (l loaded) cpuAcked() float64       { return l.acked.Seconds() / float64(l.samples) * 1e6 }
 func (l loaded) cpuSettled() float64     { return l.settled.Seconds() / float64(l.samples) * 1e6 }
-func (l loaded) bytesASample() float64   { return float64(l.data) / float64(l.samples*l.copies) }
-func (l loaded) withLogASample() float64 { return float64(l.all) / float64(l.samples*l.copies) }
+func (l loaded) bytesASample() float64   { return float64(l.data) / float64(l.samples*l.replicas) }
+func (l loaded) withLogASample() float64 { return float64(l.all) / float64(l.samples*l.replicas) }
 
 // Where loads are sent, and how.
 const (
@@ -106,24 +106,30 @@ func (e *encoded) send(ctx context.Context, s *system) error {
 	return errors.Join(errs...)
 }
 
-// postsMax bounds how often a batch is sent that the server has no room for yet.
+// errRejected marks a batch of which some samples were not stored, and which clients would not send again.
+var errRejected = errors.New("samples were rejected")
+
+// postsMax bounds the attempts to send a batch to an overloaded server.
 const postsMax = 120
 
-// post sends a batch, and again where the server has no room for it yet, as clients do: a disk that is slower than
-// the load holds it up. A sample that comes twice replaces itself.
+// post sends a batch, and retries as clients do if the server is overloaded, for example by a slow disk. A sample that
+// is sent twice replaces itself.
 func post(ctx context.Context, client *node.Client, path, body string, headers ...string) error {
 	for attempt := 1; ; attempt++ {
 		a, err := client.Do(ctx, http.MethodPost, path, body, headers...)
 		if err != nil || a.Status/100 == 2 {
 			return err
 		}
+		if a.Status == http.StatusBadRequest {
+			return fmt.Errorf("%s: %w: %.1000s", path, errRejected, a.Body)
+		}
 		again := a.Status == http.StatusTooManyRequests || a.Status == http.StatusServiceUnavailable || a.Status == http.StatusRequestTimeout
 		if !again || attempt == postsMax {
-			return fmt.Errorf("%s answered %d: %.1000s", path, a.Status, a.Body)
+			return fmt.Errorf("%s responded %d: %.1000s", path, a.Status, a.Body)
 		}
-		seconds, err := strconv.Atoi(cmp.Or(a.Header.Get("Retry-After"), "1")) // other servers may leave it out
+		seconds, err := strconv.Atoi(cmp.Or(a.Header.Get("Retry-After"), "1")) // other servers may omit it
 		if err != nil {
-			return fmt.Errorf("%s answered %d, with Retry-After: %w", path, a.Status, err)
+			return fmt.Errorf("%s responded %d, with Retry-After: %w", path, a.Status, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -147,12 +153,12 @@ func (e *encoded) measure(ctx context.Context, s *system) (l loaded, err error) 
 	return l, err
 }
 
-// settle waits until the system is settled, which had used so much processor time before the load.
+// settle waits until the system is settled. cpu is the CPU time that it had used before the load.
 func (l *loaded) settle(ctx context.Context, s *system, cpu time.Duration) (err error) {
 	if err := s.settle(ctx); err != nil {
 		return err
 	}
-	l.settled, l.copies = s.cpu()-cpu, len(s.urls)
+	l.settled, l.replicas = s.cpu()-cpu, len(s.urls)
 	if l.data, l.all, err = s.disk(); err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ const (
 	peerLone         = "lone_value" // what the peer calls the metric
 )
 
-// lone says how a system takes one sample at a time from one client.
+// lone is the latency of single samples from one client.
 type lone struct {
 	write   time.Duration // median of the rounds' medians, until the acknowledgement
 	visible time.Duration // median, from the acknowledgement until a query shows it

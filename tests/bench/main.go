@@ -1,9 +1,9 @@
-// Command bench loads this store and VictoriaMetrics with the same samples, asks both the same questions, checks all
-// answers, and prints how they compare.
+// Command bench loads this store and VictoriaMetrics with the same samples, runs the same queries on both, checks all
+// results, and prints a comparison.
 //
-// Without -shapes it measures a load of hosts that report ten metrics every ten seconds (package workload, engine.go), one
-// node and three. With -shapes it measures what a Prometheus sends (package scrape, shapes.go), and
-// queries over a month of it (package month, month.go). docs/performance.md has the results.
+// Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
+// workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
+// month of that (package month, month.go), or many series (cardinality.go). docs/performance.md has the results.
 package main
 
 import (
@@ -33,7 +33,7 @@ type options struct {
 	// Of the main benchmark.
 	hosts, times, step int
 	rounds, loads      int
-	ask                string
+	chosen             string
 
 	// Of shapes.
 	shapes       string
@@ -43,6 +43,10 @@ type options struct {
 	refreshes    int
 	idle         time.Duration
 	data         string // keeps the data directories of the shape month
+
+	// Of cardinalityShapes.
+	sizes          []int
+	scrapes, ended int
 
 	settings []string // of nodes, from -env
 
@@ -57,36 +61,42 @@ const samplesMax = 1_000_000_000
 const stepMax = 1_000
 
 func main() {
-	var o options
+	o := options{sizes: []int{100_000}}
 	flag.StringVar(&o.binary, "binary", "bin/raftmetrics", "the server to measure")
 	flag.StringVar(&o.before, "before", "", "another version's binary, which is measured too")
 	flag.StringVar(&o.peer, "peer", "", "VictoriaMetrics' binary, which is measured too")
 	flag.StringVar(&o.systems, "systems", "", "systems to measure, of one,before,three,peer; empty: all there are")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of the values")
-	flag.StringVar(&o.profile, "profile", "", "write processor profiles of all nodes to files whose names begin so")
+	flag.StringVar(&o.profile, "profile", "", "write CPU profiles of all nodes to files whose names begin so")
 	flag.IntVar(&o.hosts, "hosts", 100, "hosts of the load, each with 10 metrics")
 	flag.IntVar(&o.times, "samples", 10_000, "samples of each series")
 	flag.IntVar(&o.step, "step", workload.StepUsual, "deviation of the load's random walks, in hundredths")
-	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each question, of which the median counts")
+	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each query, of which the median counts")
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
-	flag.StringVar(&o.ask, "ask", "", "queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
+	flag.StringVar(&o.chosen, "ask", "", "queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "", "measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
-	flag.Float64Var(&o.speed, "speed", 0, "how many times faster than life the shapes are sent; 0: each as it is made for")
+	flag.Float64Var(&o.speed, "speed", 0, "how many times faster than real time the shapes are sent; 0: each as it is made for")
 	flag.DurationVar(&o.span, "span", 0, "time that the samples of a shape cover; 0: as each is made")
 	flag.IntVar(&o.connections, "connections", 1, "connections that send the shapes to each system; Prometheus opens more where one is too slow")
 	flag.IntVar(&o.refreshes, "refreshes", 2, "how often each dashboard is loaded")
-	flag.DurationVar(&o.idle, "idle", 0, "how long the systems rest before the shapes are sent, to say what that takes")
+	flag.DurationVar(&o.idle, "idle", 0, "how long the systems are idle before the shapes are sent, to measure that")
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
 	flag.StringVar(&o.data, "data", "", "keep the data of the shape month in this folder; what is there is not loaded again")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
+	flag.Func("series", "active series of the shapes series, churn and six, as a comma list of sizes (default 100000)", func(text string) (err error) {
+		o.sizes, err = parseSizes(text)
+		return err
+	})
+	flag.IntVar(&o.scrapes, "scrapes", 12, "measured scrapes of known series in the shapes series and six; more where that is under a million samples")
+	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
 	flag.Func("env", "a setting of the nodes, as NAME=value; may be repeated", func(setting string) error {
 		o.settings = append(o.settings, setting)
 		return nil
 	})
 	flag.Parse()
-	// A reader of the output that goes away must not leave servers behind: writing fails then, and ends the run
-	// in order.
+	// If the reader of the output goes away, no servers may be left behind. Writing then fails, which ends the run
+	// cleanly.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := o.check()
@@ -107,6 +117,9 @@ func (o options) check() error {
 	if o.scale <= 0 || o.speed < 0 || o.span < 0 || o.idle < 0 || o.connections < 1 || o.refreshes < 1 {
 		return errors.New("-scale, -connections and -refreshes must be more than 0, -speed, -span and -idle not less")
 	}
+	if o.scrapes < 1 || o.ended < 0 {
+		return errors.New("-scrapes must be at least 1, and -ended at least 0")
+	}
 	if o.memory != "" && o.shapes == "" {
 		return errors.New("-memory needs -shapes")
 	}
@@ -123,7 +136,7 @@ func (o options) shape() workload.Shape {
 	return workload.Shape{Hosts: o.hosts, Times: o.times, Seed: o.seed, Step: o.step}
 }
 
-// run measures in a folder that is gone afterwards.
+// run measures in a temporary folder.
 func run(ctx context.Context, o options, out io.Writer) (err error) {
 	folder, err := os.MkdirTemp("", "raftmetrics-bench-")
 	if err != nil {

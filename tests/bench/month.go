@@ -46,7 +46,7 @@ func measureMonth(ctx context.Context, o options, folder string, out io.Writer) 
 	if err := t.fill(ctx, all); err != nil {
 		return err
 	}
-	// The systems start afresh, so that their caches and memory are the same whether or not they were loaded just now.
+	// The systems are restarted, so that their caches and memory are the same whether or not they were just loaded.
 	t.starters = all
 	if err := t.start(ctx); err != nil {
 		return err
@@ -69,15 +69,15 @@ func measureMonth(ctx context.Context, o options, folder string, out io.Writer) 
 // chosenQueries returns the queries that -ask names.
 func (t *monthTrial) chosenQueries() (chosen []month.Query, err error) {
 	var names []string
-	wanted := strings.Split(t.options.ask, ",")
+	wanted := strings.Split(t.options.chosen, ",")
 	for _, q := range t.samples.Queries() {
 		names = append(names, q.Name)
-		if t.options.ask == "" || slices.Contains(wanted, q.Name) {
+		if t.options.chosen == "" || slices.Contains(wanted, q.Name) {
 			chosen = append(chosen, q)
 		}
 	}
-	if t.options.ask != "" && t.options.ask != "none" && len(chosen) != len(wanted) {
-		return nil, fmt.Errorf("-ask is %q, expected none or a comma list of %s", t.options.ask, strings.Join(names, ", "))
+	if t.options.chosen != "" && t.options.chosen != "none" && len(chosen) != len(wanted) {
+		return nil, fmt.Errorf("-ask is %q, expected none or a comma list of %s", t.options.chosen, strings.Join(names, ", "))
 	}
 	return chosen, nil
 }

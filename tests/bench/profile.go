@@ -16,8 +16,7 @@ import (
 // profileSeconds is how long a file of a profile lasts. `go tool pprof` adds several up.
 const profileSeconds = 5
 
-// profiled calls do, and meanwhile writes what the processors of all systems are busy with to files whose names begin as
-// -profile says.
+// profiled calls do, and meanwhile writes CPU profiles of all systems to files with the prefix -profile.
 func (o options) profiled(ctx context.Context, part string, systems []*system, do func() error) error {
 	if o.profile == "" {
 		return do()
@@ -62,7 +61,7 @@ func (s *system) writeProfile(ctx context.Context, url, name string) error {
 	}
 	a, err := client.Do(ctx, http.MethodGet, fmt.Sprintf("%s?seconds=%d", path, profileSeconds), "")
 	if err == nil && a.Status != http.StatusOK {
-		err = fmt.Errorf("%s answered %d: %s", path, a.Status, a.Body)
+		err = fmt.Errorf("%s responded %d: %s", path, a.Status, a.Body)
 	}
 	if err != nil {
 		return err

@@ -11,13 +11,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/bench/workload"
 )
 
-// The goals of the engine that are no ratio of a question.
+// The goals of the engine, other than the ratios of queries.
 const (
-	goalIngestRatio        = 1.2 // of processor time a million samples, settled
+	goalIngestRatio        = 1.2 // of CPU time per million samples, settled
 	goalThreeAcked         = 1.0 // CPU-seconds a million over all nodes
 	goalThreeSettled       = 1.8
 	goalThreeRate          = 800_000 // samples a second
-	goalDiskRatio          = 2.0     // bytes a sample and copy
+	goalDiskRatio          = 2.0     // bytes per sample and replica
 	goalLone               = time.Millisecond
 	milliseconds           = float64(time.Millisecond)
 	unknown                = "-"
@@ -41,7 +41,7 @@ func report(out io.Writer, shape workload.Shape, queries []workload.Query, all [
 			_, _ = fmt.Fprintf(out, "%s is %s\n", m.system.name, m.system.version)
 		}
 	}
-	_, _ = fmt.Fprintf(out, "%d hosts x %d metrics x %d samples = %d samples, %d processors\n\n", shape.Hosts, len(workload.Fields), shape.Times, shape.Samples(), runtime.GOMAXPROCS(0))
+	_, _ = fmt.Fprintf(out, "%d hosts x %d metrics x %d samples = %d samples, %d CPUs\n\n", shape.Hosts, len(workload.Fields), shape.Times, shape.Samples(), runtime.GOMAXPROCS(0))
 	reportLoads(out, all)
 	reportQueries(out, queries, all)
 	reportGoals(out, queries, all)
@@ -78,7 +78,7 @@ func reportBefore(out io.Writer, queries []workload.Query, all []*measured) {
 	row("load, CPU s/million acked", of(one.loads, loaded.cpuAcked), of(before.loads, loaded.cpuAcked))
 	row("load, CPU s/million settled", of(one.loads, loaded.cpuSettled), of(before.loads, loaded.cpuSettled))
 	for q, query := range queries {
-		if now, then := one.asked[q], before.asked[q]; now.valid() && then.valid() {
+		if now, then := one.stats[q], before.stats[q]; now.valid() && then.valid() {
 			row(query.Name+", ms", float64(now.median())/milliseconds, float64(then.median())/milliseconds)
 			row(query.Name+", CPU ms", float64(now.cpuEach())/milliseconds, float64(then.cpuEach())/milliseconds)
 		}
@@ -98,15 +98,15 @@ func reportLoads(out io.Writer, all []*measured) {
 }
 
 func reportQueries(out io.Writer, queries []workload.Query, all []*measured) {
-	_, _ = fmt.Fprint(out, "question\t")
+	_, _ = fmt.Fprint(out, "query\t")
 	for _, m := range all {
 		_, _ = fmt.Fprintf(out, "%s ms\tCPU ms\t", m.system.name)
 	}
 	_, _ = fmt.Fprintln(out)
 	for q, query := range queries {
-		_, _ = fmt.Fprintf(out, "%s %s\t", query.Name, query.Says)
+		_, _ = fmt.Fprintf(out, "%s %s\t", query.Name, query.Title)
 		for _, m := range all {
-			a := &m.asked[q]
+			a := &m.stats[q]
 			if !a.valid() {
 				_, _ = fmt.Fprintf(out, "%s\t\t", a.verdict())
 				continue
@@ -119,20 +119,20 @@ func reportQueries(out io.Writer, queries []workload.Query, all []*measured) {
 }
 
 // verdict says why there are no figures.
-func (a *asked) verdict() string {
+func (a *queryStats) verdict() string {
 	if a.wrong != nil {
 		return "WRONG"
 	}
-	return "refused"
+	return "rejected"
 }
 
-// failures returns what was refused or wrong.
+// failures returns the rejected queries and wrong results.
 func failures(queries []workload.Query, all []*measured) error {
 	var errs []error
 	for _, m := range all {
-		for q, a := range m.asked {
+		for q, a := range m.stats {
 			if a.rejected != "" {
-				errs = append(errs, fmt.Errorf("%s of %s is refused: %s", queries[q].Name, m.system.name, a.rejected))
+				errs = append(errs, fmt.Errorf("%s of %s is rejected: %s", queries[q].Name, m.system.name, a.rejected))
 			}
 			if a.wrong != nil {
 				errs = append(errs, fmt.Errorf("%s of %s is wrong: %w", queries[q].Name, m.system.name, a.wrong))
@@ -142,7 +142,7 @@ func failures(queries []workload.Query, all []*measured) error {
 	return errors.Join(errs...)
 }
 
-// reportGoals prints what was to be reached, as far as it was measured.
+// reportGoals prints the goals that were measured.
 func reportGoals(out io.Writer, queries []workload.Query, all []*measured) {
 	one, _, three, peer := byRole(all)
 	_, _ = fmt.Fprintln(out, "goal\tours\tpeer\tratio\twanted\tmet\t")
@@ -163,14 +163,14 @@ func reportGoals(out io.Writer, queries []workload.Query, all []*measured) {
 	}
 	if one != nil && peer != nil {
 		for q, query := range queries {
-			if ours, theirs := one.asked[q], peer.asked[q]; ours.valid() && theirs.valid() {
-				ratio(query.Name+" "+query.Says+", ms", float64(ours.median())/milliseconds, float64(theirs.median())/milliseconds, query.Goal)
+			if ours, theirs := one.stats[q], peer.stats[q]; ours.valid() && theirs.valid() {
+				ratio(query.Name+" "+query.Title+", ms", float64(ours.median())/milliseconds, float64(theirs.median())/milliseconds, query.Goal)
 			}
 		}
 		ratio("disk, one node, B/sample settled", of(one.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)
 	}
 	if three != nil && peer != nil {
-		ratio("disk, three nodes, B/sample and copy settled", of(three.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)
+		ratio("disk, three nodes, B/sample and replica settled", of(three.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)
 	}
 	if one != nil {
 		most("lone write, one node, ms", float64(one.lone.write)/milliseconds, float64(goalLone)/milliseconds)

@@ -23,18 +23,18 @@ import (
 )
 
 const (
-	// flushInLife is how often a node writes to its files, peerFlushInLife how often VictoriaMetrics does. When time is
-	// compressed both do so more often, but at most once a second.
-	flushInLife     = compaction.AgeMaxDefault
-	peerFlushInLife = 5 * time.Second
-	flushLeast      = time.Second
+	// flushInRealTime is how often a node flushes, and peerFlushInRealTime how often VictoriaMetrics does. When time is
+	// compressed both flush more often, but at most once a second.
+	flushInRealTime     = compaction.AgeMaxDefault
+	peerFlushInRealTime = 5 * time.Second
+	flushLeast          = time.Second
 	// requestsAhead is how many requests a slower system may lag behind the others.
 	requestsAhead = 1_000
 )
 
-// chosenShapes returns those that were asked for, scaled.
+// chosenShapes returns those that -shapes selects, scaled.
 func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
-	names := slices.DeleteFunc(strings.Split(o.shapes, ","), func(name string) bool { return name == monthShape })
+	names := slices.DeleteFunc(strings.Split(o.shapes, ","), func(name string) bool { return slices.Contains(otherShapes(), name) })
 	for _, s := range scrape.Shapes {
 		if i := slices.Index(names, s.Name); i >= 0 || o.shapes == "all" {
 			chosen = append(chosen, s.Scaled(o.scale))
@@ -46,12 +46,21 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 	return chosen, nil
 }
 
+// otherShapes returns the names of the shapes that are not in scrape.Shapes.
+func otherShapes() []string {
+	names := []string{monthShape}
+	for _, s := range cardinalityShapes {
+		names = append(names, s.name)
+	}
+	return names
+}
+
 func shapeNames() string {
 	var names []string
 	for _, s := range scrape.Shapes {
 		names = append(names, s.Name)
 	}
-	return strings.Join(append(names, monthShape), ", ")
+	return strings.Join(append(names, otherShapes()...), ", ")
 }
 
 // measureShapes sends each shape to all systems at the same time, and prints in Markdown what it took. A cell has the ratio
@@ -64,14 +73,19 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), monthShape)) {
 		err = measureMonth(ctx, o, folder, out)
 	}
+	for _, s := range cardinalityShapes {
+		if err == nil && slices.Contains(strings.Split(o.shapes, ","), s.name) {
+			err = s.measure(ctx, o, folder, out)
+		}
+	}
 	return err
 }
 
 // measureScraped is measureShapes for the shapes of package scrape.
 func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folder string, out io.Writer) error {
-	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| of which anonymous \t| bytes a sample and copy \t| with the log \t|")
+	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| of which anonymous \t| bytes a sample and replica \t| with the log \t|")
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
-	var responses []func() // print what questions took, behind the first table
+	var responses []func() // print the cost of queries, after the first table
 	for _, shape := range shapes {
 		if o.speed > 0 {
 			shape.Speed = o.speed
@@ -94,12 +108,12 @@ func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folde
 // trial is one shape with all systems.
 type trial struct {
 	options
-	shape    scrape.Shape
-	folder   string
-	starters []starter
-	systems  []*system // the peer is the last one, if it is there
-	load     *scrape.Load
-	asked    []query
+	shape      scrape.Shape
+	folder     string
+	starters   []starter
+	systems    []*system // the peer is the last one, if it is there
+	load       *scrape.Load
+	queryCosts []query
 }
 
 // stopSystems ends the systems that run.
@@ -118,7 +132,7 @@ func (t *trial) stop() error {
 	return err
 }
 
-// compressed returns an interval of life as it is at the shape's speed.
+// compressed scales a real-time interval to the shape's speed.
 func compressed(interval time.Duration, speed float64) time.Duration {
 	return max(flushLeast, time.Duration(float64(interval)/speed))
 }
@@ -133,7 +147,7 @@ func (t *trial) run(ctx context.Context, out io.Writer) error {
 	if err := t.start(ctx); err != nil {
 		return err
 	}
-	if err := t.rest(ctx); err != nil {
+	if err := t.measureIdle(ctx); err != nil {
 		return err
 	}
 	t.load = t.shape.New(t.seed, time.Now())
@@ -149,16 +163,16 @@ func (t *trial) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	t.print(out, took)
-	if err := t.check(ctx); err != nil || !t.shape.Asked && !t.shape.ByDay {
+	if err := t.check(ctx, t.load.Checks()); err != nil || !t.shape.Dashboards && !t.shape.ByDay {
 		return err
 	}
-	return t.ask(ctx)
+	return t.runQueries(ctx)
 }
 
-// pace has systems that start from now on flush as often as in life, where time is so many times faster.
+// pace scales the flush interval of systems that start from now on, for time that passes speed times faster.
 func (t *trial) pace(speed float64) {
-	t.environment = []string{"FLUSH_EVERY=" + compressed(flushInLife, speed).String()}
-	t.peerFlags = []string{"-inmemoryDataFlushInterval=" + compressed(peerFlushInLife, speed).String(), "-search.latencyOffset=1ms"}
+	t.environment = []string{"FLUSH_EVERY=" + compressed(flushInRealTime, speed).String()}
+	t.peerFlags = []string{"-inmemoryDataFlushInterval=" + compressed(peerFlushInRealTime, speed).String(), "-search.latencyOffset=1ms"}
 }
 
 // start starts all systems on what is in the folder.
@@ -174,8 +188,8 @@ func (t *trial) start(ctx context.Context) error {
 	return nil
 }
 
-// rest lets the systems do nothing for a while, and says what that takes.
-func (t *trial) rest(ctx context.Context) error {
+// measureIdle leaves the systems idle for a while, and reports their CPU time.
+func (t *trial) measureIdle(ctx context.Context) error {
 	if t.idle == 0 {
 		return nil
 	}
@@ -193,7 +207,7 @@ func (t *trial) rest(ctx context.Context) error {
 	return nil
 }
 
-// peer returns the place of VictoriaMetrics, or -1.
+// peer returns the index of VictoriaMetrics, or -1.
 func (t *trial) peer() int {
 	return slices.IndexFunc(t.systems, func(s *system) bool { return s.peer })
 }
@@ -202,24 +216,32 @@ func (t *trial) peer() int {
 func compared[T any](all []T, i, peer int, figure func(T) float64) string {
 	ours := figure(all[i])
 	if peer < 0 {
-		return fmt.Sprintf("%.3g", ours)
+		return formatFigure(ours)
 	}
 	theirs := figure(all[peer])
-	return fmt.Sprintf("**%.2g** (%.3g / %.3g)", ours/theirs, ours, theirs)
+	return fmt.Sprintf("**%.2g** (%s / %s)", ours/theirs, formatFigure(ours), formatFigure(theirs))
+}
+
+// formatFigure returns three significant digits, or all digits of a large number.
+func formatFigure(figure float64) string {
+	if figure >= 100 {
+		return fmt.Sprintf("%.0f", figure)
+	}
+	return fmt.Sprintf("%.3g", figure)
 }
 
 func (t *trial) print(out io.Writer, took []loaded) {
 	peer := t.peer()
 	for i, s := range t.systems {
 		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample, a log of %d MiB at most",
-			t.shape.Says, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].memory.Peak/mebi, took[i].bytesASample(), took[i].logMost/mebi)
+			t.shape.Title, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].memory.Peak/mebi, took[i].bytesASample(), took[i].logMost/mebi)
 		if planned := time.Duration(float64(t.shape.Span()) / t.shape.Speed); took[i].wall > planned*5/4 {
-			progress("%s took %v instead of %v: it flushed more often than in life, so its processor time is too high", s.name, took[i].wall.Round(time.Second), planned)
+			progress("%s took %v instead of %v: it flushed more often than in real time, so its CPU time is too high", s.name, took[i].wall.Round(time.Second), planned)
 		}
 		if i == peer {
 			continue
 		}
-		_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %.1f \t", t.shape.Says, s.name, float64(took[i].samples)/1e6)
+		_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %.1f \t", t.shape.Title, s.name, float64(took[i].samples)/1e6)
 		for _, figure := range []func(loaded) float64{
 			loaded.cpuSettled,
 			func(l loaded) float64 { return float64(l.memory.Peak / mebi) },
@@ -251,7 +273,7 @@ func onAll(systems []*system, do func(i int, s *system) error) error {
 // source yields the requests of a load.
 type source struct {
 	next  func() scrape.Request // returns one without samples at the end
-	speed float64               // how many times faster than life they are sent
+	speed float64               // how many times faster than real time they are sent
 }
 
 // sendShape sends a load to all systems, waits until they are settled, and returns what it took.
@@ -308,14 +330,21 @@ func produce(ctx context.Context, load source, systems int) []chan scrape.Reques
 
 // consume sends what is in the queue on some connections, as Prometheus does.
 func consume(ctx context.Context, s *system, queue <-chan scrape.Request, connections int) (int, error) {
-	client := node.NewClient(s.urls[0], connections)
-	defer client.Close()
+	clients := make([]*node.Client, len(s.urls))
+	for i, url := range s.urls {
+		clients[i] = node.NewClient(url, connections)
+		defer clients[i].Close()
+	}
 	var samples atomic.Int64
 	group, sending := errgroup.WithContext(ctx)
 	for range connections {
 		group.Go(func() error {
 			for r := range queue {
-				if err := post(sending, client, remotePath, r.Body, remoteHeaders...); err != nil {
+				err := post(sending, clients[r.Turn%len(clients)], remotePath, r.Body, remoteHeaders...)
+				switch {
+				case s.allowsRejections && errors.Is(err, errRejected):
+					s.rejected.Add(1)
+				case err != nil:
 					return err
 				}
 				samples.Add(int64(r.Samples))
@@ -329,20 +358,21 @@ func consume(ctx context.Context, s *system, queue <-chan scrape.Request, connec
 	return int(samples.Load()), context.Cause(ctx)
 }
 
-// check compares answers of all systems with what was sent.
-func (t *trial) check(ctx context.Context) error {
-	checks := t.load.Checks()
-	return onAll(t.systems, func(_ int, s *system) error {
-		client := node.NewClient(s.urls[0], 1)
-		defer client.Close()
-		var errs []error
-		for _, check := range checks {
-			response, err := client.PromQL(ctx, check.Query, check.At)
-			if err == nil {
-				err = check.Compare(response)
-			}
-			errs = append(errs, err)
+// check compares query results of all systems with what was sent.
+func (t *trial) check(ctx context.Context, checks []scrape.Check) error {
+	return onAll(t.systems, func(_ int, s *system) error { return s.check(ctx, checks) })
+}
+
+func (s *system) check(ctx context.Context, checks []scrape.Check) error {
+	client := node.NewClient(s.urls[0], 1)
+	defer client.Close()
+	var errs []error
+	for _, check := range checks {
+		response, err := client.PromQL(ctx, check.Query, check.At)
+		if err == nil {
+			err = check.Compare(response)
 		}
-		return errors.Join(errs...)
-	})
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -23,8 +24,7 @@ const (
 	settleDurationMax = 15 * time.Minute
 	startDurationMax  = time.Minute
 	startPoll         = 10 * time.Millisecond
-	// idleShare is the share of a core below which a system is taken to have nothing left to do, over
-	// idleSpan.
+	// idleShare is the fraction of a core, over idleSpan, below which a system counts as idle.
 	idleShare = 0.06
 	idleSpan  = time.Second
 	// peerFlush is how long the peer keeps new parts in memory before it writes them.
@@ -41,14 +41,30 @@ type system struct {
 	folder  string // its data, everything
 	logs    []string
 	version string
-	// settle has everything flushed and merged that was written.
+	// settle flushes and compacts everything that was written.
 	settle func(context.Context) error
 	// newestLog returns what its nodes logged last.
 	newestLog func() string
 	stop      func() error
+	cluster   *fleet.Fleet // nil for a single process
+
+	// allowsRejections makes requests with rejected samples count in rejected, instead of ending the run.
+	allowsRejections bool
+	rejected         atomic.Int64
 }
 
-// cpu returns the processor time that all of its processes have used.
+// networkBytes returns the bytes that the nodes have sent to each other, unless they are connected directly.
+func (s *system) networkBytes() (total int64) {
+	if s.cluster == nil {
+		return 0
+	}
+	for _, n := range s.cluster.Nodes {
+		total += s.cluster.Network.Received(n.Name)
+	}
+	return total
+}
+
+// cpu returns the CPU time that all of its processes have used.
 func (s *system) cpu() (total time.Duration) {
 	for _, pid := range s.pids {
 		total += node.CPUOf(pid)
@@ -72,7 +88,7 @@ func (s *system) disk() (data, all int64, err error) {
 	return data, all, nil
 }
 
-// watchLogs looks at the logs once a second, until the function that it returns is called. That returns the most that one has taken.
+// watchLogs measures the logs once a second until the returned function is called, which returns the largest size.
 func (s *system) watchLogs(ctx context.Context) func() int64 {
 	return watchHighest(ctx, time.Second, func() (most int64) {
 		for _, folder := range s.logs {
@@ -124,14 +140,14 @@ func ignoreGone(err error) error {
 	return err
 }
 
-// awaitIdle waits until the system uses no processor time to speak of.
+// awaitIdle waits until the system uses almost no CPU time.
 func (s *system) awaitIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleDurationMax)
 	defer cancel()
 	for {
 		before := s.cpu()
 		if err := fleet.Pause(ctx, idleSpan); err != nil {
-			return fmt.Errorf("%s does not come to rest: %w", s.name, err)
+			return fmt.Errorf("%s does not become idle: %w", s.name, err)
 		}
 		if s.cpu()-before < time.Duration(idleShare*float64(idleSpan)*float64(len(s.pids))) {
 			return nil
@@ -139,8 +155,8 @@ func (s *system) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// startNode starts one node with its data in folder. It listens where the peer does: IPv6 costs other processor time,
-// notably where Docker filters IPv4.
+// startNode starts one node with its data in folder. It listens on IPv4 as the peer does, because the CPU cost of IPv6
+// differs, notably where Docker filters IPv4.
 func startNode(ctx context.Context, o options, folder string) (*system, error) {
 	p, err := o.launch(ctx, o.binary, folder, append(slices.Concat(o.environment, o.settings), "DATA_DIR="+folder, "PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)), nil)
 	if err != nil {
@@ -187,19 +203,23 @@ func startThreeBefore(ctx context.Context, o options, folder string) (*system, e
 	return s, err
 }
 
-// startThree starts a control node and two workers, each with a copy of everything.
+// startThree starts a control node and two workers, each with a replica of every shard.
 func startThree(ctx context.Context, o options, folder string) (*system, error) {
-	f, err := fleet.New(ctx, fleet.Options{
-		Binary: o.binary, Folder: folder, Workers: clusterNodes - 1, Direct: true,
-		Environment: append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards), "LOG_LEVEL=warn"),
-	})
+	return startCluster(ctx, o, "three nodes", fleet.Options{Folder: folder, Workers: clusterNodes - 1, Direct: true})
+}
+
+// startCluster starts a cluster with three replicas of each shard.
+func startCluster(ctx context.Context, o options, name string, layout fleet.Options) (*system, error) {
+	layout.Binary = o.binary
+	layout.Environment = append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards), "LOG_LEVEL=warn")
+	f, err := fleet.New(ctx, layout)
 	if err != nil {
 		return nil, err
 	}
 	if err := errors.Join(f.Start(ctx), awaitWhole(ctx, f)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	s := &system{name: "three nodes", folder: folder, newestLog: func() string {
+	s := &system{name: name, cluster: f, folder: layout.Folder, newestLog: func() string {
 		var logs strings.Builder
 		f.Logs(&logs)
 		return logs.String()
@@ -214,7 +234,7 @@ func startThree(ctx context.Context, o options, folder string) (*system, error) 
 	return s, nil
 }
 
-// awaitWhole waits until all replicas are up and leaders are where they stay.
+// awaitWhole waits until all replicas are up and the leaders are balanced.
 func awaitWhole(ctx context.Context, f *fleet.Fleet) error {
 	if err := fleet.Await(ctx, startDurationMax, func(ctx context.Context) error {
 		v, err := f.Nodes[0].View(ctx)
@@ -229,14 +249,14 @@ func awaitWhole(ctx context.Context, f *fleet.Fleet) error {
 	return fleet.Pause(ctx, 12*time.Second)
 }
 
-// flush has everything flushed and merged, on every node. The error of a flush that failed ends with what the
-// nodes logged last, for their data is gone by the time somebody asks why.
+// flush flushes and compacts on every node. Its error includes the nodes' last log lines, because their data is removed
+// when the run ends.
 func (s *system) flush(ctx context.Context) error {
 	client := node.NewClient(s.urls[0], 1).WithTimeout(settleDurationMax)
 	defer client.Close()
 	a, err := client.Do(ctx, http.MethodPost, "/cluster/flush?timeout="+settleDurationMax.String(), "")
 	if err == nil && a.Status != http.StatusOK {
-		err = fmt.Errorf("flush answered %d: %s", a.Status, a.Body)
+		err = fmt.Errorf("flush responded %d: %s", a.Status, a.Body)
 	}
 	if err != nil {
 		return fmt.Errorf("%w; the nodes' logs:\n%s", err, s.newestLog())
@@ -277,7 +297,7 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 	return s, nil
 }
 
-// awaitPeer waits until the peer answers and reads its version.
+// awaitPeer waits until the peer responds and reads its version.
 func (s *system) awaitPeer(ctx context.Context, p *node.Process) error {
 	if err := fleet.Await(ctx, startDurationMax, func(ctx context.Context) error {
 		select {
@@ -299,12 +319,12 @@ func (s *system) awaitPeer(ctx context.Context, p *node.Process) error {
 	return err
 }
 
-// settlePeer has the peer show, write and merge what it was given.
+// settlePeer makes the peer flush and compact its samples, which also makes them visible.
 func (s *system) settlePeer(ctx context.Context) error {
 	if _, err := s.get(ctx, "/internal/force_flush"); err != nil {
 		return err
 	}
-	// What it holds in memory becomes a part on disk within seconds; only then is there all to merge.
+	// Its in-memory parts reach the disk within seconds, and only then can all be compacted.
 	if err := fleet.Pause(ctx, peerFlush); err != nil {
 		return err
 	}
@@ -323,7 +343,7 @@ func (s *system) get(ctx context.Context, path string) (string, error) {
 	defer client.Close()
 	a, err := client.Do(ctx, http.MethodGet, path, "")
 	if err == nil && a.Status/100 != 2 {
-		err = fmt.Errorf("%s answered %d: %s", path, a.Status, a.Body)
+		err = fmt.Errorf("%s responded %d: %s", path, a.Status, a.Body)
 	}
 	return a.Body, err
 }

@@ -155,7 +155,7 @@ func (o options) measure(ctx context.Context, folder string, rules bool) (map[st
 		for _, s := range servers {
 			a, err := s.client.Do(ctx, http.MethodPost, "/api/v1/write", body, "Content-Type", "application/x-protobuf", "Content-Encoding", "snappy")
 			if err != nil || a.Status/100 != 2 {
-				return nil, fmt.Errorf("%s answered %d %s: %w", s.name, a.Status, a.Body, err)
+				return nil, fmt.Errorf("%s responded %d %s: %w", s.name, a.Status, a.Body, err)
 			}
 		}
 		select {

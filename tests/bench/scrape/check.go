@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// Check is a question in PromQL with its answer by pod.
+// Check is a PromQL query with its expected result by pod.
 type Check struct {
 	Query string
 	At    time.Time
@@ -18,12 +18,12 @@ type Check struct {
 // near allows for systems that add in different orders.
 func near(got, want float64) bool { return math.Abs(got-want) <= 1e-9*max(1, math.Abs(want)) }
 
-// Checks returns questions about all samples of a few metrics.
+// Checks returns queries over all samples of a few metrics.
 func (l *Load) Checks() (all []Check) {
-	const asked = 7 // metrics, of different kinds
+	const queried = 7 // metrics, of different kinds
 	metrics := l.Shape.Apps * l.Shape.Metrics
-	for i := range asked {
-		metric := (i*metrics/asked + i) % metrics
+	for i := range queried {
+		metric := (i*metrics/queried + i) % metrics
 		count, sum, last := l.truth(metric)
 		for _, c := range []struct {
 			function string
@@ -62,7 +62,7 @@ func (l *Load) truth(metric int) (count, sum, last map[string]float64) {
 	return count, sum, last
 }
 
-// Compare returns an error unless the answer is right.
+// Compare returns an error unless the result is as expected.
 func (c Check) Compare(response []node.PromSeries) error {
 	if len(response) != len(c.Want) {
 		return fmt.Errorf("%s has %d groups, want %d", c.Query, len(response), len(c.Want))

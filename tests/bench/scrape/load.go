@@ -19,7 +19,7 @@ type Load struct {
 	Begin time.Time // no sample is older
 
 	targets []target // by the time of their scrapes
-	scrape  int      // the place of the sample that comes next
+	scrape  int      // the position of the next sample
 	target  int
 	series  int
 	plain   []byte
@@ -44,7 +44,8 @@ type series struct {
 type Request struct {
 	Body    string
 	Samples int
-	Due     time.Duration // since the begin: Prometheus has them all then
+	Turn    int           // modulo the number of nodes, the node that receives it
+	Due     time.Duration // since Begin: when Prometheus would have all its samples
 }
 
 // buckets are the upper bounds of a histogram's.
@@ -75,7 +76,7 @@ func (s Shape) New(seed uint64, now time.Time) *Load {
 
 func (s Shape) kind(metric int) Kind { return s.Kinds[metric%len(s.Kinds)] }
 
-// bounds returns the values of the label le, 0 for a metric without it, by their places from 1 on.
+// bounds returns the values of the label le as indexes from 1, or only 0 for a metric without it.
 func (s Shape) bounds(metric int) []int {
 	if s.kind(metric) != Bucket {
 		return []int{0}
@@ -94,11 +95,7 @@ func podName(app, pod int) string { return fmt.Sprintf("app%02d-%d", app, pod) }
 func (l *Load) newSeries(metric, pod, number, le int) series {
 	app := metric / l.Shape.Metrics
 	s := series{metric: metric, pod: podName(app, pod), number: number}
-	add := func(name, value string) {
-		label := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), name)
-		label = protowire.AppendString(protowire.AppendTag(label, 2, protowire.BytesType), value)
-		s.labels = protowire.AppendBytes(protowire.AppendTag(s.labels, 1, protowire.BytesType), label)
-	}
+	add := func(name, value string) { s.labels = appendLabel(s.labels, name, value) }
 	add("__name__", l.Shape.Metric(metric))
 	add("container", fmt.Sprintf("app%02d", app))
 	add("instance", fmt.Sprintf("10.1.%d.%d:8080", app, pod))
@@ -142,7 +139,7 @@ func (l *Load) Next() (r Request) {
 					return r
 				}
 				if s := &t.series[l.series]; l.has(s, l.scrape) {
-					l.add(s, l.Begin.Add(at).UnixMilli())
+					l.plain = appendSeries(l.plain, nil, s.labels, l.Begin.Add(at).UnixMilli(), s.values.next())
 					r.Samples, r.Due = r.Samples+1, at
 				}
 			}
@@ -154,15 +151,20 @@ func (l *Load) Next() (r Request) {
 	return r
 }
 
-func (l *Load) add(s *series, at int64) {
-	const sampleBytes = 1 + 8 + 1 + 6 // times have 41 bits from 2004 to 2039
-	l.plain = protowire.AppendTag(l.plain, 1, protowire.BytesType)
-	l.plain = protowire.AppendVarint(l.plain, uint64(len(s.labels)+2+sampleBytes))
-	l.plain = append(l.plain, s.labels...)
-	l.plain = protowire.AppendTag(l.plain, 2, protowire.BytesType)
-	l.plain = protowire.AppendVarint(l.plain, sampleBytes)
-	l.plain = protowire.AppendTag(l.plain, 1, protowire.Fixed64Type)
-	l.plain = protowire.AppendFixed64(l.plain, math.Float64bits(s.values.next()))
-	l.plain = protowire.AppendTag(l.plain, 2, protowire.VarintType)
-	l.plain = protowire.AppendVarint(l.plain, uint64(at))
+// appendLabel appends a label field of a TimeSeries message.
+func appendLabel(b []byte, name, value string) []byte {
+	label := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), name)
+	label = protowire.AppendString(protowire.AppendTag(label, 2, protowire.BytesType), value)
+	return protowire.AppendBytes(protowire.AppendTag(b, 1, protowire.BytesType), label)
+}
+
+// appendSeries appends a TimeSeries message with one sample. Its labels are head followed by tail.
+func appendSeries(b, head, tail []byte, at int64, value float64) []byte {
+	const sampleBytes = 1 + 8 + 1 + 6 // timestamps have 41 bits from 2004 to 2039
+	b = protowire.AppendTag(b, 1, protowire.BytesType)
+	b = protowire.AppendVarint(b, uint64(len(head)+len(tail)+2+sampleBytes))
+	b = append(append(b, head...), tail...)
+	b = protowire.AppendVarint(protowire.AppendTag(b, 2, protowire.BytesType), sampleBytes)
+	b = protowire.AppendFixed64(protowire.AppendTag(b, 1, protowire.Fixed64Type), math.Float64bits(value))
+	return protowire.AppendVarint(protowire.AppendTag(b, 2, protowire.VarintType), uint64(at))
 }

@@ -45,7 +45,7 @@ func (s Shape) Panels(app, count int, now time.Time) (paths []string) {
 	return paths
 }
 
-// nth returns the place of an application's n-th metric of a kind, from the start again after the last one.
+// nth returns the index of an application's n-th metric of a kind, wrapping around after the last one.
 func (s Shape) nth(kind Kind, n int) int {
 	var places []int
 	for m := range s.Metrics {
@@ -56,24 +56,24 @@ func (s Shape) nth(kind Kind, n int) int {
 	return places[n%len(places)]
 }
 
-// Everything returns requests about all metrics, and what each says.
-func (s Shape) Everything(now time.Time) (says, paths []string) {
+// Everything returns requests over all metrics, with a title for each.
+func (s Shape) Everything(now time.Time) (titles, paths []string) {
 	at := strconv.FormatInt(now.Unix(), 10)
 	pod := fmt.Sprintf(`{pod="%s"}`, podName(s.Apps/2, 3))
 	for _, query := range []string{`count by (__name__) ({__name__=~".+"})`, `count(` + pod + `)`} {
-		says = append(says, query)
+		titles = append(titles, query)
 		paths = append(paths, "/api/v1/query?"+url.Values{"query": {query}, "time": {at}, "nocache": {"1"}}.Encode())
 	}
 	hour := url.Values{"start": {strconv.FormatInt(now.Add(-panelSpan).Unix(), 10)}, "end": {at}}.Encode()
-	return append(says, "series of a pod", "names of all metrics"),
+	return append(titles, "series of a pod", "names of all metrics"),
 		append(paths, "/api/v1/series?"+hour+"&"+url.Values{"match[]": {pod}}.Encode(), "/api/v1/label/__name__/values?"+hour)
 }
 
-// Days returns requests for the days of a shape's whole time, of each metric and of one series of each, and what each list
-// says.
-func (s Shape) Days(now time.Time) (says []string, paths [][]string) {
+// Days returns lists of requests by day over a shape's whole span, for each metric and for one series of each, with a
+// title for each list.
+func (s Shape) Days(now time.Time) (titles []string, paths [][]string) {
 	const day = 24 * time.Hour
-	says, paths = []string{"one metric by day", "one series by day"}, make([][]string, 2)
+	titles, paths = []string{"one metric by day", "one series by day"}, make([][]string, 2)
 	for metric := range s.Apps * s.Metrics {
 		name := s.Metric(metric)
 		for i, query := range []string{
@@ -86,5 +86,5 @@ func (s Shape) Days(now time.Time) (says []string, paths [][]string) {
 			}.Encode())
 		}
 	}
-	return says, paths
+	return titles, paths
 }

@@ -2,13 +2,13 @@ package scrape
 
 import "math/rand/v2"
 
-// Kind is how the values of a series go on.
+// Kind is how the values of a series change.
 type Kind int
 
 // Kinds of values.
 const (
-	Counter  Kind = iota // of requests: some series are busy, others rest mostly
-	Seconds              // a counter of processor time, in hundredths
+	Counter  Kind = iota // of requests: some series are busy, others mostly idle
+	Seconds              // a counter of CPU time, in hundredths of a second
 	Gauge                // walks in steps of a hundredth
 	Bytes                // of memory, in pages
 	Constant             // a limit, or information about a pod

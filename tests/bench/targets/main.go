@@ -41,7 +41,7 @@ func main() {
 	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, which is measured too")
 	flag.BoolVar(&o.agent, "agent", true, "measure an agent of Prometheus, too")
 	flag.BoolVar(&o.idle, "idle", false, "measure a server without targets, too")
-	flag.StringVar(&o.profile, "profile", "", "the beginning of file names: what the processors of the servers are busy with is written there, for `go tool pprof`")
+	flag.StringVar(&o.profile, "profile", "", "prefix of the files for CPU profiles of the servers, for `go tool pprof`")
 	flag.IntVar(&o.targets, "targets", 50, "targets of each system")
 	flag.IntVar(&o.series, "series", 1000, "series of a target")
 	flag.DurationVar(&o.interval, "interval", 15*time.Second, "time between two scrapes of a target")
@@ -66,8 +66,9 @@ type system struct {
 	samples   atomic.Int64  // that it got
 }
 
-// answer returns what a target says: counters, of which most rest, gauges and the buckets of a histogram, with the labels of life.
-func (o options) answer(target, round int) string {
+// response returns a target's exposition: mostly idle counters, gauges and the buckets of a histogram, with realistic
+// labels.
+func (o options) response(target, round int) string {
 	var b strings.Builder
 	for i := range o.series {
 		v := 100 * i
@@ -111,7 +112,7 @@ func run(ctx context.Context, o options) error {
 		var target int
 		_, _ = fmt.Sscan(r.URL.Query().Get("target"), &target)
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		_, _ = w.Write([]byte(o.answer(target, int(time.Now().UnixNano()/int64(o.interval)))))
+		_, _ = w.Write([]byte(o.response(target, int(time.Now().UnixNano()/int64(o.interval)))))
 		systems[r.URL.Path].samples.Add(int64(o.series))
 	}))
 	defer exporter.Close()
@@ -165,7 +166,7 @@ func run(ctx context.Context, o options) error {
 	return nil
 }
 
-// profiled calls do, and meanwhile writes what the processors of the nodes are busy with, a file for every few seconds.
+// profiled calls do, and meanwhile writes CPU profiles of the nodes, one file every few seconds.
 func (o options) profiled(ctx context.Context, systems map[string]*system, do func() error) error {
 	if o.profile == "" {
 		return do()
@@ -206,13 +207,13 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// settled returns the processor time of a system once it has written all samples to its files.
+// settled returns the CPU time of a system once it has flushed all samples.
 func (s *system) settled(ctx context.Context) (time.Duration, error) {
 	if s.store != nil {
 		c := s.store.NewClient(1).WithTimeout(flushMax)
 		defer c.Close()
 		if a, err := c.Do(ctx, http.MethodPost, "/cluster/flush?timeout="+flushMax.String(), ""); err != nil || a.Status != http.StatusOK {
-			return 0, errors.Join(err, fmt.Errorf("flush answered %d: %s; the log:\n%s", a.Status, a.Body, s.store.Log()))
+			return 0, errors.Join(err, fmt.Errorf("flush responded %d: %s; the log:\n%s", a.Status, a.Body, s.store.Log()))
 		}
 	}
 	return s.used(), nil

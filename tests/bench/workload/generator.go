@@ -1,9 +1,9 @@
-// Package workload makes the load of the benchmarks, the questions that are asked of it and their exact answers: hosts that
-// report ten cpu metrics every ten seconds, as in the Time Series Benchmark Suite.
+// Package workload generates the load of the benchmarks, its queries and their exact results: hosts that report ten cpu
+// metrics every ten seconds, as in the Time Series Benchmark Suite.
 //
-// A Shape says how many hosts and times there are. Shape.Stream returns the samples in batches, one stream for each
-// connection. Shape.Queries returns the questions, each with a request to every system that is compared and with a check
-// of its answer. The values come from a seed, so each answer can be computed without storing anything (truth.go).
+// A Shape sets the number of hosts and timestamps. Shape.Stream returns the samples in batches, one stream for each
+// connection. Shape.Queries returns the queries, each with a request for every compared system and a check of its
+// result. The values come from a seed, so each result can be computed without storing anything (truth.go).
 package workload
 
 import (

@@ -10,31 +10,30 @@ import (
 	"time"
 )
 
-// Ask is one request and what its answer must be.
-type Ask struct {
+// Request is one request and the check of its response.
+type Request struct {
 	Path  string
 	Check func(body string) error
 }
 
-// Query is asked in several variants, of other hosts, hours or fields, so that no system gets away with
-// remembering one answer. Ours and Theirs, for RaftMetrics and VictoriaMetrics, ask the same, variant by
-// variant.
+// Query has several variants, for other hosts, hours or fields, so that no system gains by caching one result. Ours and
+// Theirs, for RaftMetrics and VictoriaMetrics, are equivalent variant by variant.
 type Query struct {
-	Name string
-	Says string
-	// Narrow questions are about few series. Their variants are of random hosts and hours, and so many that a run
-	// asks none twice: so they show what a question costs that nobody asked before.
+	Name  string
+	Title string
+	// Narrow queries select few series. Their variants have random hosts and hours, and are so many that a run repeats
+	// none. They therefore show the cost of a cold query.
 	Narrow bool
 	// Goal is the greatest wanted ratio of our time to theirs.
 	Goal         float64
-	Ours, Theirs []Ask
+	Ours, Theirs []Request
 }
 
 const (
 	variants = 8
-	// narrowVariants is more than a run asks.
+	// narrowVariants is more than a run uses.
 	narrowVariants = 1000
-	fieldsAsked    = 4 // of questions about one field of all hosts
+	fieldsAsked    = 4 // of queries over one field of all hosts
 	fieldsAtOnce   = 5
 	hostsAtOnce    = 8
 	top            = 5
@@ -47,7 +46,7 @@ const (
 	sketchError = 0.14
 )
 
-// Queries returns the eight questions; the peer's may not come from its cache of answers.
+// Queries returns the eight queries. The peer's bypass its result cache.
 func (s Shape) Queries() []Query {
 	random := rand.New(rand.NewPCG(s.Seed, narrowVariants))
 	series := random.Perm(s.Hosts * len(Fields))
@@ -61,40 +60,40 @@ func (s Shape) Queries() []Query {
 	}
 	all := func(v int) (*truth, int) { return truths[v%fieldsAsked], v % fieldsAsked }
 	return []Query{
-		narrow("Q1", "latest value of one series", func(v int) (Ask, Ask) { return s.latest(one(v)) }),
-		narrow("Q2", "avg, min, max, count of one series", func(v int) (Ask, Ask) { return s.whole(one(v)) }),
-		wide("Q3", "one metric, all hosts, avg by 1 h", 0.25, func(v int) (Ask, Ask) { return s.hourly(all(v)) }),
-		wide("Q4", "the same by host", 0.25, func(v int) (Ask, Ask) { return s.hourlyByHost(all(v)) }),
-		narrow("Q5", "max of 5 metrics, 8 hosts, by 1 min in 1 h", func(int) (Ask, Ask) {
+		narrow("Q1", "latest value of one series", func(v int) (Request, Request) { return s.latest(one(v)) }),
+		narrow("Q2", "avg, min, max, count of one series", func(v int) (Request, Request) { return s.whole(one(v)) }),
+		wide("Q3", "one metric, all hosts, avg by 1 h", 0.25, func(v int) (Request, Request) { return s.hourly(all(v)) }),
+		wide("Q4", "the same by host", 0.25, func(v int) (Request, Request) { return s.hourlyByHost(all(v)) }),
+		narrow("Q5", "max of 5 metrics, 8 hosts, by 1 min in 1 h", func(int) (Request, Request) {
 			fields, hosts := random.Perm(len(Fields))[:fieldsAtOnce], random.Perm(s.Hosts)[:min(hostsAtOnce, s.Hosts)]
 			return s.minutes(fields, hosts, random.IntN(max(1, s.Times/samplesAnHour)))
 		}),
-		wide("Q6", "top 5 hosts by max", 0.25, func(v int) (Ask, Ask) { return s.top(all(v)) }),
-		wide("Q7", "p95 and p99 of one metric, exact (peer: approximate)", 0.75, func(v int) (Ask, Ask) { return s.percentiles(all(v)) }),
-		wide("Q8", "count of one metric's values over 90", 1, func(v int) (Ask, Ask) { return s.over(all(v)) }),
+		wide("Q6", "top 5 hosts by max", 0.25, func(v int) (Request, Request) { return s.top(all(v)) }),
+		wide("Q7", "p95 and p99 of one metric, exact (peer: approximate)", 0.75, func(v int) (Request, Request) { return s.percentiles(all(v)) }),
+		wide("Q8", "count of one metric's values over 90", 1, func(v int) (Request, Request) { return s.over(all(v)) }),
 	}
 }
 
-func narrow(name, says string, ask func(variant int) (ours, theirs Ask)) Query {
-	q := Query{Name: name, Says: says, Goal: 1, Narrow: true}
-	q.add(narrowVariants, ask)
+func narrow(name, title string, build func(variant int) (ours, theirs Request)) Query {
+	q := Query{Name: name, Title: title, Goal: 1, Narrow: true}
+	q.add(narrowVariants, build)
 	return q
 }
 
-func wide(name, says string, goal float64, ask func(variant int) (ours, theirs Ask)) Query {
-	q := Query{Name: name, Says: says, Goal: goal}
-	q.add(variants, ask)
+func wide(name, title string, goal float64, build func(variant int) (ours, theirs Request)) Query {
+	q := Query{Name: name, Title: title, Goal: goal}
+	q.add(variants, build)
 	return q
 }
 
-func (q *Query) add(count int, ask func(variant int) (ours, theirs Ask)) {
+func (q *Query) add(count int, build func(variant int) (ours, theirs Request)) {
 	for v := range count {
-		ours, theirs := ask(v)
+		ours, theirs := build(v)
 		q.Ours, q.Theirs = append(q.Ours, ours), append(q.Theirs, theirs)
 	}
 }
 
-// compare returns a check of an answer that read understands.
+// compare returns a check of a response that read parses.
 func compare(want response, read func(string) (response, error)) func(string) error {
 	return func(body string) error {
 		got, err := read(body)
@@ -105,12 +104,12 @@ func compare(want response, read func(string) (response, error)) func(string) er
 	}
 }
 
-// compareLater is compare with a true answer that is computed when it is needed, as few of very many are.
+// compareLater is like compare but computes the expected result on demand, since few of the many variants are used.
 func compareLater(want func() response, read func(string) (response, error)) func(string) error {
 	return func(body string) error { return compare(want(), read)(body) }
 }
 
-// aggregatePath returns a question to us, of name, value pairs.
+// aggregatePath returns the path of a RaftMetrics query, from name and value pairs.
 func aggregatePath(pairs ...string) string {
 	var b strings.Builder
 	separator := "/aggregate?"
@@ -121,14 +120,14 @@ func aggregatePath(pairs ...string) string {
 	return b.String()
 }
 
-// instant returns a question to the peer as of the last sample: $all in the expression stands for a span
-// that holds all samples, for a span of theirs leaves out its first instant.
+// instant returns a query for the peer at the last sample. $all in the expression stands for a range that holds all
+// samples, allowing for the peer's ranges being open at the start.
 func (s Shape) instant(expression string) string {
 	span := fmt.Sprintf("%ds", s.Times*int(Interval.Seconds()))
 	return fmt.Sprintf("/api/v1/query?query=%s&time=%d&nocache=1", url.QueryEscape(strings.ReplaceAll(expression, "$all", span)), s.End().Unix())
 }
 
-// ranged returns a question to the peer by windows from first on, the last of which holds the sample at last.
+// ranged returns a query for the peer by windows from first on, the last of which holds the sample at last.
 func ranged(expression string, first, last time.Time, step time.Duration) string {
 	end := last.Truncate(step).Add(step)
 	return fmt.Sprintf("/api/v1/query_range?query=%s&start=%.3f&end=%.3f&step=%d&nocache=1", url.QueryEscape(expression),
@@ -137,71 +136,71 @@ func ranged(expression string, first, last time.Time, step time.Duration) string
 
 func seconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1e3 }
 
-func (s Shape) latest(field, host int) (ours, theirs Ask) {
+func (s Shape) latest(field, host int) (ours, theirs Request) {
 	want := func(start int64) func() response {
 		return func() response {
 			values := s.values(host, field)
 			return response{{start: start, name: "last"}: number(values[len(values)-1])}
 		}
 	}
-	ours = Ask{
+	ours = Request{
 		fmt.Sprintf("/metrics/%s?tag.host=%s", MetricName(field), HostName(host)),
 		compareLater(want(s.End().Unix()), readLatest),
 	}
-	theirs = Ask{
+	theirs = Request{
 		s.instant(fmt.Sprintf(`%s{host=%q}`, MetricName(field), HostName(host))),
-		compareLater(want(0), reading{name: "last"}.read),
+		compareLater(want(0), conversion{name: "last"}.read),
 	}
 	return ours, theirs
 }
 
-func (s Shape) whole(field, host int) (ours, theirs Ask) {
+func (s Shape) whole(field, host int) (ours, theirs Request) {
 	want := func() response {
 		d := digestOf(s.values(host, field))
 		return response{
 			{name: "avg"}: d.average(), {name: "min"}: number(d.least), {name: "max"}: number(d.greatest), {name: "count"}: float64(d.count),
 		}
 	}
-	ours = Ask{aggregatePath("metric", MetricName(field), "tag.host", HostName(host)), compareLater(want, readAggregate)}
-	theirs = Ask{
+	ours = Request{aggregatePath("metric", MetricName(field), "tag.host", HostName(host)), compareLater(want, readAggregate)}
+	theirs = Request{
 		s.instant(fmt.Sprintf(`aggr_over_time(("avg_over_time","min_over_time","max_over_time","count_over_time"),%s{host=%q}[$all])`, MetricName(field), HostName(host))),
-		compareLater(want, reading{names: "rollup"}.read),
+		compareLater(want, conversion{names: "rollup"}.read),
 	}
 	return ours, theirs
 }
 
-// hourly asks the peer for the average of the hosts' averages, the cheapest form: it is the average of all
-// samples, because every host has as many in every hour.
-func (s Shape) hourly(t *truth, field int) (ours, theirs Ask) {
+// hourly queries the peer for the average of the hosts' averages, the cheapest form. That is the average of all
+// samples, because every host has equally many in every hour.
+func (s Shape) hourly(t *truth, field int) (ours, theirs Request) {
 	want := response{}
 	for i := range t.hours[0] {
 		want[cell{start: Begin.Add(time.Duration(i) * time.Hour).Unix(), name: "avg"}] = t.hour(i).average()
 	}
-	ours = Ask{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg"), compare(want, readAggregate)}
-	theirs = Ask{
+	ours = Request{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg"), compare(want, readAggregate)}
+	theirs = Request{
 		ranged(fmt.Sprintf(`avg(avg_over_time(%s[1h]))`, MetricName(field)), Begin, s.End(), time.Hour),
-		compare(want, reading{name: "avg", step: time.Hour}.read),
+		compare(want, conversion{name: "avg", step: time.Hour}.read),
 	}
 	return ours, theirs
 }
 
-func (s Shape) hourlyByHost(t *truth, field int) (ours, theirs Ask) {
+func (s Shape) hourlyByHost(t *truth, field int) (ours, theirs Request) {
 	want := response{}
 	for host, hours := range t.hours {
 		for i, d := range hours {
 			want[cell{HostName(host), Begin.Add(time.Duration(i) * time.Hour).Unix(), "avg"}] = d.average()
 		}
 	}
-	ours = Ask{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg", "group_by", "host"), compare(want, readAggregate)}
-	theirs = Ask{
+	ours = Request{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg", "group_by", "host"), compare(want, readAggregate)}
+	theirs = Request{
 		ranged(fmt.Sprintf(`avg(avg_over_time(%s[1h])) by (host)`, MetricName(field)), Begin, s.End(), time.Hour),
-		compare(want, reading{group: "host", name: "avg", step: time.Hour}.read),
+		compare(want, conversion{group: "host", name: "avg", step: time.Hour}.read),
 	}
 	return ours, theirs
 }
 
-// minutes asks for a whole hour, or for what there is of the first.
-func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Ask) {
+// minutes queries a whole hour, or as much of the first as exists.
+func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Request) {
 	first := hour * samplesAnHour
 	after := min(first+samplesAnHour, s.Times)
 	from, to := at(first), at(after-1)
@@ -228,12 +227,12 @@ func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Ask) {
 	}
 	pairs = append(pairs, "window", "1m", "agg", "max", "from", from.Format(time.RFC3339), "to", to.Format(time.RFC3339))
 	expression := fmt.Sprintf(`max(max_over_time({__name__=~%q,host=~%q}[1m])) by (__name__)`, strings.Join(metrics, "|"), strings.Join(names, "|"))
-	return Ask{aggregatePath(pairs...), compareLater(want, readAggregate)},
-		Ask{ranged(expression, from, to, time.Minute), compareLater(want, reading{group: "__name__", name: "max", step: time.Minute}.read)}
+	return Request{aggregatePath(pairs...), compareLater(want, readAggregate)},
+		Request{ranged(expression, from, to, time.Minute), compareLater(want, conversion{group: "__name__", name: "max", step: time.Minute}.read)}
 }
 
 // top checks by the values, for hosts may have the same.
-func (s Shape) top(t *truth, field int) (ours, theirs Ask) {
+func (s Shape) top(t *truth, field int) (ours, theirs Request) {
 	check := func(read func(string) (response, error)) func(string) error {
 		return func(body string) error {
 			got, err := read(body)
@@ -243,17 +242,16 @@ func (s Shape) top(t *truth, field int) (ours, theirs Ask) {
 			return t.checkTop(got)
 		}
 	}
-	ours = Ask{aggregatePath("metric", MetricName(field), "group_by", "host", "agg", "max", "top", strconv.Itoa(top)), check(readAggregate)}
-	theirs = Ask{s.instant(fmt.Sprintf(`topk(%d,max_over_time(%s[$all]))`, top, MetricName(field))), check(reading{group: "host", name: "max"}.read)}
+	ours = Request{aggregatePath("metric", MetricName(field), "group_by", "host", "agg", "max", "top", strconv.Itoa(top)), check(readAggregate)}
+	theirs = Request{s.instant(fmt.Sprintf(`topk(%d,max_over_time(%s[$all]))`, top, MetricName(field))), check(conversion{group: "host", name: "max"}.read)}
 	return ours, theirs
 }
 
-// checkTop makes sure that the hosts are as many as wanted, that each has the value that is said, and that
-// no other has a greater one.
+// checkTop checks the number of hosts, the value of each, and that no other host has a greater one.
 func (t *truth) checkTop(got response) error {
 	want := t.greatest(top)
 	if len(got) != len(want) {
-		return fmt.Errorf("%d hosts in the answer, want %d", len(got), len(want))
+		return fmt.Errorf("%d hosts in the result, want %d", len(got), len(want))
 	}
 	for host, d := range t.hosts {
 		v, is := got[cell{group: HostName(host), name: "max"}]
@@ -272,13 +270,13 @@ func (t *truth) checkTop(got response) error {
 	return nil
 }
 
-func (s Shape) percentiles(t *truth, field int) (ours, theirs Ask) {
+func (s Shape) percentiles(t *truth, field int) (ours, theirs Request) {
 	one, two := fmt.Sprintf("p%d", percentileOne), fmt.Sprintf("p%d", percentileTwo)
 	want := response{{name: one}: t.percentile(percentileOne), {name: two}: t.percentile(percentileTwo)}
-	ours = Ask{aggregatePath("metric", MetricName(field), "agg", one+","+two), compare(want, readAggregate)}
+	ours = Request{aggregatePath("metric", MetricName(field), "agg", one+","+two), compare(want, readAggregate)}
 	expression := fmt.Sprintf(`histogram_quantiles("phi",0.%d,0.%d,sum(histogram_over_time(%s[$all])) by (vmrange))`, percentileOne, percentileTwo, MetricName(field))
-	theirs = Ask{s.instant(expression), func(body string) error {
-		got, err := reading{names: "phi"}.read(body)
+	theirs = Request{s.instant(expression), func(body string) error {
+		got, err := conversion{names: "phi"}.read(body)
 		if err != nil {
 			return err
 		}
@@ -293,9 +291,9 @@ func (s Shape) percentiles(t *truth, field int) (ours, theirs Ask) {
 	return ours, theirs
 }
 
-func (s Shape) over(t *truth, field int) (ours, theirs Ask) {
+func (s Shape) over(t *truth, field int) (ours, theirs Request) {
 	want := response{{name: "count"}: float64(t.above(bound * 100))}
-	ours = Ask{aggregatePath("metric", MetricName(field), "where", fmt.Sprintf("value>%d", bound), "agg", "count"), compare(want, readAggregate)}
-	theirs = Ask{s.instant(fmt.Sprintf(`sum(count_gt_over_time(%s[$all],%d))`, MetricName(field), bound)), compare(want, reading{name: "count"}.read)}
+	ours = Request{aggregatePath("metric", MetricName(field), "where", fmt.Sprintf("value>%d", bound), "agg", "count"), compare(want, readAggregate)}
+	theirs = Request{s.instant(fmt.Sprintf(`sum(count_gt_over_time(%s[$all],%d))`, MetricName(field), bound)), compare(want, conversion{name: "count"}.read)}
 	return ours, theirs
 }

@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// cell is a place in an answer: a group's name or "", a window's start or 0, and an aggregation.
+// cell is a position in a result: a group's name or "", a window's start or 0, and an aggregation.
 type cell struct {
 	group string
 	start int64 // Unix seconds
 	name  string
 }
 
-// response is what was asked for, in the form that both systems' answers are brought to.
+// response is a result in the form common to both systems.
 type response map[cell]float64
 
 // tolerance is how far an average may be off, relative to it or to 1.
 const tolerance = 1e-9
 
-// check compares an answer with the true one.
+// check compares a result with the expected one.
 func (want response) check(got response) error {
 	for place, w := range want {
 		g, is := got[place]
@@ -34,7 +34,7 @@ func (want response) check(got response) error {
 		}
 	}
 	if len(got) != len(want) {
-		return fmt.Errorf("%d numbers in the answer, want %d", len(got), len(want))
+		return fmt.Errorf("%d numbers in the result, want %d", len(got), len(want))
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func allowed(name string) float64 {
 	return 0
 }
 
-// aggregate is an answer of GET /aggregate.
+// aggregate is a response of GET /aggregate.
 type aggregate struct {
 	Metric       string              `json:"metric"`
 	Aggregations map[string]*float64 `json:"aggregations"`
@@ -102,7 +102,7 @@ func readLatest(body string) (response, error) {
 	return response{{start: a.Timestamp.Unix(), name: "last"}: a.Value}, err
 }
 
-// prometheus is an answer of the peer's query endpoints.
+// prometheus is a response of the peer's query endpoints.
 type prometheus struct {
 	Data struct {
 		Result []struct {
@@ -113,7 +113,7 @@ type prometheus struct {
 	} `json:"data"`
 }
 
-// point is a time in seconds and a value as text.
+// point is a time in seconds and a value as a string.
 type point struct {
 	at    float64
 	value float64
@@ -132,15 +132,15 @@ func (p *point) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
-// reading says how a peer's answer is brought to the common form.
-type reading struct {
+// conversion describes how a response of the peer is converted to the common form.
+type conversion struct {
 	group string        // the label that groups
 	names string        // the label that holds the aggregation's name, before _over_time
 	name  string        // the aggregation's name where no label holds it
 	step  time.Duration // of windows; 0 for an instant
 }
 
-func (r reading) read(body string) (response, error) {
+func (r conversion) read(body string) (response, error) {
 	var p prometheus
 	if err := json.Unmarshal([]byte(body), &p); err != nil {
 		return nil, fmt.Errorf("%w: %.200s", err, body)

@@ -17,7 +17,7 @@ type row struct {
 	hundredths  int
 }
 
-// rows reads lines as a careless person would.
+// rows parses lines naively.
 func rows(t *testing.T, body string) (all []row) {
 	t.Helper()
 	for line := range strings.Lines(body) {
@@ -77,7 +77,7 @@ func TestStreamsSendEachSampleOnceAndInOrder(t *testing.T) {
 	}
 }
 
-// TestTruthIsWhatTheStreamsSend recomputes, from the text that is sent, what the questions are checked with.
+// TestTruthIsWhatTheStreamsSend recomputes the expected results from the lines that are sent.
 func TestTruthIsWhatTheStreamsSend(t *testing.T) {
 	s := Shape{Hosts: 11, Times: 800, Seed: 3, Step: StepUsual}
 	const field = 2
@@ -128,8 +128,8 @@ func TestWalksStayWithinBounds(t *testing.T) {
 	}
 }
 
-// TestChecksRejectWrongAnswers makes sure that a benchmark of wrong answers fails.
-func TestChecksRejectWrongAnswers(t *testing.T) {
+// TestChecksRejectWrongResults makes sure that a benchmark with wrong results fails.
+func TestChecksRejectWrongResults(t *testing.T) {
 	s := Shape{Hosts: 8, Times: 400, Seed: 2, Step: StepUsual}
 	queries := s.Queries()
 	ours, _ := s.whole(0, 0)
@@ -137,7 +137,7 @@ func TestChecksRejectWrongAnswers(t *testing.T) {
 	whole := `{"metric":"cpu_usage_user","aggregations":{"avg":%.12f,"min":%v,"max":%v,"count":%d}}`
 	right := fmt.Sprintf(whole, d.average(), number(d.least), number(d.greatest), d.count)
 	if err := ours.Check(right); err != nil {
-		t.Errorf("the right answer is refused: %v", err)
+		t.Errorf("the right result is rejected: %v", err)
 	}
 	for _, wrong := range []string{
 		fmt.Sprintf(whole, d.average()+1e-6, number(d.least), number(d.greatest), d.count),
@@ -152,7 +152,7 @@ func TestChecksRejectWrongAnswers(t *testing.T) {
 	for i, query := range queries {
 		for v := range min(len(query.Ours), variants) {
 			if query.Ours[v].Check(`{}`) == nil || query.Theirs[v].Check(`{"data":{"result":[]}}`) == nil {
-				t.Errorf("question %d, variant %d: no answer is accepted", i+1, v)
+				t.Errorf("query %d, variant %d: no result is accepted", i+1, v)
 			}
 		}
 	}

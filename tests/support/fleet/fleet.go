@@ -39,6 +39,8 @@ type Options struct {
 	Binary  string
 	Folder  string // for the nodes' data
 	Workers int
+	// Controls is the number of control nodes, "c1", "c2" and so on; 0 means one.
+	Controls int
 	// Environment is added to every node's, as NAME=value.
 	Environment []string
 	// Direct connects the nodes without the proxies. That saves CPU time, but links cannot be broken.
@@ -100,6 +102,22 @@ func New(ctx context.Context, o Options) (*Fleet, error) {
 		hosts = append(hosts, w.Peers)
 	}
 	control.Environment = []string{"WORKER_HOSTS=" + strings.Join(hosts, ",")}
+	hosts = nil
+	for i := 2; i <= o.Controls; i++ {
+		c, err := f.add(ctx, fmt.Sprintf("c%d", i), "control")
+		if err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
+		hosts = append(hosts, c.Peers)
+	}
+	if hosts != nil {
+		hosts = append(hosts, control.Peers)
+		for _, n := range f.Nodes {
+			if n.Role == "control" {
+				n.Environment = append(n.Environment, "CONTROL_HOSTS="+strings.Join(hosts, ","))
+			}
+		}
+	}
 	return f, nil
 }
 
