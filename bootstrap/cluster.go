@@ -53,7 +53,7 @@ func (m *member) buildPeerServers() {
 	n := m.node
 	m.rpc = rpc.NewServer(m.local, n.logger)
 	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local, 0)
-	m.proposals = stream.NewProposalServer(ingest.NewNumberer(m.local, m.storage.shards), n.logger)
+	m.proposals = stream.NewProposalServer(m.numberer, n.logger)
 }
 
 // buildRetention builds the use cases that apply the retention policy, and the filter in front of clients' writes.

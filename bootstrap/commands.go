@@ -63,7 +63,7 @@ func offlineCommands(getenv func(string) string) []*cobra.Command {
 			return offline.Settings{
 				DataDir: c.DataDir, NodeID: c.NodeID, Storage: c.Storage,
 				Shards: c.Shards, MetricSpread: c.MetricSpread, ReplicationFactor: c.ReplicationFactor,
-				MemoryBytesMax: int64(c.DuckDBMemory), MemtableBytesMax: int64(c.MemtableMemory), Threads: c.Threads(),
+				MemoryBytesMax: int64(c.DuckDBMemory), MemtableBytesMax: c.MemtableTarget(), Threads: c.Threads(),
 				IsSet: c.IsSet,
 				Found: func(s offline.Settings, dir *datadir.Dir) error { return initDataDir(c, s, dir) },
 			}, err

@@ -60,6 +60,7 @@ type member struct {
 	// Built in api.go.
 	local             *node.Local
 	members           route.Peers // all nodes, including this one
+	numberer          *ingest.Numberer
 	proposer          *route.Proposer
 	writer            *ingest.Recorder
 	queries           *query.Service

@@ -25,6 +25,12 @@ func (m *member) registerMetrics() {
 	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
 	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
 	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableBytesMax) })
+	t.Watch(telemetry.MemoryLimit, func() float64 { return float64(m.health.MemoryBytes) })
+	t.Watch(telemetry.MemoryNeeded, func() float64 { return float64(m.health.MemoryNeeded()) })
+	t.Watch(telemetry.SeriesCached, func() float64 {
+		held, _ := m.node.series.Series()
+		return float64(held)
+	})
 	t.Watch(telemetry.MetricsAhead, func() float64 {
 		names, _ := m.health.MetricsAhead()
 		return float64(len(names))

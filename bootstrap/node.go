@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
@@ -54,6 +55,7 @@ type Node struct {
 	health         *health.Reporter
 	inspector      *health.Inspector
 	server         *httpapi.Server
+	series         *seriescache.Index
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
@@ -167,10 +169,12 @@ func (n *Node) buildServer() (err error) {
 	if err != nil {
 		return err
 	}
+	n.series = seriescache.NewIndex(config.SeriesCacheMemory(config.MemoryBytes()))
 	n.server, err = httpapi.New(httpapi.Config{
 		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health), NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
 		ConnectionsMax: connections, PromQL: n.config.PromQLOptions(), QueryTimeout: n.config.QueryTimeout,
+		Series: n.series,
 	})
 	n.reloader.OnReload(func(c config.Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
 	return err

@@ -64,6 +64,7 @@ func (m *member) buildHealth() {
 		View: m.view, Cluster: m.heartbeat, Locator: m.locator, Replicas: m.replication, Damage: m.replicas,
 		Storage: m.storage.shards, Leader: m.local, Keys: m.machine, Retention: m.retention, Backups: m.schedule,
 		FlushFailures: &m.flushFailures, CompactionFailures: &m.compactionFailures,
+		SeriesCache: m.node.series, MemoryBytes: config.MemoryBytes(),
 		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableBytesMax,
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},

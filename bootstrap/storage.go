@@ -72,18 +72,19 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 		return s, nil
 	}
 	files, err := duckdb.New(duckdb.Options{
-		Directory:        n.directory,
-		Cluster:          membership.ClusterID,
-		MemtableBytesMax: int64(c.MemtableMemory),
-		MemoryBytesMax:   int64(c.DuckDBMemory),
-		CacheBytesMax:    c.CacheBytes(),
-		Refill:           true,
-		Threads:          c.Threads(),
-		Disk:             c.Disk,
-		OnlyReplica:      c.Role() == cluster.Embedded,
-		Shrunk:           system.ReleaseForeignBytes,
-		OnCorrupt:        corrupt,
-		Features:         view,
+		Directory:           n.directory,
+		Cluster:             membership.ClusterID,
+		MemtableBytesMax:    int64(c.MemtableMemory),
+		MemtableTargetBytes: c.MemtableTarget(),
+		MemoryBytesMax:      int64(c.DuckDBMemory),
+		CacheBytesMax:       c.CacheBytes(),
+		Refill:              true,
+		Threads:             c.Threads(),
+		Disk:                c.Disk,
+		OnlyReplica:         c.Role() == cluster.Embedded,
+		Shrunk:              system.ReleaseForeignBytes,
+		OnCorrupt:           corrupt,
+		Features:            view,
 	})
 	if err != nil {
 		return nil, err

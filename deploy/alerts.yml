@@ -63,6 +63,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "writes to {{ $labels.instance }} wait for memory"}
+      - alert: RaftMetricsMemoryShort
+        expr: raftmetrics_memory_needed_bytes > raftmetrics_memory_limit_bytes
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} needs {{ $value | humanize1024 }}B of memory for its active series"}
       - alert: RaftMetricsUnderReplicated
         expr: max(raftmetrics_under_replicated_shards) > 0
         for: 15m

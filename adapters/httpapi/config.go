@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
@@ -102,6 +103,8 @@ type Config struct {
 	// NodeLink serves NodeLinkPath. It authenticates nodes itself, so it needs no client token, and the request limits
 	// do not apply. If it is nil, the path does not exist.
 	NodeLink http.Handler
+	// Series remembers where the series of writes are stored. If it is nil, more series are parsed in every write.
+	Series *seriescache.Index
 	// Observer may be nil.
 	Observer Observer
 	// Logger receives the access log.

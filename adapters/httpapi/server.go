@@ -80,7 +80,7 @@ func New(config Config) (*Server, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
-	cache, err := seriescache.New(seriescache.ForAllSeries())
+	cache, err := seriescache.New(seriescache.Config{BytesMax: seriescache.FrontBytesMax})
 	if err != nil {
 		return nil, err
 	}
@@ -95,18 +95,20 @@ func New(config Config) (*Server, error) {
 	s.SetSlowAfter(config.SlowAfter)
 	s.anonymousLog, s.rejections.logger = sampled(config.Logger), config.Logger
 	observer := config.Observer
-	s.influx, err = influx.New(influx.Config{Bodies: s.bodies, Recorded: observer.SamplesRecorded, Skipped: observer.StringFieldsSkipped})
+	s.influx, err = influx.New(influx.Config{
+		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, Skipped: observer.StringFieldsSkipped,
+	})
 	if err != nil {
 		return nil, err
 	}
 	s.prometheus, err = prometheus.New(prometheus.Config{
-		Bodies: s.bodies, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
+		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
 	})
 	if err != nil {
 		return nil, err
 	}
 	s.alertmanager = &alertmanager.API{Bodies: s.bodies}
-	s.writes.New = func() any { return &writeScratch{decoder: samplejson.NewDecoder(cache)} }
+	s.writes.New = func() any { return &writeScratch{decoder: samplejson.NewDecoder(cache, config.Series)} }
 	s.route()
 	return s, nil
 }

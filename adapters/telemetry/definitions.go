@@ -67,6 +67,9 @@ const (
 	KeysUsed           Metric = "raftmetrics_shard_idempotency_keys_used_ratio"
 	CertificateExpiry  Metric = "raftmetrics_tls_certificate_expiry_timestamp_seconds"
 	FileProblems       Metric = "raftmetrics_option_file_problems"
+	MemoryLimit        Metric = "raftmetrics_memory_limit_bytes"
+	MemoryNeeded       Metric = "raftmetrics_memory_needed_bytes"
+	SeriesCached       Metric = "raftmetrics_series_cache_entries"
 	MemtableLimit      Metric = "raftmetrics_storage_memtable_limit_bytes"
 	QueriesInFlight    Metric = "raftmetrics_queries_in_flight"
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
@@ -174,6 +177,9 @@ var definitions = map[Metric]definition{
 	MetricSeries:       {gauge, "Series of the metric with the highest cardinality in the shard.", []string{"shard"}, nil},
 	MetricSeriesLimit:  {gauge, "Series that each metric may have in a shard, see raftmetrics_shard_largest_metric_series.", nil, nil},
 	KeysUsed:           {gauge, "Used fraction of the shard's idempotency key capacity; at 1, writes with new keys are rejected.", []string{"shard"}, nil},
+	MemoryLimit:        {gauge, "Memory of the machine or container.", nil, nil},
+	MemoryNeeded:       {gauge, "Memory that the node needs for its active series.", nil, nil},
+	SeriesCached:       {gauge, "Series that this node recognizes in writes without parsing their labels.", nil, nil},
 	MemtableLimit:      {gauge, "Memory limit of the memtables, at which writes wait.", nil, nil},
 	QueriesInFlight:    {gauge, "Client queries running on this node.", nil, nil},
 

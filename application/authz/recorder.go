@@ -80,7 +80,7 @@ func checkPattern(part metric.Part, observations []metric.Observation) (rejected
 // checkClusterState returns the indexes of observations that would write the cluster's state, and the error for them.
 func checkClusterState(observations []metric.Observation) (rejected []int, err error) {
 	for i := range observations {
-		if observations[i].Series().Name().IsClusterState() {
+		if observations[i].Series().IsClusterState() {
 			rejected = append(rejected, i)
 		}
 	}

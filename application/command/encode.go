@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// headerBytesMax is the greatest length of a header: version, kind, three uvarints.
-const headerBytesMax = 2 + 3*binary.MaxVarintLen64
+// headerBytesMax is the greatest length of a header: an envelope, version, kind, three uvarints.
+const headerBytesMax = envelopeBytes + 2 + 3*binary.MaxVarintLen64
 
 // Frame encodes one command. The body is encoded once. The header is put before it when the command gets its
 // sequence in a session. The zero Frame is ready for use. A new body replaces the previous one and reuses its
@@ -14,13 +14,20 @@ const headerBytesMax = 2 + 3*binary.MaxVarintLen64
 type Frame struct {
 	kind Kind
 	data []byte // headerBytesMax bytes for the header, then the body
+
+	forwarded bool // see Forward
+	epoch     Epoch
 }
 
 // Seal returns the command with h's session, sequence and lowest; the kind is that of the body. The bytes belong to
 // the frame and are valid until the next call of one of its methods.
 func (f *Frame) Seal(h Header) []byte {
 	var scratch [headerBytesMax]byte
-	head := append(scratch[:0], Version, byte(f.kind))
+	head := scratch[:0]
+	if f.forwarded {
+		head = appendEnvelope(head, f.epoch)
+	}
+	head = append(head, Version, byte(f.kind))
 	head = binary.AppendUvarint(head, h.Session)
 	head = binary.AppendUvarint(head, h.Sequence)
 	head = binary.AppendUvarint(head, h.Sequence-h.Lowest)
@@ -36,7 +43,7 @@ func (f *Frame) Len() int { return len(f.data) }
 func (f *Frame) Kind() Kind { return f.kind }
 
 func (f *Frame) begin(kind Kind) {
-	f.kind = kind
+	f.kind, f.forwarded = kind, false
 	if cap(f.data) < headerBytesMax {
 		f.data = make([]byte, headerBytesMax, 2*headerBytesMax)
 	}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -14,8 +15,8 @@ type SeriesNumbering struct {
 }
 
 // Compact returns data or, if that is a Write with keys whose numbers are known, a new command with the numbers in their
-// place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does. Data that cannot be decoded
-// is returned as it is: the state machine rejects it.
+// place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does, and is called only if there
+// are any. Data that cannot be decoded is returned as it is: the state machine rejects it.
 func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, numbers []uint32)) []byte {
 	h, body, err := DecodeHeader(data)
 	if err != nil || h.Kind != Write {
@@ -25,10 +26,10 @@ func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, number
 	r.origin(&outbound.Columns{})
 	tableAt := len(data) - len(r.Rest)
 	c.decoder.table(&r)
-	if r.failed() {
+	keys, numbered := c.decoder.columns.Keys, c.decoder.columns.Numbers
+	if r.failed() || numbered != nil && !slices.Contains(numbered, 0) {
 		return data
 	}
-	keys, numbered := c.decoder.columns.Keys, c.decoder.columns.Numbers
 	defer clear(keys)
 	c.numbers = resize(c.numbers, len(keys))
 	number(keys, c.numbers)

@@ -122,6 +122,10 @@ type Outcome struct {
 	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRejected do not fit. Those of
 	// KeyKnown are not in the shard: they were rejected when the write was applied.
 	Missing []uint32
+	// Numbers has, for a forwarded write with keys, the number of each series as outbound.Columns has it, or 0. They
+	// are valid in Epoch. Neither comes from the state machine; see WrapOutcome.
+	Numbers []uint32
+	Epoch   Epoch
 }
 
 // outcomeVersion is the version of the format of outcomes.
@@ -200,6 +204,9 @@ func (v Verdict) HasContent() bool {
 
 // DecodeOutcome reads an outcome.
 func DecodeOutcome(data []byte) (Outcome, error) {
+	if IsForwarded(data) {
+		return decodeWrappedOutcome(data)
+	}
 	if len(data) < 2 || data[0] != outcomeVersion {
 		return Outcome{}, ErrMalformed
 	}

@@ -68,6 +68,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "clock_jumped", After: ClusterAfter, Find: i.ofMember((*Member).findClockJump)},
 		{Code: "retention_pattern", Find: i.ofMember((*Member).findRetentionPattern)},
 		{Code: "memtable_full", After: memtableFullAfter, Find: i.ofMember((*Member).findMemtableFull)},
+		{Code: "memory_short", After: memtableFullAfter, Find: i.ofMember((*Member).findMemoryShort)},
 		{Code: "series_limit", Find: i.ofMember((*Member).findSeriesLimit)},
 		{Code: "idempotency_window_full", Find: i.ofMember((*Member).findKeysFull)},
 		{Code: "certificate_expires", Find: i.findCertificateExpiry},

@@ -120,3 +120,25 @@ func TestRetentionBehind(t *testing.T) {
 	f(5*hour, hour, 0) // Everything is kept, so being behind does no harm.
 	f(hour, 5*hour, -4*time.Hour)
 }
+
+type seriesCache struct{ held, overflow int }
+
+func (c seriesCache) Series() (held, overflow int) { return c.held, c.overflow }
+
+func TestMemoryShortSaysWhatIsNeeded(t *testing.T) {
+	f := func(perShard outbound.SeriesCount, cache seriesCache, want string) {
+		t.Helper()
+		ctrl := gomock.NewController(t)
+		replicas, storage := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockShardWriter(ctrl)
+		replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0}, {Shard: 1}})
+		storage.EXPECT().CountSeries(gomock.Any()).Return(perShard).Times(2)
+		find := finder(&health.Member{Replicas: replicas, Storage: mockedStorage{storage}, SeriesCache: cache, MemoryBytes: 1 << 30})
+		if got := find("memory_short"); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%+v, %+v: %q, want %q", perShard, cache, got, want)
+		}
+	}
+	f(outbound.SeriesCount{Stored: 300_000}, seriesCache{held: 1_500_000}, "")
+	f(outbound.SeriesCount{Stored: 1_000_000, Empty: 700_000}, seriesCache{}, "")
+	f(outbound.SeriesCount{Stored: 1_000_000}, seriesCache{}, "has 1GiB of memory but needs 3GiB for about 2000000 active series")
+	f(outbound.SeriesCount{}, seriesCache{held: 1_000_000, overflow: 3_000_000}, "needs 4GiB for about 4000000 active series")
+}

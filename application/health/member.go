@@ -48,20 +48,22 @@ type Storage interface {
 
 // Member holds the parts of a cluster member that the checks inspect. The methods that it calls return at once.
 type Member struct {
-	View      outbound.ClusterView
-	Cluster   Membership
-	Locator   outbound.Locator
-	Replicas  outbound.ReplicaStatus
-	Damage    Damage
-	Storage   Storage
-	Leader    outbound.Node // this node; it has reports only while it leads the meta group
-	Keys      *apply.StateMachine
-	Retention *retention.Admin
-	Backups   *backup.Schedule // nil without scheduled backups
+	View        outbound.ClusterView
+	Cluster     Membership
+	Locator     outbound.Locator
+	Replicas    outbound.ReplicaStatus
+	Damage      Damage
+	Storage     Storage
+	Leader      outbound.Node // this node; it has reports only while it leads the meta group
+	SeriesCache SeriesCache
+	Keys        *apply.StateMachine
+	Retention   *retention.Admin
+	Backups     *backup.Schedule // nil without scheduled backups
 
 	FlushFailures, CompactionFailures *Failures
 
 	RepairAfter                     time.Duration
+	MemoryBytes                     int64 // of the machine or container
 	MemtableBytesMax                int64
 	SeriesPerShard, SeriesPerMetric int
 	// AuxiliaryMetrics hold exemplars and metadata. They are never reported as being in the future.

@@ -214,6 +214,10 @@ func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
 		o.Verdict == command.SeriesRemoved && s.renameSeries(t):
 	case rejection == nil:
 		s.finish(t, succeeded)
+	case o.Verdict == command.SeriesRemoved && t.inDoubt:
+		// A Numberer gives this verdict without looking at the log, which may have an earlier proposal.
+		t.failure = rejection
+		s.finish(t, unknown)
 	case o.Verdict == command.SequenceResolved || o.Verdict == command.SequenceAhead:
 		// The shard has forgotten a sequence whose outcome is still awaited, so nobody knows it any more.
 		t.failure = rejection

@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
@@ -10,42 +11,130 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Numberer proposes commands of other nodes' gateways, with series numbers in place of keys. A gateway without a
-// replica of the shard does not know the numbers. It is safe for concurrent use.
+// Numberer proposes the commands of other nodes' gateways, with series numbers in place of keys. It also serves
+// gateways without a replica of the shard, whose writes come in an envelope: it returns the numbers of their series
+// with the outcome, and rejects numbers that are not from its current epoch. It is safe for concurrent use.
 type Numberer struct {
 	outbound.BatchProposer
 
 	series  outbound.ShardWriter
+	process uint64    // see command.Epoch
 	scratch sync.Pool // of *command.SeriesNumbering
 }
 
 var _ outbound.BatchProposer = (*Numberer)(nil)
 
 // NewNumberer returns a proposer in front of proposer; series knows what this node has applied.
-func NewNumberer(proposer outbound.BatchProposer, series outbound.ShardWriter) *Numberer {
-	return &Numberer{BatchProposer: proposer, series: series, scratch: sync.Pool{New: func() any { return &command.SeriesNumbering{} }}}
+func NewNumberer(proposer outbound.BatchProposer, series outbound.ShardWriter, entropy outbound.Entropy) *Numberer {
+	c := &Numberer{BatchProposer: proposer, series: series, process: entropy.Uint64()}
+	c.scratch.New = func() any { return &command.SeriesNumbering{} }
+	return c
 }
+
+// staleNumbers is the outcome of a write with numbers of another epoch. It makes the gateway send keys.
+var staleNumbers = command.AppendOutcome(nil, command.Outcome{Verdict: command.SeriesRemoved})
 
 // Propose implements outbound.Proposer.
 func (c *Numberer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
-	outcome, err := c.BatchProposer.Propose(ctx, id, c.numbered(id, data))
+	p, ok := c.prepare(id, data)
+	if !ok {
+		return staleNumbers, nil
+	}
+	outcome, err := c.BatchProposer.Propose(ctx, id, p.Command)
 	if err != nil {
 		return nil, fmt.Errorf("propose for another node: %w", err)
 	}
-	return outcome, nil
+	return c.withNumbers(&p, outcome), nil
 }
 
 // ProposeEach implements outbound.BatchProposer.
 func (c *Numberer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
-	numbered := make([]outbound.ShardCommand, len(commands))
+	proposals, numbered := make([]proposal, 0, len(commands)), make([]outbound.ShardCommand, 0, len(commands))
 	for i, one := range commands {
-		numbered[i] = outbound.ShardCommand{Shard: one.Shard, Command: c.numbered(one.Shard, one.Command)}
+		p, ok := c.prepare(one.Shard, one.Command)
+		if !ok {
+			onResult(i, staleNumbers, nil)
+			continue
+		}
+		p.index = i
+		proposals, numbered = append(proposals, p), append(numbered, p.ShardCommand)
 	}
-	c.BatchProposer.ProposeEach(ctx, numbered, onResult)
+	if len(numbered) == 0 {
+		return
+	}
+	c.BatchProposer.ProposeEach(ctx, numbered, func(k int, outcome []byte, err error) {
+		if err == nil {
+			outcome = c.withNumbers(&proposals[k], outcome)
+		}
+		onResult(proposals[k].index, outcome, err)
+	})
 }
 
-func (c *Numberer) numbered(id shard.ID, data []byte) []byte {
+// proposal is a command as it enters the log, with what is needed to return the numbers of its series.
+type proposal struct {
+	outbound.ShardCommand
+
+	index   int      // in its batch
+	keys    []string // of its series, "" for those that came by number; nil if no numbers are to be returned
+	numbers []uint32 // of keys
+	epoch   uint32   // of numbers
+}
+
+// prepare unwraps a command and replaces its keys. It returns false if the command's numbers may be invalid.
+func (c *Numberer) prepare(id shard.ID, data []byte) (p proposal, ok bool) {
+	epoch, inner := command.Unwrap(data)
+	if epoch != (command.Epoch{}) && epoch != (command.Epoch{Process: c.process, Local: c.series.SeriesEpoch(id)}) {
+		return p, false
+	}
 	scratch, _ := c.scratch.Get().(*command.SeriesNumbering)
 	defer c.scratch.Put(scratch)
-	return scratch.Compact(data, func(keys []string, numbers []uint32) { c.series.NumberSeries(id, keys, numbers) })
+	p.Shard = id
+	p.Command = scratch.Compact(inner, func(keys []string, numbers []uint32) {
+		p.epoch = c.series.NumberSeries(id, keys, numbers)
+		if command.IsForwarded(data) {
+			p.keys, p.numbers = slices.Clone(keys), slices.Clone(numbers)
+		}
+	})
+	return p, true
+}
+
+// withNumbers adds the numbers of a proposal's series to its outcome, if the gateway needs them.
+func (c *Numberer) withNumbers(p *proposal, outcome []byte) []byte {
+	for i, key := range p.keys {
+		if key != "" && p.numbers[i] == 0 { // The write may have created the series.
+			p.epoch = c.series.NumberSeries(p.Shard, p.keys, p.numbers)
+			break
+		}
+	}
+	if p.keys == nil || p.epoch == 0 {
+		return outcome
+	}
+	return command.WrapOutcome(outcome, command.Epoch{Process: c.process, Local: p.epoch}, p.numbers)
+}
+
+// Own returns this node as its own gateway must see it. A node can become the leader of a shard after its gateway has
+// put a write in an envelope. All other commands bypass the Numberer.
+func (c *Numberer) Own(node outbound.Node) outbound.Node { return ownNode{Node: node, numberer: c} }
+
+type ownNode struct {
+	outbound.Node
+
+	numberer *Numberer
+}
+
+// Propose implements outbound.Node.
+func (n ownNode) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
+	if command.IsForwarded(data) {
+		return n.numberer.Propose(ctx, id, data)
+	}
+	return n.Node.Propose(ctx, id, data)
+}
+
+// ProposeEach implements outbound.Node.
+func (n ownNode) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+	if slices.ContainsFunc(commands, func(c outbound.ShardCommand) bool { return command.IsForwarded(c.Command) }) {
+		n.numberer.ProposeEach(ctx, commands, onResult)
+		return
+	}
+	n.Node.ProposeEach(ctx, commands, onResult)
 }

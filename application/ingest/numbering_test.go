@@ -3,6 +3,7 @@ package ingest_test
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"testing"
 
 	"go.uber.org/mock/gomock"
@@ -37,7 +38,7 @@ func TestSeriesNumbering(t *testing.T) {
 			_, proposed, err = new(command.Decoder).Write(h, body)
 			return []byte("outcome"), err
 		})
-	c := ingest.NewNumberer(proposer, series)
+	c := ingest.NewNumberer(proposer, series, rand.NewPCG(1, 1))
 	if outcome, err := c.Propose(t.Context(), 3, data); err != nil || string(outcome) != "outcome" {
 		t.Fatalf("Propose=%q, %v", outcome, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -47,7 +48,7 @@ type Options struct {
 	Clock     outbound.Clock
 	Timer     outbound.Timer
 	Entropy   outbound.Entropy
-	Features  outbound.Features      // nil: all but cluster.KeepValues
+	Features  outbound.Features      // nil: all but cluster.KeepValues and cluster.LeaderNumbers
 	Leader    outbound.LeaderReplies // nil: Features are always up to date
 	Timeout   time.Duration          // 0: TimeoutDefault
 	WritesMax int                    // 0: WritesMaxDefault
@@ -57,6 +58,7 @@ type Options struct {
 type Recorder struct {
 	options Options
 	keys    *keyForms
+	leaders leaderEpochs
 	calls   sync.Pool // of *call
 
 	mu struct {
@@ -78,6 +80,7 @@ func New(o Options) *Recorder {
 		o.WritesMax = WritesMaxDefault
 	}
 	r := &Recorder{options: o, keys: newKeyForms(o)}
+	r.leaders.shards = make([]atomic.Pointer[leaderEpoch], o.Shards.Count())
 	r.mu.gateway = NewGateway(o.Shards, o.Entropy)
 	r.calls.New = func() any { return newCall(r) }
 	return r
@@ -120,7 +123,13 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 		c.write.limits.Shard = withReserve(c.write.limits.Shard)
 		c.write.limits.Metric = withReserve(c.write.limits.Metric)
 	}
+	if r.options.Features != nil && r.options.Features.Enabled(cluster.LeaderNumbers) {
+		c.write.leaders = &r.leaders
+	}
 	reply, err := c.run(ctx)
+	if err == nil {
+		c.write.learnNumbers(r.options.Series)
+	}
 	r.recycle(c)
 	return reply, err
 }

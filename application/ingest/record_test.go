@@ -110,12 +110,12 @@ func TestSeriesAreIdentifiedByNumber(t *testing.T) {
 	for i := range keys {
 		keys[i] = handles[i].Series().Key()
 	}
-	record(keys, nil, 5)
+	record(keys, nil, 5+3) // Series that were named by key are looked up again after the write.
 	known.numbers[keys[0]], known.numbers[keys[2]] = 7, 9
-	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 5)
-	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 2)
+	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 5+1)
+	record([]string{"", keys[1], ""}, []uint32{7, 0, 9}, 2+1)
 	known.epoch, known.numbers = 2, map[string]uint32{keys[1]: 1}
-	record([]string{keys[0], "", keys[2]}, []uint32{0, 1, 0}, 5)
+	record([]string{keys[0], "", keys[2]}, []uint32{0, 1, 0}, 5+2)
 	known.epoch = 0
 	record(keys, nil, 0)
 }

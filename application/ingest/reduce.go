@@ -209,10 +209,8 @@ func (w *Write) noteRejections() int {
 			rejected = make([]bool, len(s.entries))
 		}
 		keys := t.rejectedSeries()
-		for e := range s.entries {
-			if s.entries[e].part == t.part {
-				rejected[e], keys = keys[0], keys[1:]
-			}
+		for k, e := range s.parts[t.part].entries {
+			rejected[e] = keys[k]
 		}
 	}
 	if rejected == nil {
@@ -231,10 +229,8 @@ func (w *Write) noteRejections() int {
 // keysOf returns the keys of all series of a part, in the order of its columns.
 func (s *splitter) keysOf(part uint32) []string {
 	keys := make([]string, 0, len(s.parts[part].columns.Keys))
-	for i := range s.entries {
-		if s.entries[i].part == part {
-			keys = append(keys, s.entries[i].series.Key())
-		}
+	for _, e := range s.parts[part].entries {
+		keys = append(keys, s.entries[e].series.Key())
 	}
 	return keys
 }

@@ -8,32 +8,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // splitter sorts a write's observations into columns for each shard. Each series is listed once, and its samples are
 // adjacent, in their original order. The splitter reuses its memory for the next write.
 type splitter struct {
-	table    table    // of entries, by series number or key
-	entries  []entry  // in order of appearance
-	recent   []uint32 // by the lower bits of the key hash: 1 + index of the entry last found there
-	entryOf  []uint32 // for each observation: index into entries
-	parts    []part   // in order of appearance
-	ofShard  []ofShard
-	usual    int // about how many entries writes have that have many samples
-	keyed    int // number of entries that are identified by their key
+	table    table         // of entries, by the hash of the key
+	entries  []entry       // in order of appearance
+	recent   []uint32      // by the lower bits of the key hash: 1 + index of the entry last found there
+	entryOf  []uint32      // for each observation: index into entries
+	parts    []part        // in order of appearance
+	ofShard  []uint32      // by shard: 1 + the index of its part
+	leaders  *leaderEpochs // of the write
+	usual    int           // about how many entries writes have that have many samples
+	keyed    int           // number of entries that are identified by their key
 	keyBytes int
 	lookup   struct { // arguments of NumberSeries
 		keys    [1]string
 		numbers [1]uint32
 	}
-}
-
-// ofShard is a splitter's state for a shard.
-type ofShard struct {
-	part  uint32 // index of its part, plus one
-	epoch uint32 // of the series numbers, once the shard has a part
 }
 
 // entry is a series of the write.
@@ -45,10 +39,17 @@ type entry struct {
 	next    uint32 // index of the next sample in the part's columns
 }
 
+// part holds the samples of one shard.
 type part struct {
 	shard   shard.ID
 	samples uint32
 	columns outbound.Columns
+	entries []uint32 // for each series in columns: index into the splitter's entries
+
+	epoch uint32 // of the series numbers, as memos have it; 0 if there are no numbers
+	// forwarded is set if the numbers are the leader's, from leaderEpoch.
+	forwarded   bool
+	leaderEpoch command.Epoch
 }
 
 // KeyBytesMax bounds the names and tags of the series in one batch.
@@ -105,7 +106,7 @@ func (s *splitter) layOut() {
 		for j := e.next; j < p.samples; j++ {
 			c.Series[j] = series
 		}
-		c.Numbers = append(c.Numbers, e.number)
+		c.Numbers, p.entries = append(c.Numbers, e.number), append(p.entries, uint32(i))
 		if e.number > 0 {
 			c.Keys = append(c.Keys, "")
 		} else {
@@ -122,7 +123,7 @@ func (s *splitter) prepare(shards shard.Map, count int) {
 	s.recent = slices.Grow(s.recent[:0], recent)[:recent]
 	clear(s.recent)
 	if len(s.ofShard) != shards.Count() {
-		s.ofShard = make([]ofShard, shards.Count())
+		s.ofShard = make([]uint32, shards.Count())
 	}
 }
 
@@ -135,10 +136,10 @@ func (s *splitter) release() {
 	s.entries = s.entries[:0]
 	for i := range s.parts {
 		p := &s.parts[i]
-		s.ofShard[p.shard] = ofShard{}
+		s.ofShard[p.shard] = 0
 		clear(p.columns.Keys)
 		p.columns.Keys, p.columns.Numbers = p.columns.Keys[:0], p.columns.Numbers[:0]
-		p.samples = 0
+		p.samples, p.entries = 0, p.entries[:0]
 	}
 	s.parts = s.parts[:0]
 	s.keyed, s.keyBytes = 0, 0
@@ -147,6 +148,9 @@ func (s *splitter) release() {
 // locate returns the index of the entry of a series, which it adds if it is new. Most samples after the first of a series
 // are found by their handle, without a search.
 func (s *splitter) locate(shards shard.Map, numberer outbound.ShardWriter, series metric.Series) uint32 {
+	if series.IsLazy() { // Such a handle is rarely used twice, and KeyHash would parse it.
+		return s.find(shards, numberer, series) - 1
+	}
 	recent := &s.recent[series.KeyHash()&uint64(len(s.recent)-1)]
 	if *recent == 0 || s.entries[*recent-1].series != series {
 		*recent = s.find(shards, numberer, series)
@@ -154,103 +158,59 @@ func (s *splitter) locate(shards shard.Map, numberer outbound.ShardWriter, serie
 	return *recent - 1
 }
 
-// find returns 1 + the index of the entry of a series, which it adds if it is new.
+// find returns 1 + the index of the entry of a series, which it adds if it is new. A series has one entry, even if only
+// some of its handles have a number.
 func (s *splitter) find(shards shard.Map, numberer outbound.ShardWriter, series metric.Series) uint32 {
-	id := shards.Of(series)
+	memo := memoOf(series)
+	id, hash := placeOf(shards, series, memo)
 	part := s.partOf(id, numberer)
-	number := s.number(id, numberer, series)
-	index := uint32(0)
-	if number > 0 {
-		index = s.byNumber(part, number)
+	found := entry{series: series, number: s.number(&s.parts[part], numberer, series, memo), part: part}
+	for i := hash; s.table.at(i).index != 0; i++ {
+		if known := s.table.at(i); known.hash == hash && s.entries[known.index-1].isSameSeries(&found) {
+			return known.index
+		}
 	}
-	if number == 0 || index == 0 && s.keyed > 0 {
-		// A series that was numbered while this batch is being split keeps the entry that it has by its key.
-		index = s.byKey(series.Key())
-	}
-	if index > 0 {
-		return index
-	}
-	s.entries = append(s.entries, entry{series: series, number: number, part: part})
-	index = uint32(len(s.entries))
-	if number > 0 {
-		s.table.add(hashNumber(part, number), index)
-	} else {
+	if found.number == 0 {
 		s.keyed++
 		s.keyBytes += len(series.Key())
-		s.table.add(hashKey(series.Key()), index)
 	}
-	return index
+	s.entries = append(s.entries, found)
+	s.table.add(hash, uint32(len(s.entries)))
+	return uint32(len(s.entries))
 }
 
-// byNumber returns 1 + the index of the entry with a series number, or 0.
-func (s *splitter) byNumber(part, number uint32) uint32 {
-	hash := hashNumber(part, number)
-	for i := hash; ; i++ {
-		found := s.table.at(i)
-		if found.index == 0 {
-			return 0
-		}
-		if p := &s.entries[found.index-1]; found.hash == hash && p.number == number && p.part == part {
-			return found.index
-		}
+func (e *entry) isSameSeries(other *entry) bool {
+	if e.number > 0 && other.number > 0 {
+		return e.part == other.part && e.number == other.number
 	}
+	return e.series.Key() == other.series.Key()
 }
 
-// byKey returns 1 + the index of the entry that is identified by key, or 0.
-func (s *splitter) byKey(key string) uint32 {
-	hash := hashKey(key)
-	for i := hash; ; i++ {
-		found := s.table.at(i)
-		if found.index == 0 {
-			return 0
-		}
-		if p := &s.entries[found.index-1]; found.hash == hash && p.number == 0 && p.series.Key() == key {
-			return found.index
-		}
-	}
-}
-
+// partOf returns the index of a shard's part, which it adds if it is new.
 func (s *splitter) partOf(id shard.ID, numberer outbound.ShardWriter) uint32 {
-	known := &s.ofShard[id]
-	if known.part == 0 {
-		if len(s.parts) < cap(s.parts) {
-			s.parts = s.parts[:len(s.parts)+1]
-		} else {
-			s.parts = append(s.parts, part{})
-		}
-		s.parts[len(s.parts)-1].shard = id
-		known.part = uint32(len(s.parts))
-		if numberer != nil {
-			known.epoch = numberer.SeriesEpoch(id)
-		}
+	if s.ofShard[id] == 0 {
+		s.addPart(id, numberer)
 	}
-	return known.part - 1
+	return s.ofShard[id] - 1
 }
 
-// number returns the number of a series as outbound.Columns has it. If a memo is attached to the series, it caches the
-// result: the epoch in the upper half, the number in the lower half.
-func (s *splitter) number(id shard.ID, numberer outbound.ShardWriter, series metric.Series) uint32 {
-	epoch := s.ofShard[id].epoch
-	if epoch == 0 {
-		return 0
+func (s *splitter) addPart(id shard.ID, numberer outbound.ShardWriter) {
+	if len(s.parts) < cap(s.parts) {
+		s.parts = s.parts[:len(s.parts)+1]
+	} else {
+		s.parts = append(s.parts, part{})
 	}
-	memo, _ := series.Attached().(*inbound.SeriesMemo)
-	if memo != nil {
-		if known := memo.Load(); uint32(known>>32) == epoch {
-			return uint32(known)
-		}
+	s.ofShard[id] = uint32(len(s.parts))
+	p := &s.parts[len(s.parts)-1]
+	p.shard, p.epoch = id, 0
+	if numberer != nil {
+		p.epoch = numberer.SeriesEpoch(id)
 	}
-	s.lookup.keys[0] = series.Key()
-	now := numberer.NumberSeries(id, s.lookup.keys[:], s.lookup.numbers[:])
-	s.lookup.keys[0] = ""
-	if now != epoch {
-		return 0
+	p.forwarded = p.epoch == 0 && s.leaders != nil
+	if p.forwarded {
+		current := s.leaders.current(id)
+		p.epoch, p.leaderEpoch = current.id, current.epoch
 	}
-	number := s.lookup.numbers[0]
-	if number > 0 && memo != nil {
-		memo.Store(uint64(epoch)<<32 | uint64(number))
-	}
-	return number
 }
 
 // Prepare splits the write by shard and encodes a command for each part that can be stored next. numberer returns the
@@ -267,6 +227,7 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 		}
 		return
 	}
+	w.splitter.leaders = w.leaders
 	if w.err = w.splitter.split(shards, numberer, w.request.Observations, w.received); w.err != nil {
 		return
 	}
@@ -294,12 +255,19 @@ func (w *Write) encodeColumns(part int, columns outbound.Columns) {
 	frame := &w.stores[part].frame
 	if w.request.Idempotency == nil || !w.identity.IsNone() {
 		frame.EncodeWrite(w.identity, columns)
-		return
+	} else {
+		frame.EncodeOpening(command.Opening{
+			Key: w.key, Also: w.also, Digest: command.DigestOf(w.request.Idempotency.Digest), Received: w.received,
+			Whole: len(w.stores) == 1, OnlyKnown: w.request.Idempotency.OnlyKnown && !w.settled,
+		}, columns)
 	}
-	frame.EncodeOpening(command.Opening{
-		Key: w.key, Also: w.also, Digest: command.DigestOf(w.request.Idempotency.Digest), Received: w.received,
-		Whole: len(w.stores) == 1, OnlyKnown: w.request.Idempotency.OnlyKnown && !w.settled,
-	}, columns)
+	switch p := &w.splitter.parts[part]; {
+	case !p.forwarded:
+	case slices.ContainsFunc(columns.Numbers, func(n uint32) bool { return n > 0 }):
+		frame.Forward(p.leaderEpoch)
+	default:
+		frame.Forward(command.Epoch{})
+	}
 }
 
 func (w *Write) prepareDeletion(shards shard.Map) {

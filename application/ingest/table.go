@@ -67,11 +67,4 @@ func (t *table) grow() {
 // seed makes collisions unpredictable for clients, who choose the tags.
 var seed = maphash.MakeSeed()
 
-// spread is the multiplier of Fibonacci hashing: the golden ratio's fraction in 64 bits (Knuth, TAOCP 6.4).
-const spread = 0x9e3779b97f4a7c15
-
-func hashNumber(part, number uint32) uint32 {
-	return uint32((uint64(part+1)<<32 | uint64(number)) * spread >> 32)
-}
-
 func hashKey(key string) uint32 { return uint32(maphash.String(seed, key) >> 32) }

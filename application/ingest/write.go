@@ -23,6 +23,7 @@ type Write struct {
 	received   metric.Timestamp
 	limits     outbound.SeriesLimits // of the shards, for new series
 	keepValues bool                  // see outbound.Columns
+	leaders    *leaderEpochs         // nil: no numbers are learnt from leaders
 	key        command.KeyID
 	also       command.KeyID    // see command.Opening
 	identity   command.Identity // of a key that a Begin has opened

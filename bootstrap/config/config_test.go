@@ -25,8 +25,8 @@ func TestDefaults(t *testing.T) {
 	if want := fmt.Sprint("node-1", " ", 8080, "./data", 8, 8, StorageDuckDB, "info", LogAuto); got != want {
 		t.Errorf("the defaults are %s, want %s", got, want)
 	}
-	if c.MemtableMemory < 16<<20 || c.MemtableMemory > 256<<20 {
-		t.Errorf("MEMTABLE_MEMORY_LIMIT is %v, want 16MiB to 256MiB", c.MemtableMemory)
+	if c.MemtableMemory < 16<<20 || c.MemtableTarget() > 256<<20 {
+		t.Errorf("MEMTABLE_MEMORY_LIMIT is %v with a target of %d, want at least 16MiB with one of at most 256MiB", c.MemtableMemory, c.MemtableTarget())
 	}
 	if c.FlushEvery != compaction.AgeMaxDefault {
 		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, compaction.AgeMaxDefault)
@@ -303,7 +303,7 @@ func TestMemory(t *testing.T) {
 		if got := goMemoryOf(bytes, int64(c.DuckDBMemory)); most > got*2/3 {
 			t.Errorf("of %d bytes Go gets %d, its parts may take %d", bytes, got, most)
 		}
-		if want := min(bytes/8, 256<<20); int64(c.MemtableMemory) != want {
+		if want := bytes / 8; int64(c.MemtableMemory) != want {
 			t.Errorf("of %d bytes recent samples get %v, want %d", bytes, c.MemtableMemory, want)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 const (
 	duckDBMemoryBytesMax = 4 << 30 // of the default only
 	queryCacheBytesMax   = 1 << 30 // of the default only
-	memtableBytesMax     = 256 << 20
+	memtableTargetBytes  = 256 << 20
 	memtableBytesMin     = 16 << 20 // of the default only
 	queryMemoryMax       = 512 << 20
 	queryMemoryMin       = 16 << 20
@@ -54,7 +54,7 @@ func completeMemoryOf(c *Config, bytes int64) error {
 		return invalid("QueryMemory", c.QueryMemory.String())
 	}
 	if !c.explicit["MEMTABLE_MEMORY_LIMIT"] {
-		c.MemtableMemory = ByteSize(max(memtableBytesMin, min(bytes/8, memtableBytesMax)))
+		c.MemtableMemory = ByteSize(max(memtableBytesMin, bytes/8))
 	}
 	if c.DuckDBMemory < 64<<20 {
 		return invalid("DuckDBMemory", c.DuckDBMemory.String())
@@ -72,6 +72,19 @@ func (c Config) CacheBytes() int64 {
 	}
 	return int64(c.QueryCacheMemory)
 }
+
+// MemtableTarget returns the memory within which flushes keep the memtables unless there are many series. A limit that
+// the operator has set is used fully.
+func (c Config) MemtableTarget() int64 {
+	if c.IsSet("MEMTABLE_MEMORY_LIMIT") {
+		return int64(c.MemtableMemory)
+	}
+	return min(int64(c.MemtableMemory), memtableTargetBytes)
+}
+
+// SeriesCacheMemory returns the bound of the cache in which writes find their series: a twelfth of the machine's or
+// container's memory.
+func SeriesCacheMemory(bytes int64) int64 { return bytes / 12 }
 
 // StatementMemory returns DuckDB's memory limit for one SQL statement: an eighth of the machine's or container's.
 func StatementMemory(bytes int64) int64 {

@@ -36,6 +36,8 @@ const (
 	// EqualRoles lets a few workers among control nodes count like these in placements. Earlier releases would keep
 	// moving replicas and leaders back to the workers.
 	EqualRoles
+	// LeaderNumbers lets gateways without a replica of a shard learn series numbers from its leader.
+	LeaderNumbers
 )
 
 var featureLevels = [...]FormatLevel{
@@ -43,7 +45,7 @@ var featureLevels = [...]FormatLevel{
 
 	OwnKeys: 3, DeletedCount: 3, ListedNames: 3, LeadSteps: 3, Chunks: 3, EvenShards: 3, Claims: 3, Slots: 3, Documents: 3,
 
-	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4,
+	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
 }
 
 // Level returns the lowest format level that has the feature.

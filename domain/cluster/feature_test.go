@@ -9,7 +9,7 @@ import (
 
 func TestFeaturesNeedTheirLevel(t *testing.T) {
 	alone, pair := states.New(t, "a"), states.New(t, "a", "b")
-	for f := cluster.SpecialValues; f <= cluster.EqualRoles; f++ {
+	for f := cluster.SpecialValues; f <= cluster.LeaderNumbers; f++ {
 		if f.Level() < 2 || (f.Level() - 1).Enabled(f) || !f.Level().Enabled(f) {
 			t.Errorf("feature %d does not begin at its level %d", f, f.Level())
 		}

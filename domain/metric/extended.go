@@ -18,6 +18,9 @@ func (n Metric) IsExtended() bool { return len(n.text) > basicNameBytesMax }
 
 // IsExtended reports whether the series exceeds the limits of format level 3. It reads all tags.
 func (s Series) IsExtended() bool {
+	if s.IsLazy() {
+		return false
+	}
 	tags := s.Tags()
 	if s.Name().IsExtended() || tags.Len() > basicTagsMax || len(s.Key()) > basicKeyBytesMax {
 		return true

@@ -1,6 +1,8 @@
 package metric
 
 import (
+	"fmt"
+	"hash/maphash"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +31,7 @@ const PartMatchersMax = MatchersMax / 4
 type Part struct {
 	names, tags Matchers // names holds the matchers on NameKey
 	about       Matchers // both combined for reserved metrics, with names on AboutTag
+	fingerprint uint64   // of the matchers; 0 only in the zero Part
 }
 
 // NewPart returns the series that satisfy every matcher. At most PartMatchersMax are allowed, and at least one.
@@ -46,7 +49,7 @@ func NewPart(list []Matcher) (Part, error) {
 		m.Key = AboutTag
 		about = append(about, m)
 	}
-	var p Part
+	p := Part{fingerprint: fingerprintOf(list)}
 	var err error
 	if p.names, err = NewSelection(names); err != nil {
 		return Part{}, err
@@ -56,6 +59,13 @@ func NewPart(list []Matcher) (Part, error) {
 	}
 	p.about, err = NewSelection(about)
 	return p, err
+}
+
+// fingerprintSeed never leaves the process, so nobody can construct parts with equal fingerprints.
+var fingerprintSeed = maphash.MakeSeed()
+
+func fingerprintOf(list []Matcher) uint64 {
+	return max(1, maphash.String(fingerprintSeed, fmt.Sprintf("%#v", list)))
 }
 
 // IsAll reports whether p has every series.
@@ -79,10 +89,18 @@ func (p Part) of(name Metric) (which Matchers, some bool) {
 	return p.tags, p.names.matchName(name)
 }
 
-// Has reports whether a series is in p.
+// Has reports whether a series is in p. A lazy series remembers that it is.
 func (p Part) Has(s Series) bool {
+	lazy := s.data.lazy
+	if p.IsAll() || lazy != nil && lazy.Within == p.fingerprint {
+		return true
+	}
 	which, some := p.of(s.Name())
-	return some && which.Match(s.Tags())
+	has := some && which.Match(s.Tags())
+	if has && lazy != nil {
+		lazy.Within = p.fingerprint
+	}
+	return has
 }
 
 // matchNothing selects no series.

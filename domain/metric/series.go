@@ -10,7 +10,7 @@ import (
 // Series is one metric name with one set of tags. It is a small handle to shared immutable data:
 // copy it freely. Two handles of the same series are equal by Key; they are == only when they come
 // from the same NewSeries call (which an interning cache makes the usual case).
-// The zero Series is not valid.
+// The zero Series is not valid. Handles that decoders return for a write may be lazy; see LazySeries.
 type Series struct{ data *seriesData }
 
 type seriesData struct {
@@ -20,6 +20,7 @@ type seriesData struct {
 	nameHash uint64
 	keyHash  uint64
 	attached any
+	lazy     *LazySeries // nil unless the data is part of one
 }
 
 // NewSeries builds a series; its canonical key must not exceed SeriesKeyBytesMax.
@@ -45,26 +46,26 @@ func UncheckedSeries(name Metric, tags Tags) Series {
 }
 
 // Name returns the metric's name.
-func (s Series) Name() Metric { return s.data.name }
+func (s Series) Name() Metric { return s.parsed().name }
 
 // Tags returns the tags.
-func (s Series) Tags() Tags { return s.data.tags }
+func (s Series) Tags() Tags { return s.parsed().tags }
 
 // Key returns the canonical key: the name alone, or name{key="value",…} with keys in order. In names and keys the
 // characters \ { } = , " are escaped by a backslash, in values \ and ". Different series have different keys, and
 // ParseSeriesKey is its inverse.
-func (s Series) Key() string { return s.data.key }
+func (s Series) Key() string { return s.parsed().key }
 
 // NameHash returns a hash of the name that is the same on every machine and version.
-func (s Series) NameHash() uint64 { return s.data.nameHash }
+func (s Series) NameHash() uint64 { return s.parsed().nameHash }
 
 // KeyHash returns a hash of the key that is the same on every machine and version.
-func (s Series) KeyHash() uint64 { return s.data.keyHash }
+func (s Series) KeyHash() uint64 { return s.parsed().keyHash }
 
 // Attach returns another handle of the series, which carries value as well. The value is not part of the series.
 func (s Series) Attach(value any) Series {
-	data := *s.data
-	data.attached = value
+	data := *s.parsed()
+	data.attached, data.lazy = value, nil
 	if n := len(data.name.text); data.key[:n] == data.name.text { // Such handles are long-lived, so share the name with the key.
 		data.name.text = data.key[:n]
 	}

@@ -26,6 +26,9 @@ func (n Metric) IsClusterState() bool {
 	}
 }
 
+// IsClusterState reports whether the series belongs to a metric that holds monitoring state of the cluster.
+func (s Series) IsClusterState() bool { return !s.IsLazy() && s.Name().IsClusterState() }
+
 // CheckWritable returns Forbidden (series_not_allowed) if the metric holds monitoring state of the cluster.
 func (n Metric) CheckWritable() error {
 	if !n.IsClusterState() {

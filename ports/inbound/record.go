@@ -22,7 +22,8 @@ type Idempotency struct {
 	OnlyKnown bool
 }
 
-// RecordRequest is one write. Record does not change it and keeps none of its slices.
+// RecordRequest is one write. Record does not change it and keeps none of its slices or series, which may be
+// lazy (see metric.LazySeries).
 type RecordRequest struct {
 	Observations []metric.Observation // 1 to metric.BatchSamplesMax
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
@@ -65,8 +66,15 @@ type RecordReply struct {
 }
 
 // SeriesMemo is where a Recorder caches what it looked up about one series. Adapters that keep series between requests
-// attach a new one to each (metric.Series.Attach), which saves the lookup in later writes. They do not use its value.
-type SeriesMemo struct{ atomic.Uint64 }
+// attach a new one to each (metric.Series.Attach), which saves the lookup in later writes. They may copy its values to
+// another memo of the same series for the same Recorder, but do not interpret them.
+type SeriesMemo struct {
+	// Place has a hash of the key in its upper half, and the shard plus one in its lowest 16 bits. It is 0 until the
+	// series is first recorded, and then never changes.
+	Place atomic.Uint64
+	// Number has the epoch of the series' number in its upper half, and the number in its lower half; 0 if unknown.
+	Number atomic.Uint64
+}
 
 // DeleteRequest selects samples to delete: those of Metric in Range.
 type DeleteRequest struct {

@@ -32,7 +32,7 @@ func ServerDecoders() Decoders {
 		},
 		JSON: func() (samplefile.Decoder, error) {
 			cache, err := seriescache.New(seriescache.Config{})
-			decoder := samplejson.NewDecoder(cache)
+			decoder := samplejson.NewDecoder(cache, nil)
 			return func(text []byte) ([]metric.Observation, int, error) {
 				decoder.Reset()
 				samples, _, err := decoder.Decode(text)
@@ -48,7 +48,7 @@ func ServerDecoders() Decoders {
 			if options.Precision, err = lineprotocol.ParsePrecision(precision); err != nil {
 				return nil, err
 			}
-			decoder := lineprotocol.NewDecoder(cache)
+			decoder := lineprotocol.NewDecoder(cache, nil)
 			return func(text []byte) ([]metric.Observation, int, error) {
 				decoder.Reset()
 				samples, skipped, err := decoder.Decode(bytes.NewReader(text), options)

@@ -38,7 +38,7 @@ var decoders = Decoders{
 	},
 	JSON: func() (samplefile.Decoder, error) {
 		cache, err := seriescache.New(seriescache.Config{})
-		decoder := samplejson.NewDecoder(cache)
+		decoder := samplejson.NewDecoder(cache, nil)
 		return func(text []byte) ([]metric.Observation, int, error) {
 			decoder.Reset()
 			samples, _, err := decoder.Decode(text)
@@ -48,7 +48,7 @@ var decoders = Decoders{
 	Influx: func(precision string) (samplefile.Decoder, error) {
 		unit, _ := lineprotocol.ParsePrecision(precision)
 		cache, err := lineprotocol.NewCache(seriescache.Config{})
-		decoder := lineprotocol.NewDecoder(cache)
+		decoder := lineprotocol.NewDecoder(cache, nil)
 		return func(text []byte) ([]metric.Observation, int, error) {
 			decoder.Reset()
 			samples, skipped, err := decoder.Decode(bytes.NewReader(text), lineprotocol.Options{Precision: unit, Assumed: precision == ""})

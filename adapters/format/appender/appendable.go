@@ -50,7 +50,7 @@ type Appendable struct {
 // NewAppendable returns an Appendable that writes to recorder. Its series references use up to refBytesMax of memory; 0
 // means no limit.
 func NewAppendable(recorder inbound.Recorder, refBytesMax int64) (*Appendable, error) {
-	known, err := NewCache()
+	known, err := NewCache(nil)
 	a := &Appendable{recorder: recorder, refs: refs{byKey: map[string]storage.SeriesRef{}, bytesMax: refBytesMax}}
 	a.batches.New = func() any { return NewBatch(known) }
 	return a, err
@@ -215,7 +215,7 @@ func (a *appender) find(ref storage.SeriesRef, ls labels.Labels, at int64) (stor
 	}
 	a.buf = a.buf[:0]
 	ls.Range(func(l labels.Label) { a.buf = AppendLabel(a.buf, l.Name, l.Value) })
-	series, err := a.batch.NewSeries(a.buf)
+	series, err := a.batch.known.newSeries(a.buf)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -48,10 +49,11 @@ const (
 // Batch collects items and records them, in several writes if there are many. It is not safe for concurrent use, and
 // can be reused after Reset.
 type Batch struct {
-	known  *Cache
-	record func(inbound.RecordRequest) (inbound.RecordReply, error)
-	now    time.Time
-	part   metric.Part // what the caller may write to
+	known    *Cache
+	resolver *seriescache.Resolver
+	record   func(inbound.RecordRequest) (inbound.RecordReply, error)
+	now      time.Time
+	part     metric.Part // what the caller may write to
 
 	observations    []metric.Observation
 	owners          []int32 // per observation: the index of its item in kinds
@@ -62,7 +64,6 @@ type Batch struct {
 	keyBytes        int // of the series, counted once for adjacent observations
 	lastExemplar    exemplarCursor
 	pendingMetadata map[string]struct{} // metadata in the batch, keyed like known.metadata
-	lastHit         *encodedSeries      // the last hit of CachedSeries
 
 	values []float64 // scratch
 	buf    []byte    // scratch
@@ -81,7 +82,9 @@ type exemplarCursor struct {
 }
 
 // NewBatch returns an empty batch. Batches share known.
-func NewBatch(known *Cache) *Batch { return &Batch{known: known} }
+func NewBatch(known *Cache) *Batch {
+	return &Batch{known: known, resolver: known.index.NewResolver(labelsFormat, known)}
+}
 
 // Begin prepares the batch for a request received at now, from a caller that may write to part. record stores the
 // items.
@@ -91,8 +94,10 @@ func (b *Batch) Begin(now time.Time, part metric.Part, record func(inbound.Recor
 
 // Reset discards the contents of the batch and keeps some buffers.
 func (b *Batch) Reset() {
+	b.resolver.Reset()
 	*b = Batch{
-		known: b.known, observations: b.observations, owners: b.owners, kinds: b.kinds, units: b.units, values: b.values[:0], buf: b.buf[:0],
+		known: b.known, resolver: b.resolver, observations: b.observations, owners: b.owners, kinds: b.kinds,
+		units: b.units, values: b.values[:0], buf: b.buf[:0],
 	}
 	b.empty()
 	if cap(b.observations) > observationsKeptMax {
@@ -200,7 +205,7 @@ func (b *Batch) add(kind Kind, series metric.Series, at int64, offset int) error
 	}
 	before := len(b.observations)
 	if before == 0 || b.observations[before-1].Series() != series {
-		b.keyBytes += len(series.Key())
+		b.keyBytes += series.KeyBytesMax()
 	}
 	for i, value := range b.values {
 		o, err := metric.NewRawObservationAt(series, metric.Timestamp(first+int64(i)), value)

@@ -25,7 +25,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	known, err := appender.NewCache()
+	known, err := appender.NewCache(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestLongLabelsAreRecordedInSeveralWrites(t *testing.T) {
 	})
 	long := appender.AppendLabel(nil, "note", strings.Repeat("x", 64<<10))
 	for i := range count {
-		series, err := fx.NewSeries(appender.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
+		series, err := fx.Series(appender.AppendLabel(long, "__name__", "m"+strconv.Itoa(i)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -35,7 +35,7 @@ func (b *Batch) Metadata(m prompb.MetricMetadata) error {
 	}
 	announced := string(b.buf)
 	b.buf = AppendLabel(b.buf[:0], model.MetricNameLabel, payload.MetadataMetric)
-	of, err := b.Series(AppendLabel(b.buf, payload.MetricTag, name))
+	of, err := b.known.internedSeries(AppendLabel(b.buf, payload.MetricTag, name))
 	if err == nil {
 		b.values, err = payload.AppendMetadata(b.values[:0], m)
 	}

@@ -2,8 +2,6 @@ package appender
 
 import (
 	"encoding/binary"
-	"hash/maphash"
-	"sync/atomic"
 
 	"github.com/prometheus/common/model"
 
@@ -16,32 +14,27 @@ import (
 
 // Cache holds series and metadata between requests. It is safe for concurrent use.
 type Cache struct {
-	series   *seriescache.Cache              // by labels
-	encoded  *seriescache.Of[*encodedSeries] // by digest of the encoded labels; see Batch.CacheSeries
-	tags     *seriescache.Of[metric.Tags]    // by labels without the name, which many series share
-	metadata *seriescache.Of[int64]          // by content: the hour for which it was last stored
+	index    *seriescache.Index           // may be nil
+	series   *seriescache.Cache           // by labels: those that the index does not hold
+	tags     *seriescache.Of[metric.Tags] // by labels without the name, which many series share
+	metadata *seriescache.Of[int64]       // by content: the hour for which it was last stored
 }
 
 // tagsKnownMax bounds the cached tag sets that new series can share.
 const tagsKnownMax = 1 << 15
 
-// NewCache returns an empty cache.
-func NewCache() (*Cache, error) {
+// NewCache returns an empty cache. With an index, the series of its batches may be lazy.
+func NewCache(index *seriescache.Index) (*Cache, error) {
 	series, err := seriescache.New(seriescache.Config{})
 	if err != nil {
 		return nil, err
 	}
-	encoded, err := seriescache.NewOf(seriescache.ForAllSeries(), func(s *encodedSeries) int { return 2 * len(s.series.Key()) })
-	if err != nil {
-		return nil, err
-	}
-	encoded.OnEvicted(func(s *encodedSeries) { s.next.Store(nil) })
 	tags, err := seriescache.NewOf(seriescache.Config{EntriesMax: tagsKnownMax}, func(metric.Tags) int { return 0 })
 	if err != nil {
 		return nil, err
 	}
 	metadata, err := seriescache.NewOf(seriescache.Config{EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax}, func(int64) int { return 0 })
-	return &Cache{series: series, encoded: encoded, tags: tags, metadata: metadata}, err
+	return &Cache{index: index, series: series, tags: tags, metadata: metadata}, err
 }
 
 // AppendLabel appends a label to labels, for Batch.Series.
@@ -60,20 +53,57 @@ func cutString[T string | []byte](labels T) (text, rest T) {
 // errNameless rejects a series without a metric name.
 var errNameless = fault.Field(model.MetricNameLabel, "is missing or empty in a series", "the name of a metric")
 
-// Series returns the series with the given labels, as written by AppendLabel. Labels with empty values are ignored.
+// labelsFormat is the encoding that AppendLabel writes.
+var labelsFormat = seriescache.NewFormat()
+
+// Series returns the series with the given labels, as written by AppendLabel. Labels with empty values are ignored. The
+// series is valid until Reset.
 func (b *Batch) Series(labels []byte) (metric.Series, error) {
-	if series, ok := b.known.series.Get(labels); ok {
-		return series, nil
+	if kept, ok := b.resolver.Copy(labels); ok {
+		if series, ok := b.resolver.Find(kept, nil); ok {
+			return series, nil
+		}
 	}
-	series, err := b.NewSeries(labels)
+	series, err := b.known.ParseSeries(labels, nil)
 	if err == nil {
-		b.known.series.Put(labels, series)
+		b.resolver.Add(labels, nil, series)
 	}
 	return series, err
 }
 
-// NewSeries is like Series, for callers that cache the series themselves.
-func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
+// Cache returns the cache that the batch uses.
+func (b *Batch) Cache() *Cache { return b.known }
+
+// Index returns the index of the cache, which may be nil. Decoders use it for encodings of their own.
+func (k *Cache) Index() *seriescache.Index { return k.index }
+
+// ParseSeries implements metric.SeriesParser for labels as written by AppendLabel. It caches the series only if the
+// index cannot hold it.
+func (k *Cache) ParseSeries(labels, _ []byte) (metric.Series, error) {
+	if series, ok := k.series.Get(labels); ok {
+		return series, nil
+	}
+	series, err := k.newSeries(labels)
+	if err == nil && (k.index == nil || !series.CanBeLazy()) {
+		k.series.Put(labels, series)
+	}
+	return series, err
+}
+
+// internedSeries is like ParseSeries, but always caches the series, so that its handles compare equal.
+func (k *Cache) internedSeries(labels []byte) (metric.Series, error) {
+	if series, ok := k.series.Get(labels); ok {
+		return series, nil
+	}
+	series, err := k.newSeries(labels)
+	if err == nil {
+		k.series.Put(labels, series)
+	}
+	return series, err
+}
+
+// newSeries parses labels.
+func (k *Cache) newSeries(labels []byte) (metric.Series, error) {
 	var name string
 	tags := make([]byte, 0, len(labels))
 	for rest := labels; len(rest) > 0; {
@@ -97,7 +127,7 @@ func (b *Batch) NewSeries(labels []byte) (metric.Series, error) {
 	if err != nil {
 		return metric.Series{}, err
 	}
-	set, err := b.known.tagsOf(tags)
+	set, err := k.tagsOf(tags)
 	if err != nil {
 		return metric.Series{}, err
 	}
@@ -128,61 +158,6 @@ func (k *Cache) tagsOf(labels []byte) (metric.Tags, error) {
 	return set, err
 }
 
-// digest replaces the encoded labels of a series, which would otherwise be the largest part of a cache entry.
-//
-// Risk: a digest is never verified against the labels, so after a collision this gateway would silently store the
-// samples of one series in another. That is accepted because the digest is two 64-bit hashes whose random seeds never
-// leave this process: a client cannot construct a collision, and the probability of one among ten million label sets
-// is 1 in 10^25.
-type digest [16]byte
-
-var digestSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-
-func digestOf(bytes []byte) (d digest) {
-	binary.LittleEndian.PutUint64(d[:8], maphash.Bytes(digestSeeds[0], bytes))
-	binary.LittleEndian.PutUint64(d[8:], maphash.Bytes(digestSeeds[1], bytes))
-	return d
-}
-
-// encodedSeries is a series identified by its labels as a client encodes them. Clients send their series in the same
-// order every time, so each entry links to the one that last followed it, which saves a lookup.
-type encodedSeries struct {
-	digest digest
-	series metric.Series
-	next   atomic.Pointer[encodedSeries] // nil after eviction, so that no chain of evicted entries stays alive
-}
-
-// CacheSeries caches series under the labels as the client encoded them, so that they need not be decoded again. All
-// encoded labels of a batch must use the same protocol. An empty key is not cached.
-func (b *Batch) CacheSeries(bytes []byte, series metric.Series) {
-	if len(bytes) > 0 {
-		s := &encodedSeries{digest: digestOf(bytes), series: series}
-		b.known.encoded.Put(s.digest[:], s)
-	}
-}
-
-// CachedSeries returns the series that CacheSeries stored for these encoded labels, and whether there is one.
-func (b *Batch) CachedSeries(bytes []byte) (metric.Series, bool) {
-	if len(bytes) == 0 {
-		return metric.Series{}, false
-	}
-	before, d := b.lastHit, digestOf(bytes)
-	if before != nil {
-		if next := before.next.Load(); next != nil && next.digest == d {
-			b.lastHit = next
-			return next.series, true
-		}
-	}
-	found, ok := b.known.encoded.Get(d[:])
-	if b.lastHit = found; !ok {
-		return metric.Series{}, false
-	}
-	if before != nil {
-		before.next.Store(found)
-	}
-	return found.series, true
-}
-
 // exemplarSeries returns the series that holds the exemplars of another series.
 func (b *Batch) exemplarSeries(of metric.Series) (metric.Series, error) {
 	b.buf = AppendLabel(b.buf[:0], model.MetricNameLabel, payload.ExemplarsMetric)
@@ -191,5 +166,5 @@ func (b *Batch) exemplarSeries(of metric.Series) (metric.Series, error) {
 	for i := range tags.Len() {
 		b.buf = AppendLabel(b.buf, tags.At(i).Key, tags.At(i).Value)
 	}
-	return b.Series(b.buf)
+	return b.known.internedSeries(b.buf)
 }

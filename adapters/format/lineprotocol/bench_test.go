@@ -51,7 +51,7 @@ func BenchmarkDecode(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			body, d := benchBody(fields), NewDecoder(cache)
+			body, d := benchBody(fields), NewDecoder(cache, nil)
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
 			var reader bytes.Reader

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -62,8 +63,11 @@ type Decoder struct {
 	point        point
 }
 
-// NewDecoder returns a decoder. Decoders share the cache.
-func NewDecoder(cache *Cache) *Decoder { return &Decoder{cache: cache} }
+// NewDecoder returns a decoder. Decoders share the cache and the index, which may be nil. With an index, the series of
+// observations may be lazy, and are then valid only until the next Reset.
+func NewDecoder(cache *Cache, index *seriescache.Index) *Decoder {
+	return &Decoder{cache: cache, point: point{resolver: index.NewResolver(indexFormat, seriesParser{})}}
+}
 
 // Reset discards what was decoded. It keeps some buffers and groups.
 func (d *Decoder) Reset() {

@@ -245,7 +245,7 @@ func TestDecodersShareSeries(t *testing.T) {
 	first := newDecoder(t)
 	const fields = groupFieldsMax + 10
 	fill := func(step int) {
-		d := NewDecoder(first.cache)
+		d := NewDecoder(first.cache, nil)
 		var b strings.Builder
 		for i := range fields {
 			fmt.Fprintf(&b, "m,host=a f%d=%d\n", (i*step)%fields, i)
@@ -275,7 +275,7 @@ func TestDecodersShareSeries(t *testing.T) {
 // TestDecodersReuseSharedFields reads a field that another decoder added after this one fetched the group.
 func TestDecodersReuseSharedFields(t *testing.T) {
 	a := newDecoder(t)
-	b := NewDecoder(a.cache)
+	b := NewDecoder(a.cache, nil)
 	decode := func(d *Decoder, body string) metric.Series {
 		d.Reset()
 		observations, _, err := d.Decode(strings.NewReader(body), Options{})

@@ -14,7 +14,7 @@ func ExampleDecoder() {
 	if err != nil {
 		panic(err)
 	}
-	d := lineprotocol.NewDecoder(cache)
+	d := lineprotocol.NewDecoder(cache, nil)
 	body := "cpu,host=web-1 user=12.5,system=3i,state=\"ok\" 1722513600\n"
 	observations, skipped, err := d.Decode(strings.NewReader(body), lineprotocol.Options{Precision: lineprotocol.Seconds})
 	if err != nil {

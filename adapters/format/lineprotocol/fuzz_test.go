@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 const received = metric.Timestamp(1_722_513_600_000_000)
@@ -22,7 +23,7 @@ func newDecoder(tb testing.TB) *Decoder {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return NewDecoder(cache)
+	return NewDecoder(cache, nil)
 }
 
 // fatalf is the method that testing.T and rapid.T share.
@@ -60,16 +61,27 @@ func agree(t fatalf, d *Decoder, body string, o Options) {
 	}
 }
 
-// agreeInAllWays reads body with an empty cache, a filled one, and in small chunks.
+// agreeInAllWays reads body with an empty cache, a filled one, in small chunks, and through an index.
 func agreeInAllWays(tb testing.TB, t fatalf, body string, o Options) {
 	tb.Helper()
 	d := newDecoder(tb)
 	agree(t, d, body, o)
 	agree(t, d, body, o)
-	other := NewDecoder(d.cache)
+	other := NewDecoder(d.cache, nil)
 	for _, chunk := range []int{1, 7, 64} {
 		other.chunk = make([]byte, chunk)
 		agree(t, other, body, o)
+	}
+	index := seriescache.NewIndex(1 << 20)
+	for range 2 { // The second decoder has no groups, and finds in the index what the first has recorded.
+		d := NewDecoder(newDecoder(tb).cache, index)
+		agree(t, d, body, o)
+		for _, o := range d.observations {
+			if memo, ok := o.Series().Attached().(*inbound.SeriesMemo); ok {
+				memo.Place.Store(1)
+			}
+		}
+		d.Reset()
 	}
 }
 

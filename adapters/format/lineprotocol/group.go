@@ -54,7 +54,7 @@ type field struct {
 // newGroup parses and validates prefix, the part of a line before the fields.
 func newGroup(prefix []byte) (*group, error) {
 	end := delimiter(prefix, ',')
-	g := &group{prefix: string(prefix), measurement: unescaped(prefix[:end], ", ")}
+	g := &group{prefix: string(prefix), measurement: measurementOf(prefix)}
 	if g.measurement == "" {
 		return nil, fault.Field("measurement", "is empty", "measurement[,tag=value…] field=value[,field=value…] [timestamp]")
 	}
@@ -114,18 +114,21 @@ func (l *fieldList) extendIndex() {
 	}
 }
 
+// measurementOf returns the measurement in the prefix of a line.
+func measurementOf(prefix []byte) string { return unescaped(prefix[:delimiter(prefix, ',')], ", ") }
+
 // metricName returns the name of the metric of a field.
-func (g *group) metricName(key []byte) string {
+func metricName(measurement string, key []byte) string {
 	name := unescaped(key, tagEscaped)
 	if name == valueField {
-		return g.measurement
+		return measurement
 	}
-	return g.measurement + "_" + name
+	return measurement + "_" + name
 }
 
 // newField builds a field. key is as written and includes its =.
 func (g *group) newField(key []byte) (field, error) {
-	name, err := metric.New(g.metricName(key[:len(key)-1]))
+	name, err := metric.New(metricName(g.measurement, key[:len(key)-1]))
 	if err != nil {
 		return field{}, err
 	}

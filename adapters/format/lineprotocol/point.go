@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -13,6 +14,7 @@ const lineForm = "measurement[,tag=value…] field=value[,field=value…] [times
 
 // point parses one line and holds its values. It is reused for the next line.
 type point struct {
+	prefix      []byte // measurement and tags, as written
 	values      []fieldValue
 	stringCount int      // skipped string fields
 	stringKeys  [][]byte // their first few distinct keys
@@ -20,6 +22,7 @@ type point struct {
 	timed       bool
 	innerLines  int // newlines inside strings
 
+	resolver      *seriescache.Resolver
 	created       fieldList // fields that are not in the line's group yet
 	longKeysBytes int       // of the long series keys that were built for this request
 
@@ -58,7 +61,8 @@ func (p *point) release() {
 	clear(p.created.fields)
 	clear(p.stringKeys)
 	p.begin()
-	p.last, p.longKeysBytes = nil, 0
+	p.resolver.Reset()
+	p.prefix, p.last, p.longKeysBytes = nil, nil, 0
 	if cap(p.values) > lineFieldsKeptMax {
 		p.values, p.created.fields = nil, nil
 	}
@@ -91,22 +95,30 @@ func (p *point) read(cache *Cache, text []byte, from int, options Options) (end 
 		}
 		return len(text), nil
 	}
-	prefix, problem := prefixOf(text[i:])
-	if problem != nil {
+	if p.prefix, problem = prefixOf(text[i:]); problem != nil {
 		return i, problem
 	}
-	g, problem := p.group(cache, prefix)
-	if problem != nil {
-		return i, problem
+	fieldsFrom := skipSpaces(text, i+len(p.prefix))
+	g, indexed := p.cachedGroup(cache), false
+	if g == nil {
+		end, indexed = p.indexedFields(text, fieldsFrom, options)
 	}
-	if i, problem = p.fields(cache, g, text, skipSpaces(text, i+len(prefix)), options); problem != nil {
-		return i, problem
+	if g == nil && !indexed {
+		p.begin()
+		if g, problem = p.newGroup(cache); problem != nil {
+			return i, problem
+		}
+	}
+	if !indexed {
+		if end, problem = p.fields(cache, g, text, fieldsFrom, options); problem != nil {
+			return end, problem
+		}
 	}
 	if len(p.created.fields) > 0 {
-		p.cacheLocally(cache.Hash(prefix), p.last.with(p.created.fields))
-		cache.Replace(prefix, p.last)
+		p.cacheLocally(cache.Hash(p.prefix), p.last.with(p.created.fields))
+		cache.Replace(p.prefix, p.last)
 	}
-	if i = skipSpaces(text, i); i < len(text) && text[i] != '\n' && text[i] != '\r' {
+	if i = skipSpaces(text, end); i < len(text) && text[i] != '\n' && text[i] != '\r' {
 		if i, problem = p.timestamp(text, i, options); problem != nil {
 			return i, problem
 		}
@@ -140,30 +152,37 @@ func prefixOf(text []byte) ([]byte, error) {
 	}
 }
 
-// group returns the group of a prefix, and sets lastEnd to the likely position of its next field.
-func (p *point) group(cache *Cache, prefix []byte) (*group, error) {
+// cachedGroup returns the group of the line, or nil if it is not cached. It sets lastEnd to the likely position of the
+// group's next field.
+func (p *point) cachedGroup(cache *Cache) *group {
+	prefix := p.prefix
 	if p.last != nil && p.last.prefix == string(prefix) {
-		return p.last, nil
+		return p.last
 	}
 	p.lastEnd = p.lastFrom
 	hash := cache.Hash(prefix)
 	local := &p.local[hash%localSlots]
 	if *local != nil && (*local).prefix == string(prefix) {
 		p.last = *local
-		return p.last, nil
+		return p.last
 	}
 	g, known := cache.GetHashed(hash, prefix)
-	if !known {
-		if bytes.IndexByte(prefix, '\n') >= 0 {
-			return nil, fault.Field("line", "holds no fields", lineForm)
-		}
-		var err error
-		if g, err = newGroup(prefix); err != nil {
-			return nil, err
-		}
+	if known {
+		p.cacheLocally(hash, g)
 	}
-	p.cacheLocally(hash, g)
-	return g, nil
+	return g
+}
+
+// newGroup builds the group of the line, without fields.
+func (p *point) newGroup(cache *Cache) (*group, error) {
+	if bytes.IndexByte(p.prefix, '\n') >= 0 {
+		return nil, fault.Field("line", "holds no fields", lineForm)
+	}
+	g, err := newGroup(p.prefix)
+	if err == nil {
+		p.cacheLocally(cache.Hash(p.prefix), g)
+	}
+	return g, err
 }
 
 // cacheLocally keeps the group of the current line for later lines.
@@ -287,6 +306,7 @@ func (p *point) create(cache *Cache, key []byte) (metric.Series, error) {
 	if p.longKeysBytes > longKeysBytesMax {
 		return metric.Series{}, errKeysTooLarge
 	}
+	p.resolver.Add(p.prefix, key, made.series)
 	p.created.fields = append(p.created.fields, made)
 	if p.created.needsIndex() {
 		p.created.extendIndex()

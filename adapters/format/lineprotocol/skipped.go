@@ -9,7 +9,7 @@ func (d *Decoder) countSkipped() {
 		if len(d.skipped.Names) == SkippedNamesMax {
 			return
 		}
-		if name := d.point.last.metricName(key); !slices.Contains(d.skipped.Names, name) {
+		if name := metricName(measurementOf(d.point.prefix), key); !slices.Contains(d.skipped.Names, name) {
 			d.skipped.Names = append(d.skipped.Names, name)
 		}
 	}

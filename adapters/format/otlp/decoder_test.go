@@ -56,7 +56,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	known, err := appender.NewCache()
+	known, err := appender.NewCache(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ type recorded map[string]string
 // record returns what a batch records after use has added to it.
 func record(t *testing.T, use func(*appender.Batch) error) recorded {
 	t.Helper()
-	known, err := appender.NewCache()
+	known, err := appender.NewCache(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

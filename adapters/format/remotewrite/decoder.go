@@ -11,6 +11,7 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -43,14 +44,19 @@ func VersionOf(contentType string) (Version, error) {
 
 // Decoder decodes requests. It is reusable, but not safe for concurrent use.
 type Decoder struct {
-	batch   *appender.Batch
-	labels  []byte   // scratch: of the current series
-	symbols [][]byte // of a request of version 2
-	refs    []uint32 // scratch
+	batch    *appender.Batch
+	resolver *seriescache.Resolver // of version 1, whose labels need not even be decoded
+	labels   []byte                // scratch: of the current series
+	symbols  [][]byte              // of a request of version 2
+	refs     []uint32              // scratch
+	name     string                // the last result of nameOf, which adjacent series often share
 }
 
 // NewDecoder returns a decoder that adds to batch.
-func NewDecoder(batch *appender.Batch) *Decoder { return &Decoder{batch: batch} }
+func NewDecoder(batch *appender.Batch) *Decoder {
+	known := batch.Cache()
+	return &Decoder{batch: batch, resolver: known.Index().NewResolver(format1, &parser1{known: known})}
+}
 
 // Decode adds the contents of body to the batch and flushes it. An error of kind Invalid means that the body is
 // malformed; the data before the defect may be stored. Other errors come from Batch.Flush.
@@ -65,8 +71,9 @@ func (d *Decoder) Decode(version Version, body []byte) error {
 	return d.batch.Flush()
 }
 
-// Reset drops references to what was decoded.
+// Reset drops references to what was decoded. Call it after each Decode, before the body changes.
 func (d *Decoder) Reset() {
+	d.resolver.Reset()
 	clear(d.symbols)
 	if d.symbols = d.symbols[:0]; cap(d.symbols) > symbolsKeptMax {
 		d.symbols = nil

@@ -26,7 +26,7 @@ type fixture struct {
 
 func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
-	known, err := appender.NewCache()
+	known, err := appender.NewCache(nil)
 	if err != nil {
 		tb.Fatal(err)
 	}

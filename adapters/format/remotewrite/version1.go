@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -29,33 +30,37 @@ func (d *Decoder) decode1(body []byte) error {
 	return m.err()
 }
 
-func (d *Decoder) series1(data []byte) error {
+func (d *Decoder) series1(data []byte) (err error) {
 	labels, values := splitLabels(data)
-	if series, ok := d.batch.CachedSeries(labels); ok {
+	if series, ok := d.resolver.Find(labels, nil); ok {
 		return d.values1(series, values)
 	}
-	d.labels = d.labels[:0]
-	m := message{rest: data}
-	for m.next() {
-		if m.number == 1 {
-			if err := d.label1(m.bytes); err != nil {
-				return err
-			}
-		}
+	if d.labels, err = appendLabels1(d.labels[:0], data); err != nil {
+		return err
 	}
-	if m.failed {
-		return errMalformed
-	}
-	find := d.batch.NewSeries
-	if len(labels) == 0 { // CacheSeries cannot cache it.
-		find = d.batch.Series
-	}
-	series, err := find(d.labels)
+	series, err := d.batch.Cache().ParseSeries(d.labels, nil)
 	if err != nil {
 		return d.rejectSeries(data, [3]int{2, 4, 3}, err)
 	}
-	d.batch.CacheSeries(labels, series)
-	return d.values1(series, data)
+	d.resolver.Add(labels, nil, series)
+	return d.values1(series, values)
+}
+
+// format1 encodes a series as the label fields of its TimeSeries message.
+var format1 = seriescache.NewFormat()
+
+// parser1 implements metric.SeriesParser for format1.
+type parser1 struct {
+	known  *appender.Cache
+	labels []byte // scratch
+}
+
+// ParseSeries implements metric.SeriesParser.
+func (p *parser1) ParseSeries(fields, _ []byte) (series metric.Series, err error) {
+	if p.labels, err = appendLabels1(p.labels[:0], fields); err != nil {
+		return series, err
+	}
+	return p.known.ParseSeries(p.labels, nil)
 }
 
 // splitLabels splits a TimeSeries message after its labels, which all known senders write first. If labels may also
@@ -112,17 +117,27 @@ func (d *Decoder) values1(series metric.Series, data []byte) error {
 	return m.err()
 }
 
-func (d *Decoder) label1(data []byte) error {
-	var name, value []byte
+// appendLabels1 appends the labels of a TimeSeries message, as appender.AppendLabel writes them.
+func appendLabels1(labels, data []byte) ([]byte, error) {
 	m := message{rest: data}
 	for m.next() {
-		switch m.number {
-		case 1:
-			name = m.bytes
-		case 2:
-			value = m.bytes
+		if m.number != 1 {
+			continue
 		}
+		var name, value []byte
+		label := message{rest: m.bytes}
+		for label.next() {
+			switch label.number {
+			case 1:
+				name = label.bytes
+			case 2:
+				value = label.bytes
+			}
+		}
+		if label.failed {
+			return labels, errMalformed
+		}
+		labels = appender.AppendLabel(labels, name, value)
 	}
-	d.labels = appender.AppendLabel(d.labels, name, value)
-	return m.err()
+	return labels, m.err()
 }

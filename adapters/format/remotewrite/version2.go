@@ -90,7 +90,7 @@ func (d *Decoder) series2(data []byte) error {
 			}
 			err = d.exemplar2(series, e)
 		case 5:
-			err = d.metadata2(series.Name().String(), m.bytes)
+			err = d.metadata2(d.nameOf(d.refs), m.bytes)
 		}
 		if err != nil {
 			return err
@@ -141,6 +141,19 @@ func (d *Decoder) seriesOf(refs []uint32) (metric.Series, error) {
 		return metric.Series{}, err
 	}
 	return d.batch.Series(d.labels)
+}
+
+// nameOf returns the metric name of a valid series, which saves parsing a lazy one.
+func (d *Decoder) nameOf(refs []uint32) string {
+	for ; len(refs) > 0; refs = refs[2:] {
+		if value := d.symbols[refs[1]]; len(value) > 0 && string(d.symbols[refs[0]]) == metric.NameKey {
+			if string(value) != d.name {
+				d.name = string(value)
+			}
+			break
+		}
+	}
+	return d.name
 }
 
 func (d *Decoder) exemplar2(series metric.Series, e writev2.Exemplar) error {

@@ -31,7 +31,7 @@ func options(tb testing.TB) samplefile.Options {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	lines, objects := lineprotocol.NewDecoder(groups), samplejson.NewDecoder(series)
+	lines, objects := lineprotocol.NewDecoder(groups, nil), samplejson.NewDecoder(series, nil)
 	return samplefile.Options{
 		Metric: "m", Zone: time.UTC,
 		Influx: func(text []byte) ([]metric.Observation, int, error) {

@@ -37,6 +37,7 @@ type SampleFault struct {
 // Decoder turns JSON into observations. It can be reused after Reset. It is not safe for concurrent use.
 type Decoder struct {
 	cache        *seriescache.Cache
+	resolver     *seriescache.Resolver
 	scan         scanner
 	observations []metric.Observation
 	cacheKey     []byte // scratch: the cache key of the current sample
@@ -46,13 +47,17 @@ type Decoder struct {
 	reported     []SampleFault
 }
 
-// NewDecoder returns a decoder. Decoders share the cache.
-func NewDecoder(cache *seriescache.Cache) *Decoder { return &Decoder{cache: cache} }
+// NewDecoder returns a decoder. Decoders share the cache and the index, which may be nil. With an index, the series of
+// observations may be lazy, and are then valid only until the next Reset.
+func NewDecoder(cache *seriescache.Cache, index *seriescache.Index) *Decoder {
+	return &Decoder{cache: cache, resolver: index.NewResolver(indexFormat, seriesParser{})}
+}
 
 // Reset drops what was decoded, so that the decoder keeps no series in memory. It keeps some buffers.
 func (d *Decoder) Reset() {
 	clear(d.observations)
 	d.observations = d.observations[:0]
+	d.resolver.Reset()
 	if cap(d.observations) > observationsKeptMax {
 		d.observations = nil
 	}

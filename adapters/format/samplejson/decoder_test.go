@@ -19,7 +19,7 @@ func newDecoder(tb testing.TB) *Decoder {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return NewDecoder(cache)
+	return NewDecoder(cache, nil)
 }
 
 // received is the time that samples without a timestamp get in these tests.

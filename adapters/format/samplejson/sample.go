@@ -212,10 +212,14 @@ func (d *Decoder) finish(f *fields) (problem, err error) {
 	d.cacheKey = append(append(append(d.cacheKey[:0], f.name...), '"'), f.tags...)
 	series, ok := d.cache.Get(d.cacheKey)
 	if !ok {
+		series, ok = d.indexedSeries(len(f.name))
+	}
+	if !ok {
 		if series, problem, err = d.series(f); problem != nil || err != nil {
 			return problem, err
 		}
 		d.cache.Put(d.cacheKey, series)
+		d.resolver.Add(f.name, f.tags, series)
 	}
 	var o metric.Observation
 	if f.timed {

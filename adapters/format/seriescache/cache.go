@@ -1,12 +1,12 @@
-// Package seriescache caches series by their name and tags as clients encode them. A decoder calls Get first; only on a
-// miss does it parse the key, build the series and Put it.
+// Package seriescache saves decoders from parsing the name and tags of a series in every request.
+//
+// An Index remembers, in a few dozen bytes, where each active series is stored; decoders use it through a Resolver. A
+// Cache holds parsed series by their encodings, and is for the few that are sent most often. DESIGN.md explains both.
 package seriescache
 
 import (
 	"errors"
 	"hash/maphash"
-	"math"
-	"runtime/debug"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -30,23 +30,8 @@ type Config struct {
 	BytesMax   int64 // maximum estimated size
 }
 
-const (
-	// memoryDivisor limits a cache for all series to this fraction of Go's memory limit.
-	memoryDivisor = 16
-	// entryBytesMin is the approximate minimum size of an entry.
-	entryBytesMin = 400
-)
-
-// ForAllSeries returns bounds that scale with Go's memory limit. They are meant for keys that clients send cyclically:
-// if there are more of those than the cache holds, almost every lookup misses.
-func ForAllSeries() Config {
-	memory := debug.SetMemoryLimit(-1)
-	if memory == math.MaxInt64 { // no limit is known
-		return Config{}
-	}
-	bytes := max(BytesMaxDefault, memory/memoryDivisor)
-	return Config{BytesMax: bytes, EntriesMax: int(bytes / entryBytesMin)}
-}
+// FrontBytesMax is the Config.BytesMax of a cache that has an Index behind it.
+const FrontBytesMax = 32 << 20
 
 // Cache maps encoded labels to series.
 type Cache = Of[metric.Series]
@@ -61,7 +46,6 @@ type Of[V any] struct {
 	entriesYoungMax int
 	bytesYoungMax   int64
 	bytesOf         func(V) int
-	evicted         func(V)
 	shards          [shardCount]cacheShard[V]
 }
 
@@ -96,10 +80,6 @@ func NewOf[V any](config Config, bytesOf func(V) int) (*Of[V], error) {
 		bytesYoungMax:   config.BytesMax / (2 * shardCount),
 	}, nil
 }
-
-// OnEvicted registers a callback for values that leave the cache; it may also be called for some that stay. Call
-// OnEvicted before the first Put. The callback must return quickly and must not use the cache.
-func (c *Of[V]) OnEvicted(evicted func(V)) { c.evicted = evicted }
 
 // Hash returns a hash of key. It differs from cache to cache.
 func (c *Of[V]) Hash(key []byte) uint64 { return maphash.Bytes(c.seed, key) }
@@ -154,11 +134,6 @@ func (c *Of[V]) put(s *cacheShard[V], key string, value V, replace bool) {
 		s.mu.youngBytes -= c.cost(key, present)
 	}
 	if s.mu.young == nil || len(s.mu.young) >= c.entriesYoungMax || s.mu.youngBytes+cost > c.bytesYoungMax {
-		if c.evicted != nil {
-			for _, gone := range s.mu.old {
-				c.evicted(gone)
-			}
-		}
 		s.mu.old, s.mu.young, s.mu.youngBytes = s.mu.young, make(map[string]V), 0
 	}
 	s.mu.young[key] = value

@@ -14,9 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Config configures an API. All fields are required.
+// Config configures an API. All fields but Series are required.
 type Config struct {
 	Bodies *admission.Bodies
+	Series *seriescache.Index // may be nil
 	// Recorded is called with the number of samples that a write stored, and Skipped with the number of string fields
 	// that it skipped.
 	Recorded func(samples int)
@@ -38,12 +39,12 @@ type API struct {
 
 // New returns an API without ports.
 func New(config Config) (*API, error) {
-	groups, err := lineprotocol.NewCache(seriescache.ForAllSeries())
+	groups, err := lineprotocol.NewCache(seriescache.Config{BytesMax: seriescache.FrontBytesMax})
 	if err != nil {
 		return nil, err
 	}
 	a := &API{config: config}
-	a.decoders.New = func() any { return lineprotocol.NewDecoder(groups) }
+	a.decoders.New = func() any { return lineprotocol.NewDecoder(groups, config.Series) }
 	return a, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
@@ -21,6 +22,7 @@ import (
 // Config configures an API. All fields are required.
 type Config struct {
 	Bodies *admission.Bodies
+	Series *seriescache.Index // may be nil
 	// Recorded is called with the number of samples that a write stored.
 	Recorded func(samples int)
 	PromQL   promql.Options
@@ -48,7 +50,7 @@ type API struct {
 
 // New returns an API without ports.
 func New(config Config) (*API, error) {
-	known, err := appender.NewCache()
+	known, err := appender.NewCache(config.Series)
 	if err != nil {
 		return nil, err
 	}

@@ -81,12 +81,14 @@ func (s *Store) wake() {
 //   - at any time, a shard that alone uses half of the limit, since the other half is needed while it is flushed;
 //   - when the samples would reach the limit if uncompressed, every shard large enough to be worth a flush. This bounds
 //     the log replayed at startup and the data that a flush decodes.
+//
+// The limit is that of cutLimit.
 func (s *Store) NeedsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	if err != nil {
 		return false
 	}
-	usage, limit := r.table.Usage(), s.options.MemtableBytesMax
+	usage, limit := r.table.Usage(), s.cutLimit()
 	own, all := usage.Active, s.active.Load()
 	switch {
 	case own == 0:
@@ -99,6 +101,27 @@ func (s *Store) NeedsCut(id shard.ID) bool {
 		return usage.Uncompressed >= limit/cutDivisor
 	}
 	return all >= limit-limit/4 && own >= s.largestActiveBytes()
+}
+
+// memtableSeriesBytes lets a memtable collect some dozen samples of each series. A series with one takes 108 bytes.
+const memtableSeriesBytes = 512
+
+// cutLimit returns the memory within which cuts keep the memtables. It grows with the series, which would otherwise be
+// flushed every few scrapes. Few series gain nothing from more memory, and would only lengthen the replay at startup.
+func (s *Store) cutLimit() int64 {
+	limit := min(s.options.MemtableTargetBytes, s.options.MemtableBytesMax)
+	if limit == s.options.MemtableBytesMax || max(s.active.Load(), s.uncompressed.Load()) < limit/2 {
+		return limit
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	series := 0
+	for _, r := range s.mu.shards {
+		if r != nil {
+			series += r.table.CountSeries().Stored
+		}
+	}
+	return min(max(limit, int64(series)*memtableSeriesBytes), s.options.MemtableBytesMax)
 }
 
 // When memory is nearly full, a shard is worth flushing if it uses at least 1/cutDivisor of the limit.

@@ -188,3 +188,20 @@ func TestCloseStopsWaiters(t *testing.T) {
 		t.Fatalf("Open: %v, want Unavailable", err)
 	}
 }
+
+func TestMemtableTargetGrowsWithTheSeries(t *testing.T) {
+	f := func(series int, limit int64, want bool) {
+		t.Helper()
+		s := start(t, newNode(t, duckdb.Options{MemtableTargetBytes: 1 << 20, MemtableBytesMax: limit}))
+		open(t, s, 0)
+		if err := s.Append(t.Context(), 0, columns(series, 70_000, 1)); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.NeedsCut(0); got != want {
+			t.Errorf("%d series in %d of at most %d bytes: NeedsCut = %v, want %v", series, s.MemtableBytes(), limit, got, want)
+		}
+	}
+	f(10, 1<<30, true)
+	f(35_000, 1<<30, false)
+	f(35_000, 2<<20, true)
+}

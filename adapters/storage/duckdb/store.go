@@ -63,6 +63,9 @@ type Options struct {
 	Cluster string
 	// MemtableBytesMax bounds the samples in memory of all shards together (MEMTABLE_MEMORY_LIMIT).
 	MemtableBytesMax int64
+	// MemtableTargetBytes is where flushes keep the memtables, unless their series need more; see NeedsCut. The default
+	// is MemtableBytesMaxDefault, or MemtableBytesMax if that is less.
+	MemtableTargetBytes int64
 	// MemoryBytesMax bounds DuckDB's buffer pool (DUCKDB_MEMORY_LIMIT).
 	MemoryBytesMax int64
 	// TempBytesMax bounds the temporary files of DuckDB.
@@ -102,6 +105,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	setDefault(&o.MemtableBytesMax, MemtableBytesMaxDefault)
+	setDefault(&o.MemtableTargetBytes, MemtableBytesMaxDefault)
 	setDefault(&o.MemoryBytesMax, MemoryBytesMaxDefault)
 	setDefault(&o.TempBytesMax, TempBytesMaxDefault)
 	setDefault(&o.Threads, ThreadsDefault)

@@ -49,7 +49,7 @@ func (f *Filter) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound
 // ClusterState rejects samples of the metrics that hold the cluster's monitoring state.
 func ClusterState(outbound.Times) Rule {
 	return Rule{
-		Rejects: func(_ metric.Timestamp, series metric.Series) bool { return series.Name().IsClusterState() },
+		Rejects: func(_ metric.Timestamp, series metric.Series) bool { return series.IsClusterState() },
 		Why:     func(r Rejected) error { return r.Observations[r.Indexes[0]].Series().Name().CheckWritable() },
 	}
 }
