@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -51,13 +52,12 @@ func measureSix(ctx context.Context, o options, folder string, out io.Writer) er
 	return nil
 }
 
-// equalNodes starts a cluster of control nodes, which share the replicas evenly. They reach each other through this
-// process, which counts the bytes.
+// equalNodes starts a cluster of control nodes, which share the replicas evenly.
 func equalNodes(binary, suffix string, count int) starter {
 	name := fmt.Sprintf("%d nodes%s", count, suffix)
 	return starter{name, func(ctx context.Context, o options, folder string) (*system, error) {
 		o.binary = binary
-		return startCluster(ctx, o, name, fleet.Options{Folder: folder, Controls: count})
+		return startCluster(ctx, o, name, fleet.Options{Folder: folder, Controls: count, Direct: true})
 	}}
 }
 
@@ -73,7 +73,10 @@ func (t *trial) measureSix(ctx context.Context, size int) ([]figures, error) {
 		for _, pid := range s.pids {
 			cpu[i] = append(cpu[i], node.CPUOf(pid))
 		}
-		network[i] = s.networkBytes()
+		var err error
+		if network[i], err = s.networkBytes(); err != nil {
+			return nil, err
+		}
 	}
 	samples := float64(size * known)
 	if err := t.profiled(ctx, fmt.Sprint("six-", size), t.systems, func() error {
@@ -84,7 +87,8 @@ func (t *trial) measureSix(ctx context.Context, size int) ([]figures, error) {
 				cpu[i][k] = node.CPUOf(pid) - cpu[i][k]
 			}
 			all[i][rowBusiestCPU] = float64(slices.Max(cpu[i]).Microseconds()) / samples
-			all[i][rowNetwork] = float64(s.networkBytes()-network[i]) / samples
+			bytes, failure := s.networkBytes()
+			all[i][rowNetwork], err = float64(bytes-network[i])/samples, errors.Join(err, failure)
 		}
 		return err
 	}); err != nil {

@@ -53,15 +53,12 @@ type system struct {
 	rejected         atomic.Int64
 }
 
-// networkBytes returns the bytes that the nodes have sent to each other, unless they are connected directly.
-func (s *system) networkBytes() (total int64) {
+// networkBytes returns the bytes that the nodes have sent to each other.
+func (s *system) networkBytes() (int64, error) {
 	if s.cluster == nil {
-		return 0
+		return 0, nil
 	}
-	for _, n := range s.cluster.Nodes {
-		total += s.cluster.Network.Received(n.Name)
-	}
-	return total
+	return s.cluster.BytesBetweenNodes()
 }
 
 // cpu returns the CPU time that all of its processes have used.

@@ -1,10 +1,14 @@
 package fleet
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
 
 	"github.com/vishvananda/netlink"
 )
@@ -19,14 +23,8 @@ func owner(source, target net.Addr, processes map[int]string) string {
 	}
 	want := fmt.Sprintf("socket:[%d]", socket.INode)
 	for pid, name := range processes {
-		descriptors, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		if err != nil {
-			continue
-		}
-		for _, d := range descriptors {
-			if link, err := os.Readlink(d); err == nil && link == want {
-				return name
-			}
+		if slices.Contains(descriptorsOf(pid), want) {
+			return name
 		}
 	}
 	return ""
@@ -39,3 +37,46 @@ const (
 	portAfter = 32_000
 	portTries = 1000
 )
+
+// BytesBetweenNodes returns the TCP payload that the open connections between running nodes have carried so far, as the
+// kernel has counted it. It is for a fleet with Options.Direct.
+func (f *Fleet) BytesBetweenNodes() (total int64, err error) {
+	isOpenInNode, isNodeAddress := map[string]bool{}, map[string]bool{}
+	for _, n := range f.Nodes {
+		if n.Process != nil {
+			isNodeAddress[n.Address] = true
+			for _, target := range descriptorsOf(n.Process.PID()) {
+				isOpenInNode[target] = true
+			}
+		}
+	}
+	sockets, err := netlink.SocketDiagTCPInfo(syscall.AF_INET)
+	for try := 1; errors.Is(err, netlink.ErrDumpInterrupted) && try < dumpTries; try++ {
+		sockets, err = netlink.SocketDiagTCPInfo(syscall.AF_INET)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("list sockets: %w", err)
+	}
+	for _, s := range sockets {
+		id := s.InetDiagMsg.ID
+		to := net.JoinHostPort(id.Destination.String(), strconv.Itoa(int(id.DestinationPort)))
+		if s.TCPInfo != nil && isNodeAddress[to] && isOpenInNode[fmt.Sprintf("socket:[%d]", s.InetDiagMsg.INode)] {
+			total += int64(s.TCPInfo.Bytes_acked + s.TCPInfo.Bytes_received)
+		}
+	}
+	return total, nil
+}
+
+// dumpTries bounds the attempts to list sockets while others come and go.
+const dumpTries = 10
+
+// descriptorsOf returns what the open file descriptors of a process refer to.
+func descriptorsOf(pid int) (targets []string) {
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // The pattern is valid.
+	for _, d := range descriptors {
+		if target, err := os.Readlink(d); err == nil {
+			targets = append(targets, target)
+		}
+	}
+	return targets
+}
