@@ -364,7 +364,7 @@ paths:
       parameters:
         - {name: "match[]", in: query, schema: {type: array, items: {type: string}}, example: [cpu_usage]}
         - &since {name: start, in: query, schema: {type: string}, description: Series that ended 5 minutes or more before this time are omitted}
-        - {name: end, in: query, schema: {type: string}, description: Series that began later are listed as well}
+        - {name: end, in: query, schema: {type: string}, description: Series that began after this time are omitted}
         - {name: limit, in: query, schema: {type: integer}}
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"

@@ -194,8 +194,8 @@ type Decoder struct {
 	numbers []uint32 // memory of columns.Numbers
 }
 
-// Write reads the body of a Write. The columns are valid until the next call; their keys
-// are not copied but share body's memory, which must not change while they are in use.
+// Write reads the body of a Write. The columns are valid until the next call. Their keys share one allocation, so
+// copy a key before keeping it.
 func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, error) {
 	r := newReader(body)
 	var identity Identity

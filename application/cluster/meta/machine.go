@@ -118,8 +118,8 @@ func apply(s *cluster.State, data []byte) (outcome []byte, err error) {
 	return encodeOutcome(rejected, s.Epoch())
 }
 
-// applyCommand applies one command. A rejected command changes nothing. All members reject the same commands, because all
-// nodes run the same version.
+// applyCommand applies one command. A rejected command changes nothing. All members reject the same commands,
+// because a command is only proposed at a format level that all of them support.
 func applyCommand(s *cluster.State, data []byte) error {
 	c, err := DecodeCommand(data)
 	if err != nil {
