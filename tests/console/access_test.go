@@ -46,7 +46,7 @@ func checkAccessibility(t *testing.T, u *user) {
 	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: [{alert: High, expr: "vector(95) > 90"}]}]}'`)
 	for page, text := range map[string]string{
 		"#/explore?metric=demo_cpu_utilization&by=instance&span=7d&filter=service%3Dec2": "lines", "#/explore?mode=promql&promql=up": "0 lines",
-		"#/dashboards?name=team": "53ea38", "#/dashboards": "team", "#/metrics": "Most series", "#/alerts": "1 alert fires", "#/targets": "Nothing is scraped", "#/cluster": "8 of 8", "#/queries": "Most time",
+		"#/dashboards?name=team": "53ea38", "#/dashboards": "team", "#/metrics": "Most series", "#/alerts": "1 alert firing", "#/targets": "Nothing is scraped", "#/cluster": "8 of 8", "#/queries": "Most total time",
 	} {
 		u.visit(page)
 		u.see(text)

@@ -26,9 +26,9 @@ func TestTheFirstAlert(t *testing.T) {
 	command, err := browser.Evaluate[string](u.page, "document.querySelector('pre').textContent")
 	u.must(err)
 	shell(t, command)
-	u.see("Nothing fires", "first", "api/first")
+	u.see("No alerts are firing or pending", "first", "api/first")
 	shell(t, `curl -sS -H "Authorization: Bearer `+node.Token+`" `+p.URL+`/metrics -d '{"metric_name": "cpu_usage", "value": 95.5, "tags": {"host": "<b>web-1"}}'`)
-	u.see("1 alert fires", "High", "cpu_usage > 90", "host=<b>web-1", "95.5", "Explore it")
+	u.see("1 alert firing", "High", "cpu_usage > 90", "host=<b>web-1", "95.5", "Explore it")
 	u.await("document.querySelector('.alert .chart').ariaLabel.includes('threshold 90')")
 
 	// A rule opens and closes by the keyboard, and stays so when there are new values.
@@ -38,11 +38,11 @@ func TestTheFirstAlert(t *testing.T) {
 	u.press(kb.Enter)
 	u.await("document.querySelector('.alert').open")
 	u.write("[type=search]", "web-2")
-	u.see("No alert is like that.")
+	u.see("No alerts match.")
 	u.write("[type=search]", "HIGH web-1")
 	u.see("host=<b>web-1")
 	u.click("Explore it")
-	u.see("Add a question", "cpu_usage")
+	u.see("Add a query", "cpu_usage")
 }
 
 // thresholds finds what an expression compares, and with which number.

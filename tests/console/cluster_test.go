@@ -29,23 +29,23 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	u.expected = []string{"status of 503"} // /health, while shards look for a leader
 	u.visit("#/cluster")
 	u.see("3 of 3", "8 of 8", "for ever")
-	u.await("document.querySelectorAll('.nodes .copy').length === 24 && document.querySelectorAll('.nodes .leader').length === 8")
+	u.await("document.querySelectorAll('.nodes .replica').length === 24 && document.querySelectorAll('.nodes .leader').length === 8")
 
 	u.click("How long samples are kept")
-	u.see("What is older than this is deleted for good")
+	u.see("Older samples are deleted permanently")
 	u.write("dialog [name=default]", "30d")
 	u.click("Change it")
 	u.see("All shards keep samples that long now.")
 	u.click("Close")
 	u.see("30d")
 
-	u.click("Are all copies equal?")
+	u.click("Are all replicas equal?")
 	u.click("Compare")
-	u.see("Every copy is equal.")
+	u.see("All replicas are equal.")
 	u.click("Close")
 
 	u.click("Remove a node")
-	u.see("It hands its copies to other nodes")
+	u.see("It hands its replicas to other nodes")
 	u.await("document.querySelectorAll('dialog option').length === 4")
 	u.click("Close")
 

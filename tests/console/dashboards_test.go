@@ -18,7 +18,7 @@ func TestChartsAreSaved(t *testing.T) {
 	for address, name := range map[string]string{"metric=load&by=host": "a/b <i>", "metric=memory_bytes": ""} {
 		u.visit("#/explore?" + address)
 		u.see("Save as CSV")
-		u.click("Keep this chart")
+		u.click("Save this chart")
 		u.await("document.querySelector('dialog') !== null")
 		u.write("[name=dashboard]", "team <i>/1")
 		u.write("[name=title]", "Of "+address+name)

@@ -62,7 +62,7 @@ func TestALineKeepsItsColour(t *testing.T) {
 	}
 	for _, link := range []string{"6h", "PromQL", "SQL", "Form", "1h"} {
 		u.click(link)
-		u.await(fmt.Sprintf("document.querySelector('.tabs [aria-current=true]') && !document.querySelector('.asking') && %s === %q", marks, before))
+		u.await(fmt.Sprintf("document.querySelector('.tabs [aria-current=true]') && !document.querySelector('.loading') && %s === %q", marks, before))
 	}
 	u.visit("#/explore?metric=load&by=host&span=1h&filter=host%21%3Dweb-0")
 	u.see("2 lines")
@@ -114,7 +114,7 @@ func TestPagesDoNotOverflow(t *testing.T) {
 		u.must(u.page.Look(width, 900, false))
 		for page, text := range map[string]string{
 			"#/metrics": "42", "#/explore?by=pod&metric=long_" + long: "1 line", "#/explore?by=node,pod&metric=kube": "1 line",
-			"#/alerts": "1 alert fires", "#/cluster": "Rules fail", "#/explore?mode=promql&promql=single/0": "no finite numbers",
+			"#/alerts": "1 alert firing", "#/cluster": "Rules fail", "#/explore?mode=promql&promql=single/0": "not finite",
 			"#/explore?metric=tiny": "20µ", "#/explore?metric=nano": "3n", "#/explore?metric=huge": "8.4e18", "#/explore?metric=a" + long: "There is no metric",
 			"#/explore?metric=started_seconds": "Nov 14, 2023",
 		} {

@@ -104,7 +104,7 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 	}
 
 	u.click("1d")
-	u.await("document.querySelector('[name=from]').value === '-1d' && !document.querySelector('.asking')") // else its lines are replaced
+	u.await("document.querySelector('[name=from]').value === '-1d' && !document.querySelector('.loading')") // else its lines are replaced
 	u.see("each 5m")
 	u.click("5f5533")
 	u.await("document.querySelectorAll('.legend [aria-pressed=false]').length === 1")
@@ -119,7 +119,7 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 	u.click("SQL")
 	u.see("time_bucket(INTERVAL 300 SECOND, time) AS start, instance", "4 lines")
 	u.write("[name=sql]", "SELECT instance, max(value) AS most FROM demo_cpu_utilization GROUP BY instance")
-	u.click("Ask")
+	u.click("Run")
 	u.await("document.querySelectorAll('.values tbody tr').length === 4 && document.querySelector('.chart').hidden")
 
 	u.click("PromQL")
@@ -143,7 +143,7 @@ func metricsAndQueries(t *testing.T, u *user) {
 	u.click("demo_network_in")
 	u.see("avg of demo_network_in")
 	u.click("Queries")
-	u.see("0 running on all nodes", "/aggregate metric=demo_network_in", "Most time in all")
+	u.see("0 running on all nodes", "/aggregate metric=demo_network_in", "Most total time")
 }
 
 func TestTokenPrompt(t *testing.T) {

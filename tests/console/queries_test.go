@@ -99,11 +99,11 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u := open(t, p.URL)
 	u.visit("#/explore?metric=load&by=host&span=15m")
 	u.see("2 lines")
-	u.click("Add a question")
+	u.click("Add a query")
 	u.write("[name=metric-2]", "memory_bytes")
 	u.press(kb.Enter)
 	u.see("avg of load by host, avg of memory_bytes", "3 lines", "avg of load: a", "3 GiB")
-	u.click("Add a question")
+	u.click("Add a query")
 	u.write("[name=metric-3]", "orders_total")
 	u.press(kb.Enter)
 	u.see("rate of orders_total", "4 lines", "1/s")
@@ -118,7 +118,7 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 		t.Errorf("saved is %.400q", saved)
 	}
 
-	u.click("Remove question 1")
+	u.click("Remove query 1")
 	u.see("avg of memory_bytes, rate of orders_total", "2 lines")
 	u.visit("#/explore?metric=load&also=" + "metric%3Dnosuch")
 	u.see("1 line", "There is no metric nosuch")
@@ -166,7 +166,7 @@ func TestQueryLanguagesAgree(t *testing.T) {
 		u.await(fmt.Sprintf("document.querySelector('.chips button')?.ariaLabel === %q", "Remove "+filter))
 		for _, language := range []string{"Form", "PromQL", "SQL"} {
 			u.click(language)
-			u.await(fmt.Sprintf("document.querySelector('.parts .tabs [aria-current=true]')?.textContent === %q && !document.querySelector('.asking') && document.querySelector('.legend td')?.textContent === %q", language, sum))
+			u.await(fmt.Sprintf("document.querySelector('.parts .tabs [aria-current=true]')?.textContent === %q && !document.querySelector('.loading') && document.querySelector('.legend td')?.textContent === %q", language, sum))
 		}
 	}
 }

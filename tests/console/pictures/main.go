@@ -23,7 +23,7 @@ import (
 var pages = []struct{ name, address, ready string }{
 	{
 		"explore", "#/explore?metric=demo_cpu_utilization&by=instance&span=7d",
-		"document.querySelectorAll('.legend tbody tr').length === 4 && document.querySelector('.asking') === null",
+		"document.querySelectorAll('.legend tbody tr').length === 4 && document.querySelector('.loading') === null",
 	},
 	{
 		// A canvas is 300 wide until something was drawn.
@@ -38,7 +38,7 @@ var pages = []struct{ name, address, ready string }{
 		"alerts", "#/alerts",
 		"document.querySelectorAll('.alert tbody tr').length === 2 && document.querySelector('.alert .chart').ariaLabel.includes('threshold')",
 	},
-	{"cluster", "#/cluster", "document.querySelectorAll('.nodes .leader').length === 8 && document.querySelectorAll('.nodes .copy').length === 24"},
+	{"cluster", "#/cluster", "document.querySelectorAll('.nodes .leader').length === 8 && document.querySelectorAll('.nodes .replica').length === 24"},
 	{"queries", "#/queries", "document.querySelectorAll('.queries tbody tr').length > 5"},
 }
 

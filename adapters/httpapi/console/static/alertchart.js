@@ -10,7 +10,7 @@ import { align, seriesOf } from "./lines.js";
 const linesMax = 20;
 const linesRead = 500; // to find those of alerts among them
 const pointsWanted = 240;
-const refreshed = 15_000; // the age at which a chart is asked for anew
+const refreshed = 15_000; // milliseconds until a chart is reloaded
 
 // comparison splits an expression, as Prometheus writes it, into what it compares and the number at its end. It returns null for
 // other ones.
@@ -36,7 +36,7 @@ export class AlertChart {
     this.chart.root.classList.add("small");
     this.names = el("div", { class: "names" });
     this.root = el("div", {}, this.chart.root, this.names, this.note);
-    this.asked = 0;
+    this.loadedAt = 0;
   }
 
   close() { this.chart.close(); }
@@ -46,11 +46,11 @@ export class AlertChart {
     return url("#/explore", [["mode", "promql"], ["promql", this.query], ...times]);
   }
 
-  // show asks for the values since some time before the first alert, at most every 15 seconds.
+  // show queries the values from shortly before the first alert, at most every 15 seconds.
   async show(rule) {
     const to = now();
-    if (to - this.asked < refreshed) return;
-    this.asked = to;
+    if (to - this.loadedAt < refreshed) return;
+    this.loadedAt = to;
     const parts = comparison(rule.query);
     this.query = parts?.compared ?? rule.query;
     const active = to - Math.min(...rule.alerts.map((alert) => Date.parse(alert.activeAt)));
@@ -59,8 +59,8 @@ export class AlertChart {
     const from = to - span;
     try {
       const path = url("/api/v1/query_range", [["query", this.query], ["start", from / 1000], ["end", to / 1000], ["step", step], ["limit", linesRead]]);
-      const answer = await request(path, { signal: this.signal });
-      const { result } = answer.data;
+      const response = await request(path, { signal: this.signal });
+      const { result } = response.data;
       const chosen = ofAlerts(result, rule.alerts).slice(0, linesMax);
       const data = align(seriesOf({ data: { result: chosen } }, { mode: "promql" }));
       this.chart.show(data, { from, to, step: step * 1000, limit: parts?.threshold, label: `${this.query} over the last ${duration(span)}${parts === null ? "" : `, with the threshold ${parts.threshold}`}. Arrow keys read the values.` });

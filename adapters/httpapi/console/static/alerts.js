@@ -1,4 +1,4 @@
-// The page Alerts: what fires and since when, with a chart of each rule, and how the evaluation of the rules goes.
+// The Alerts page: the active alerts with a chart for each rule, and the evaluation status of the rule groups.
 
 import { now, request } from "./api.js";
 import { AlertChart } from "./alertchart.js";
@@ -16,12 +16,12 @@ export function alerts(main, query, signal) {
   const groups = el("section");
   main.append(el("div", { class: "row apart" }, el("h1", {}, "Alerts"), note), problem, el("div", {}, find), active, groups);
   const cards = new Map(); // by rule: what is open stays open when there are new values
-  let answer = null;
+  let response = null;
   const show = () => {
-    const rules = answer.groups.flatMap((group) => group.rules.map((rule, i) => ({ ...rule, id: JSON.stringify([group.file, group.name, i]) })));
+    const rules = response.groups.flatMap((group) => group.rules.map((rule, i) => ({ ...rule, id: JSON.stringify([group.file, group.name, i]) })));
     const alerting = rules.filter((rule) => rule.type === "alerting");
     const found = alerting.map((rule) => ({ ...rule, shown: choose(rule, find.value) })).filter((rule) => rule.shown.length > 0).sort(worstFirst);
-    note.textContent = summary(alerting, answer.groups);
+    note.textContent = summary(alerting, response.groups);
     find.hidden = !alerting.some((rule) => rule.alerts.length > 0);
     for (const [id, card] of cards) if (!found.some((rule) => rule.id === id)) { card.close(); cards.delete(id); }
     for (const [i, rule] of found.entries()) {
@@ -29,13 +29,13 @@ export function alerts(main, query, signal) {
       cards.get(rule.id).show(rule);
     }
     place(active, found.length > 0 ? found.map((rule) => cards.get(rule.id).root) : [quiet(rules.length, find.value)]);
-    place(groups, rules.length === 0 ? [] : [el("h2", {}, "Groups of rules"), groupTable(answer.groups)]);
+    place(groups, rules.length === 0 ? [] : [el("h2", {}, "Rule groups"), groupTable(response.groups)]);
   };
   signal.addEventListener("abort", () => cards.forEach((card) => card.close()));
   every(5, signal, async () => {
     try {
       const { data, warnings = [] } = await request("/api/v1/rules", { signal });
-      answer = data;
+      response = data;
       problem.textContent = warnings.join("\n");
       show();
     } catch (failure) {
@@ -57,11 +57,11 @@ function summary(alerting, groups) {
   const all = alerting.flatMap((rule) => rule.alerts);
   const firing = all.filter((alert) => alert.state === "firing").length;
   const pending = all.length - firing;
-  return [firing === 0 ? "no alert fires" : count(firing, "alert fires", "alerts fire"), pending > 0 && `${count(pending, "is", "are")} pending`,
-    `${count(alerting.length, "rule", "rules")} for alerts`].filter(Boolean).join(" · ");
+  return [firing === 0 ? "no alerts firing" : count(firing, "alert firing", "alerts firing"), pending > 0 && `${count(pending, "is", "are")} pending`,
+    `${count(alerting.length, "alerting rule", "alerting rules")}`].filter(Boolean).join(" · ");
 }
 
-// choose returns the alerts of a rule that a text is found in.
+// choose returns the alerts of a rule that match the search string.
 function choose(rule, text) {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
   return rule.alerts.filter((alert) => {
@@ -74,10 +74,10 @@ const rank = { firing: 0, pending: 1 };
 const since = (alert) => Date.parse(alert.activeAt);
 const worstFirst = (a, b) => (rank[a.state] ?? 2) - (rank[b.state] ?? 2) || Math.min(...b.alerts.map(since)) - Math.min(...a.alerts.map(since));
 
-// quiet is shown where no alert is.
+// quiet returns the placeholder for an empty list of alerts.
 function quiet(rules, text) {
   if (rules === 0) return firstRule();
-  return el("p", { class: "state good" }, text === "" ? "Nothing fires, and nothing is about to." : "No alert is like that.");
+  return el("p", { class: "state good" }, text === "" ? "No alerts are firing or pending." : "No alerts match.");
 }
 
 // firstRule says how to get a first alert.
@@ -118,15 +118,15 @@ class Card {
   }
 }
 
-// lasting says how many alerts there are, and how long the first one is active.
+// lasting describes how many alerts there are, and how long the oldest has been active.
 function lasting(alerts, firing) {
   const longest = duration(Math.max(0, now() - Math.min(...alerts.map(since))));
-  if (alerts.length === 1) return `${firing > 0 ? "fires" : "pending"} for ${longest}`;
-  return `${firing > 0 ? count(firing, "fires", "fire") : `${alerts.length.toLocaleString("en")} are pending`}, the first for ${longest}`;
+  if (alerts.length === 1) return `${firing > 0 ? "firing" : "pending"} for ${longest}`;
+  return `${firing > 0 ? count(firing, "is firing", "are firing") : `${alerts.length.toLocaleString("en")} are pending`}, the first for ${longest}`;
 }
 
 function aboutRule(rule) {
-  const times = [rule.duration > 0 && `fires after ${duration(rule.duration * 1000)}`, rule.keepFiringFor > 0 && `goes on for ${duration(rule.keepFiringFor * 1000)}`].filter(Boolean);
+  const times = [rule.duration > 0 && `fires after ${duration(rule.duration * 1000)}`, rule.keepFiringFor > 0 && `keeps firing for ${duration(rule.keepFiringFor * 1000)}`].filter(Boolean);
   return [el("code", {}, rule.query), times.length > 0 && el("span", { class: "soft" }, times.join(", ")),
     rule.lastError && el("p", { class: "problem" }, rule.lastError)].filter(Boolean);
 }
@@ -138,7 +138,7 @@ function alertTable(rule, rows) {
     el("thead", {}, el("tr", {}, ["Alert", "State", "Since", "Value"].map((label) => el("th", { scope: "col" }, label)))),
     el("tbody", {}, rows.map((alert) => el("tr", {},
       el("th", { scope: "row" }, tags(own(alert)) || rule.name, el("div", { class: "soft" }, alert.annotations.summary ?? alert.annotations.description ?? "")),
-      el("td", { "data-label": "" }, el("span", { class: `state ${alert.state === "firing" ? "bad" : "poor"}` }, alert.keepFiringSince ? "fires on" : alert.state)),
+      el("td", { "data-label": "" }, el("span", { class: `state ${alert.state === "firing" ? "bad" : "poor"}` }, alert.keepFiringSince ? "still firing" : alert.state)),
       el("td", { "data-label": "since", title: alert.activeAt }, moment(since(alert))),
       el("td", { "data-label": "value", title: String(Number(alert.value)) }, number(Number(alert.value)))))));
 }
@@ -157,7 +157,7 @@ function groupTable(groups) {
   const columns = { State: (g) => { const [kind, text] = stateOf(g); return el("span", { class: `state ${kind}` }, text); }, Rules: (g) => String(g.rules.length),
     Every: (g) => duration(g.interval * 1000), Last: (g) => (Date.parse(g.lastEvaluation) < 0 ? "–" : moment(Date.parse(g.lastEvaluation))), Took: (g) => duration(g.evaluationTime * 1000) };
   const errors = (g) => g.rules.filter((rule) => rule.lastError).map((rule) => el("div", { class: "problem" }, `${rule.name}: ${rule.lastError}`));
-  return el("table", { class: "alert-rows" }, el("caption", { class: "unseen" }, "Groups of rules"),
+  return el("table", { class: "alert-rows" }, el("caption", { class: "unseen" }, "Rule groups"),
     el("thead", {}, el("tr", {}, ["Group", ...Object.keys(columns)].map((label) => el("th", { scope: "col" }, label)))),
     el("tbody", {}, groups.map((g) => el("tr", {}, el("th", { scope: "row" }, g.name, " ", el("span", { class: "soft" }, g.file), errors(g)),
       Object.entries(columns).map(([label, cell]) => el("td", { "data-label": label === "State" ? "" : label.toLowerCase() }, cell(g)))))));

@@ -20,16 +20,15 @@ function token() {
   return sessionStorage.getItem(tokenKey) ?? (local ? developmentToken : "");
 }
 
-// url returns path with parameters, which are [name, value] pairs. Empty values are left out.
+// url returns path with parameters, which are [name, value] pairs. Empty values are omitted.
 export function url(path, parameters = []) {
   const query = new URLSearchParams(parameters.filter(([, value]) => value !== "" && value !== null && value !== undefined));
   const text = query.toString();
   return text === "" ? path : `${path}?${text}`;
 }
 
-// request returns the decoded answer, or null for one without a body. A body is sent as it is when it is text, else as
-// JSON. It throws a RequestError for every answer that is no success and not of the status also, and asks for a token
-// when the node wants another.
+// request returns the decoded response, or null if it has no body. A string body is sent as it is, any other as JSON.
+// It throws a RequestError unless the status is a success or equals also, and prompts for a token after a 401.
 export async function request(path, { method = "GET", body, signal, also } = {}) {
   let response;
   try {
@@ -39,51 +38,51 @@ export async function request(path, { method = "GET", body, signal, also } = {})
     });
   } catch (failure) {
     if (failure.name === "AbortError") throw failure;
-    throw new RequestError(0, "unreachable", "This node does not answer. It may be restarting.");
+    throw new RequestError(0, "unreachable", "This node is unreachable. It may be restarting.");
   }
   if (response.status === 401) {
     document.dispatchEvent(new Event("token-wanted"));
-    throw new RequestError(401, "unauthenticated", "This node wants a token. The key above takes another one.");
+    throw new RequestError(401, "unauthenticated", "This node requires a valid token. Use the key button above to enter one.");
   }
   const text = await response.text();
-  let answer = null;
+  let result = null;
   try {
-    answer = text === "" ? null : JSON.parse(text);
+    result = text === "" ? null : JSON.parse(text);
   } catch {
-    throw new RequestError(response.status, "no_json", `The answer is no JSON: ${text.slice(0, 200)}`);
+    throw new RequestError(response.status, "no_json", `The response is not JSON: ${text.slice(0, 200)}`);
   }
-  if (!response.ok && response.status !== also) throw new RequestError(response.status, ...reason(answer, response));
-  return answer;
+  if (!response.ok && response.status !== also) throw new RequestError(response.status, ...reason(result, response));
+  return result;
 }
 
 function textOf(body) {
   return typeof body === "object" ? JSON.stringify(body) : body;
 }
 
-// reason returns the code and the message of an error. Those of Prometheus' API have them beside each other.
-function reason(answer, response) {
-  const { error, code = "error" } = answer ?? {};
+// reason returns the code and the message of an error. The Prometheus API has both at the top level.
+function reason(result, response) {
+  const { error, code = "error" } = result ?? {};
   return typeof error === "string" ? [code, error] : [error?.code ?? code, error?.message ?? response.statusText];
 }
 
-const clockTrusted = 5000; // how far this browser's clock may be from the cluster's time and still count, in milliseconds
-let behind = 0; // what is missing to the cluster's time
+const clockTrusted = 5000; // the tolerated skew between this browser's clock and the cluster's, in milliseconds
+let behind = 0; // the offset from this browser's clock to the cluster's
 
 // now returns the cluster's time in milliseconds since 1970, or that of this browser until health has found it wrong.
 export const now = () => Date.now() + behind;
 
-// health returns what the node says of itself, also while it refuses requests.
+// health returns the node's health report, also while it rejects requests.
 export async function health(signal) {
-  const asked = Date.now();
-  const answer = await request("/health", { signal, also: 503 });
-  const at = Date.parse(answer.time);
-  const off = at - Math.max(asked, Math.min(at, Date.now())); // a busy page reads an answer late
+  const sentAt = Date.now();
+  const result = await request("/health", { signal, also: 503 });
+  const at = Date.parse(result.time);
+  const off = at - Math.max(sentAt, Math.min(at, Date.now())); // a busy page reads the response late
   if (Math.abs(off) <= clockTrusted) behind = 0;
   else if (Math.abs(off - behind) > clockTrusted) behind = off;
-  return answer;
+  return result;
 }
 
-// download saves an answer as a file. The browser shows its progress.
+// download saves a response as a file. The browser shows its progress.
 export async function download(path, name) {
   const response = await fetch(path, { headers: { Authorization: `Bearer ${token()}` } });
   if (!response.ok) throw new RequestError(response.status, ...reason(await response.json(), response));

@@ -1,6 +1,6 @@
 // The frame around the pages: which one is shown, the node's health, the theme and the token.
 
-import { health as ask, now, setToken } from "./api.js";
+import { health as fetchHealth, now, setToken } from "./api.js";
 import { announce, el, every, field } from "./dom.js";
 import { alerts } from "./alerts.js";
 import { dashboards } from "./dashboards.js";
@@ -33,12 +33,12 @@ function show() {
   document.title = `${title} · RaftMetrics`;
   announce(title);
   for (const link of links) link.ariaCurrent = link.textContent === title ? "page" : null;
-  links.find((link) => link.ariaCurrent)?.scrollIntoView({ block: "nearest", inline: "nearest" }); // on phones there is not room for all
+  links.find((link) => link.ariaCurrent)?.scrollIntoView({ block: "nearest", inline: "nearest" }); // not all links fit on a phone
   main.replaceChildren();
   open(main, query.join("?"), leave.signal, (update) => { here.update = update; });
 }
 
-// reopen shows the page anew, for instance with another token.
+// reopen reloads the page, for instance with another token.
 function reopen() {
   shown = { open: null, update: null };
   show();
@@ -49,7 +49,7 @@ async function showHealth() {
   const badge = document.getElementById("health");
   try {
     const off = now() - Date.now();
-    const health = await ask();
+    const health = await fetchHealth();
     if (Math.abs(now() - Date.now() - off) > 1000) reopen(); // it showed the spans of a wrong clock
     const problems = health.problems ?? [];
     badge.className = `state ${health.status === "healthy" ? "good" : "poor"}`;
@@ -57,15 +57,15 @@ async function showHealth() {
     badge.title = problems.map((p) => p.message).join("\n") || health.message;
   } catch (failure) {
     badge.className = "state bad";
-    badge.textContent = failure.status === 401 ? "token needed" : "no answer";
+    badge.textContent = failure.status === 401 ? "token needed" : "unreachable";
     badge.title = failure.message;
   }
 }
 
 let declined = false; // the dialog was closed without a token, so that only the key opens it again
 
-// askToken opens a dialog for the token. It stays in this tab until that is closed.
-function askToken() {
+// promptForToken opens a dialog for the token, which is stored until the tab is closed.
+function promptForToken() {
   if (document.querySelector("dialog[open]") !== null) return;
   const input = el("input", { type: "password", autocomplete: "current-password", required: true, size: 40 });
   declined = true;
@@ -103,8 +103,8 @@ document.getElementById("pages").append(...links);
 const saved = localStorage.getItem("raftmetrics-theme");
 if (saved !== null) document.documentElement.dataset.theme = saved;
 document.getElementById("theme").addEventListener("click", otherTheme);
-document.getElementById("token").addEventListener("click", askToken);
-document.addEventListener("token-wanted", () => declined || askToken());
+document.getElementById("token").addEventListener("click", promptForToken);
+document.addEventListener("token-wanted", () => declined || promptForToken());
 addEventListener("hashchange", show);
 show();
 every(5, new AbortController().signal, showHealth);

@@ -54,15 +54,15 @@ export class Chart {
     return this.hidden.has(line.key);
   }
 
-  // emphasise draws one line anew above the others, which become pale; null ends it.
+  // emphasise redraws one line above the others, which are dimmed. null ends that.
   emphasise(index) {
     this.emphasised = index;
     this.base.classList.toggle("pale", index !== null);
     this.point(this.cursor);
   }
 
-  // show draws lines over the times from, …, to (milliseconds). step is the width of a window, log asks for logarithmic
-  // axes, and limit is a value to compare with. A line looks as it did in the data before.
+  // show draws lines over the range from, …, to (milliseconds). step is the width of a window, log selects logarithmic
+  // axes, and limit is a threshold to mark. Each line keeps its style from the previous data.
   show(data, { from, to, step, label, log, limit }) {
     this.data = data;
     this.span = { from, to, step, log, limit };
@@ -119,12 +119,12 @@ export class Chart {
   fillTip(time, rows, x) {
     const distance = (row) => Math.abs(this.plot.y(row.value, row.line) - this.height);
     const near = this.height === undefined || rows.length < 2 ? null : rows.reduce((a, b) => (distance(b) < distance(a) ? b : a));
-    const room = Math.max(3, Math.floor(this.root.clientHeight / 19) - 3); // of more rows those around the near one are shown
-    const first = Math.max(0, Math.min(rows.length - room, rows.indexOf(near) - (room >> 1)));
-    this.tip.replaceChildren(el("strong", {}, moment(time), time + this.span.step > this.span.to && el("span", {}, " so far")), ...rows.slice(first, first + room).map((row) =>
+    const rowsMax = Math.max(3, Math.floor(this.root.clientHeight / 19) - 3); // of more rows those around the near one are shown
+    const first = Math.max(0, Math.min(rows.length - rowsMax, rows.indexOf(near) - (rowsMax >> 1)));
+    this.tip.replaceChildren(el("strong", {}, moment(time), time + this.span.step > this.span.to && el("span", {}, " so far")), ...rows.slice(first, first + rowsMax).map((row) =>
       el("div", { class: row === near ? "near" : null }, lineMark(el("i", { class: "mark" }), row.style), el("span", {}, row.line.name), el("b", {}, this.write(row.line, row.value)))));
     if (rows.length === 0) this.tip.append(el("div", {}, "no samples"));
-    if (rows.length > room) this.tip.append(el("div", {}, `${rows.length - room} more`));
+    if (rows.length > rowsMax) this.tip.append(el("div", {}, `${rows.length - rowsMax} more`));
     const left = x + 14 + this.tip.offsetWidth > this.root.clientWidth ? x - 14 - this.tip.offsetWidth : x + 14;
     this.tip.style.left = `${Math.max(0, left)}px`;
   }

@@ -1,6 +1,6 @@
-// The page Cluster: problems, nodes × shards as a grid, and what an operator does with them.
+// The Cluster page: problems, a grid of nodes × shards, and the operator's actions.
 
-import { health as ask, now, request } from "./api.js";
+import { health as fetchHealth, now, request } from "./api.js";
 import { el, every } from "./dom.js";
 import { bytes, duration } from "./format.js";
 import { actions } from "./actions.js";
@@ -14,7 +14,7 @@ export function cluster(main, query, signal) {
     el("section", {}, el("h2", {}, "What you can do ", el("span", { class: "soft" }, "with a token of the scope admin")), el("div", { class: "tasks" }, actions())));
   every(2, signal, async () => {
     try {
-      const [health, state] = await Promise.all([ask(signal), request("/cluster", { signal })]);
+      const [health, state] = await Promise.all([fetchHealth(signal), request("/cluster", { signal })]);
       problems.replaceChildren(...(health.problems ?? []).map(alarm));
       note.textContent = "";
       facts.replaceChildren(...factsOf(state).map(([label, value]) => el("div", {}, el("dt", {}, label), el("dd", {}, value))));
@@ -31,13 +31,13 @@ function alarm(problem) {
     el("p", { class: "soft" }, `${problem.code}, for ${duration(Math.max(0, now() - Date.parse(problem.since)))}`));
 }
 
-const answers = (node) => node.state !== "silent" && node.state !== "unknown";
+const isReachable = (node) => node.state !== "silent" && node.state !== "unknown";
 
 function factsOf({ nodes, shards, retention }) {
   const free = nodes.map((node) => node.disk_free_bytes).filter((size) => size !== null);
   const versions = new Set(nodes.map((node) => node.version).filter(Boolean));
   return [
-    ["Nodes that answer", `${nodes.filter(answers).length} of ${nodes.length}`],
+    ["Reachable nodes", `${nodes.filter(isReachable).length} of ${nodes.length}`],
     ["Shards with a leader", `${shards.filter((shard) => shard.leader !== null).length} of ${shards.length}`],
     ["Least free disk", bytes(free.length === 0 ? null : Math.min(...free))],
     [versions.size > 1 ? "Versions" : "Version", [...versions].join(", ") || "–"],
@@ -47,21 +47,21 @@ function factsOf({ nodes, shards, retention }) {
 
 const marks = {
   leader: ["L", "leads the shard: writes go through it"],
-  voter: ["●", "has a copy"],
+  voter: ["●", "has a replica"],
   learner: ["○", "is being filled"],
   departing: ["–", "is being removed"],
-  behind: ["◐", "has a copy that is catching up"],
-  silent: ["✕", "has a copy, but does not answer"],
+  behind: ["◐", "has a replica that is catching up"],
+  silent: ["✕", "has a replica, but is unreachable"],
 };
 
 function key() {
-  return el("p", { class: "key" }, Object.entries(marks).map(([kind, [mark, meaning]]) => el("span", {}, el("i", { class: `copy ${kind}` }, mark), meaning)));
+  return el("p", { class: "key" }, Object.entries(marks).map(([kind, [mark, meaning]]) => el("span", {}, el("i", { class: `replica ${kind}` }, mark), meaning)));
 }
 
 const lagMax = 1000; // log entries; fewer are on their way at any time under load
 
 function kindOf(replica, shard, node) {
-  if (!answers(node)) return "silent";
+  if (!isReachable(node)) return "silent";
   if (replica.role !== "voter") return replica.role;
   if (shard.leader === node.id) return "leader";
   return replica.lag > lagMax ? "behind" : "voter";
@@ -70,22 +70,22 @@ function kindOf(replica, shard, node) {
 function table({ nodes, shards }) {
   const head = el("tr", {}, [["Node"], ["Version", "wide"], ["Clock", "wide"], ["Disk free", "wide"]].map(([label, kind]) => el("th", { scope: "col", class: kind }, label)),
     shards.map((shard) => el("th", { scope: "col", class: "shard", "aria-label": `Shard ${shard.shard}` }, String(shard.shard))));
-  return el("table", { class: "nodes" }, el("caption", { class: "unseen" }, "Copies of each shard on each node"),
-    el("thead", {}, head), el("tbody", {}, nodes.map((node) => nodeRow(node, shards))), copies(nodes, shards));
+  return el("table", { class: "nodes" }, el("caption", { class: "unseen" }, "Replicas of each shard on each node"),
+    el("thead", {}, head), el("tbody", {}, nodes.map((node) => nodeRow(node, shards))), replicaCounts(nodes, shards));
 }
 
-// copies counts the whole ones of each shard. The greatest count is what all should have.
-function copies(nodes, shards) {
-  const living = new Set(nodes.filter(answers).map((node) => node.id));
+// replicaCounts counts the reachable voters of each shard. The highest number of voters is what all should have.
+function replicaCounts(nodes, shards) {
+  const living = new Set(nodes.filter(isReachable).map((node) => node.id));
   const counts = shards.map((shard) => shard.replicas.filter((r) => r.role === "voter" && living.has(r.node)).length);
   const wanted = Math.max(0, ...shards.map((shard) => shard.replicas.filter((r) => r.role === "voter").length));
-  return el("tfoot", {}, el("tr", {}, el("th", { scope: "row" }, "Copies"), ["wide", "wide", "wide"].map((kind) => el("td", { class: kind })), counts.map((count) =>
+  return el("tfoot", {}, el("tr", {}, el("th", { scope: "row" }, "Replicas"), ["wide", "wide", "wide"].map((kind) => el("td", { class: kind })), counts.map((count) =>
     el("td", { class: count < wanted ? "shard missing" : "shard" }, count < wanted ? `${count}/${wanted}` : String(count)))));
 }
 
 function nodeRow(node, shards) {
   const heard = node.state === "alive" || node.last_heard_ms === null ? "" : ` for ${duration(node.last_heard_ms)}`;
-  const good = node.state === "alive" ? "good" : answers(node) ? "poor" : "bad";
+  const good = node.state === "alive" ? "good" : isReachable(node) ? "poor" : "bad";
   return el("tr", {},
     el("th", { scope: "row" }, el("span", { class: `state ${good}` }, node.id),
       el("div", { class: "soft about" }, node.state, heard, el("span", { class: "wide" }, ` · ${node.role === "embedded" ? "single" : node.role} · ${node.address}`))),
@@ -104,5 +104,5 @@ function replicaCell(node, shard) {
   const [mark, meaning] = marks[kind];
   const lag = replica.lag > 0 ? `, ${replica.lag} entries behind` : "";
   const title = `${node.id} ${meaning}${lag} (shard ${shard.shard})`;
-  return el("td", { class: "shard" }, el("i", { class: `copy ${kind}`, title, role: "img", "aria-label": title }, mark));
+  return el("td", { class: "shard" }, el("i", { class: `replica ${kind}`, title, role: "img", "aria-label": title }, mark));
 }

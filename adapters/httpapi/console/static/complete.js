@@ -15,10 +15,10 @@ export function complete(input, suggest) {
   let choices = [];
   let chosen = -1;
   let start = 0;
-  let asked = 0;
+  let latest = 0;
 
   const close = () => {
-    asked++;
+    latest++;
     list.hidden = true;
     chosen = -1;
     input.setAttribute("aria-expanded", "false");
@@ -38,16 +38,16 @@ export function complete(input, suggest) {
     input.dispatchEvent(new Event("change", { bubbles: true }));
   };
   const open = async () => {
-    const question = ++asked;
+    const ticket = ++latest;
     const before = input.value.slice(0, input.selectionEnd);
-    const answer = await Promise.resolve(suggest(before, input.value)).catch(() => null); // help only: the question itself shows errors
-    if (question !== asked) return;
-    if (answer === null) {
+    const suggested = await Promise.resolve(suggest(before, input.value)).catch(() => null); // best effort: the query itself shows errors
+    if (ticket !== latest) return;
+    if (suggested === null) {
       close();
       return;
     }
-    start = answer.start;
-    choices = matching(answer.choices, before.slice(start));
+    start = suggested.start;
+    choices = matching(suggested.choices, before.slice(start));
     list.replaceChildren(...choices.map(({ text, note }, i) =>
       el("li", { role: "option", id: `${id}-${i}`, "aria-selected": "false", onclick: () => take(i) }, text, note && el("span", {}, note))));
     chosen = -1;
@@ -75,8 +75,8 @@ export function complete(input, suggest) {
   return el("span", { class: "complete" }, input, list);
 }
 
-// matching returns the choices that contain word, those that begin with it first. A word that is complete needs no help,
-// but when nothing else fits, so that a click on a filled field shows what else there is.
+// matching returns the choices that contain word, prefix matches first. If word is already a choice it returns all
+// others, so that a click on a filled field shows the alternatives.
 function matching(choices, word) {
   const wanted = word.toLowerCase();
   const others = choices.filter((c) => c.text !== word);

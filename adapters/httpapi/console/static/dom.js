@@ -1,7 +1,7 @@
 // Small helpers to build and change the page.
 
-// el makes an element. Properties that start with "on" are event listeners, null and false are left out, true sets an
-// attribute without a value. Children are nodes or text; null and false are left out.
+// el creates an element. Properties that start with "on" are event listeners, null and false are omitted, and true sets
+// an attribute without a value. Children are nodes or strings; null and false are omitted.
 export function el(tag, properties = {}, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(properties)) {
@@ -21,7 +21,7 @@ export function escapeControls(text) {
   return text.replace(/(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/gu, escape);
 }
 
-// options makes the choices of a select: [value, label] pairs, or texts that are both.
+// options creates the options of a select from [value, label] pairs, or from strings that are both.
 export function options(choices, selected) {
   return choices.map((c) => {
     const [value, label] = Array.isArray(c) ? c : [c, c];

@@ -51,7 +51,7 @@ export const moment = writer({
   year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23",
 });
 
-// tick labels a time of the axis, as exactly as the distance to the next one asks for.
+// tick labels a time on the axis, with the precision that the distance between ticks requires.
 export function tick(ms, step) {
   if (step >= 28 * units.d) return month(ms);
   if (step >= units.d || shownAt(ms) % units.d === 0) return day(ms);

@@ -6,12 +6,12 @@ import { lineMark } from "./palette.js";
 import { withUnit } from "./unit.js";
 
 const rowsAtFirst = 200;
-const rowMost = 38; // characters of a name and its values that have room beside each other on phones
+const rowMost = 38; // characters of a name and its values that fit in one row on a phone
 const columns = { name: "Line", min: "Min", max: "Max", avg: "Avg", last: "Last" };
 const numbers = Object.keys(columns).slice(1);
 
-// legend sorts by its columns, and its rows show, hide and emphasise their lines. Of very many the first have a row until a
-// button asks for all.
+// legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
+// first are listed until a button shows all.
 export function legend(data, chart) {
   const rows = data.lines.map((line, index) => ({ ...summary(line.values), name: line.name, line, index }));
   const long = rows.some((row) => numbers.reduce((sum, name) => sum + chart.write(row.line, row[name]).length, row.name.length) > rowMost);
@@ -87,7 +87,7 @@ export function values({ times, lines: all }) {
 
 const rowsShown = 2000;
 
-// rowsTable shows the rows of an answer to SQL as they came, the first of them when there are very many.
+// rowsTable shows the rows of an SQL result in their order, or only the first if there are very many.
 export function rowsTable(rows) {
   const columns = Object.keys(rows[0] ?? {});
   const table = el("table", {}, el("thead", {}, el("tr", {}, columns.map((name) => el("th", { scope: "col" }, name)))),

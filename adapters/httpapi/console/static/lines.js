@@ -1,14 +1,16 @@
-// Answers as lines of the chart: { times, lines: [{ name, key, values, reach }] }, with null where a time has no value. key
-// is made of the labels: the same line has it in each answer. Of PromQL, undrawn counts what is infinite, NaN or a histogram. reach is how long it usually takes to the next value, in
-// milliseconds: what is measured every five minutes has no gaps in a chart by seconds.
+// Converts query results to the lines of a chart: { times, lines: [{ name, key, values, reach }] }, with null where a
+// time has no value. key is derived from the labels, so it is stable across results. For PromQL, undrawn counts the
+// values that are infinite, NaN or histograms. reach is the usual interval between values in milliseconds, so that a
+// series sampled every five minutes has no gaps in a chart by seconds.
 
-// seriesOf reads the answer to a question, of /aggregate, of /api/v1/query_range, or of /sql: { name, key, points } each, none of which is later than to.
-export function seriesOf(answer, question, to = Infinity) {
-  if (question.mode === "sql") return ofRows(answer);
-  if (question.mode === "promql") return ofMatrix(answer.data.result, to);
-  const groups = answer.groups ?? [{ tags: {}, windows: answer.windows }];
+// seriesOf converts a response of /aggregate, /api/v1/query_range or /sql to a list of { name, key, points }, with no
+// point later than to.
+export function seriesOf(response, query, to = Infinity) {
+  if (query.mode === "sql") return ofRows(response);
+  if (query.mode === "promql") return ofMatrix(response.data.result, to);
+  const groups = response.groups ?? [{ tags: {}, windows: response.windows }];
   return groups.map((g) => ({
-    name: nameOf(g.tags, question.metric), key: keyOf(g.tags), points: g.windows.map((w) => [Date.parse(w.start), w.aggregations[question.agg]]),
+    name: nameOf(g.tags, query.metric), key: keyOf(g.tags), points: g.windows.map((w) => [Date.parse(w.start), w.aggregations[query.agg]]),
   }));
 }
 
@@ -31,20 +33,20 @@ function ofMatrix(result, to) {
 
 const isTime = (value) => typeof value === "string" && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.test(value);
 
-// ofRows makes a line of each column of numbers and each combination of texts. The first column of times says when.
-// Without one there is nothing to draw.
+// ofRows makes a line for each numeric column and each combination of strings. The first time column gives the times;
+// without one there is nothing to draw.
 function ofRows(rows) {
   const columns = Object.keys(rows[0] ?? {});
   const has = (test) => columns.filter((c) => rows.some((row) => test(row[c])));
   const [time] = has(isTime);
   const numbers = has((value) => typeof value === "number");
-  const texts = has((value) => typeof value === "string" && !isTime(value));
+  const strings = has((value) => typeof value === "string" && !isTime(value));
   const series = new Map();
   for (const row of time === undefined ? [] : rows) {
-    const tags = Object.fromEntries(texts.map((c) => [c, row[c] ?? ""]));
+    const tags = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
     for (const column of numbers) {
       const several = numbers.length > 1;
-      const name = several || texts.length === 0 ? [...Object.values(tags), column].join(" ") : nameOf(tags, column);
+      const name = several || strings.length === 0 ? [...Object.values(tags), column].join(" ") : nameOf(tags, column);
       const key = keyOf(tags, several ? column : "");
       if (!series.has(key)) series.set(key, { name, key, points: [] });
       series.get(key).points.push([Date.parse(row[time]), row[column]]);
@@ -53,11 +55,11 @@ function ofRows(rows) {
   return [...series.values()];
 }
 
-// align makes lines of series, which may come from several questions. What else a series has stays with its line.
+// align makes lines of series, which may come from several queries. What else a series has stays with its line.
 export function align(series) {
   const times = [...new Set(series.flatMap((s) => s.points.map(([time]) => time)))].sort((a, b) => a - b);
   const position = new Map(times.map((time, i) => [time, i]));
-  const seen = new Map(); // how often each key was there: PromQL can answer with several metrics of the same labels
+  const seen = new Map(); // occurrences of each key: PromQL can return several metrics with the same labels
   const unique = (key) => {
     seen.set(key, (seen.get(key) ?? 0) + 1);
     return seen.get(key) === 1 ? key : `${key} ${seen.get(key)}`;

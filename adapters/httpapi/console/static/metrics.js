@@ -1,13 +1,13 @@
-// The page Metrics: every metric with its newest value, its age and the last hours as a small picture; and who has
-// most series, for these cost memory.
+// The Metrics page: every metric with its latest value, its age and a sparkline, and the metrics and tags with the
+// highest cardinality.
 
 import { now, request, url } from "./api.js";
 import { el, every } from "./dom.js";
 import { duration, number, tags } from "./format.js";
-import { address, functionFor, iso, read } from "./question.js";
+import { address, functionFor, iso, read } from "./query.js";
 import { sparkline } from "./sparkline.js";
 
-const asked = 20; // metrics in one request: the most that /aggregate takes
+const batchMax = 20; // metrics in one request: the most that /aggregate takes
 const hours = 6;
 const refresh = 10; // seconds
 const topShown = 8;
@@ -77,7 +77,7 @@ function fillWhileSeen(rows, signal, note) {
     if (working) return;
     working = true;
     while (waiting.size > 0 && !signal.aborted) {
-      const next = [...waiting].slice(0, asked);
+      const next = [...waiting].slice(0, batchMax);
       next.forEach((row) => waiting.delete(row));
       try {
         await Promise.all([pictures(next, signal), newest(next, signal)]);
@@ -106,8 +106,8 @@ function fillWhileSeen(rows, signal, note) {
 async function pictures(rows, signal) {
   const from = iso(Math.floor(now() / 600e3) * 600e3 - hours * 3600e3);
   const path = url("/aggregate", [...rows.map((row) => ["metric", row.name]), ["agg", "avg"], ["window", "10m"], ["fill", "null"], ["from", from], ["to", iso(now())]]);
-  const answer = await request(path, { signal });
-  (answer.results ?? [answer]).forEach((result, i) => {
+  const response = await request(path, { signal });
+  (response.results ?? [response]).forEach((result, i) => {
     const values = result.windows.map((w) => w.aggregations.avg);
     if (values.some((v) => v !== null)) sparkline(rows[i].cells.picture, values);
   });

@@ -1,9 +1,9 @@
-// What a question names that does not exist, and the nearest name that does.
+// Finds the names in a query that do not exist, and suggests the closest ones that do.
 
-import { parseFilter } from "./question.js";
+import { parseFilter } from "./query.js";
 import { metricsIn } from "./unit.js";
 
-// missing returns a sentence, or "" if there is all that a question names. suggestions know what there is.
+// missing returns a message, or "" if everything that the query names exists. suggestions provides the existing names.
 export async function missing({ mode, promql, metric, by, filters }, suggestions) {
   if (mode === "promql") {
     const unknown = metricsIn(promql).find((name) => lacks(suggestions.names, name));
@@ -33,7 +33,7 @@ function sentence(what, text, names) {
   return near === "" ? `${what}.` : `${what}. The nearest is ${near}.`;
 }
 
-// nearest returns the name that takes the fewest changes of single characters to become text, or "" if all take many.
+// nearest returns the name with the smallest edit distance to text, or "" if none is close.
 export function nearest(text, names) {
   let [near, least] = ["", Math.max(2, Math.floor(text.length / 3)) + 1];
   for (const name of names) {

@@ -5,7 +5,7 @@ import { shownAt, whenShown } from "./zone.js";
 const spans = { ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3, w: 7 * 86400e3 };
 const clock = /^(\d{4})(-?)(\d\d)\2(\d\d)(?:[Tt]| +)(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)? ?(?:(Z|z|UTC|GMT)|([+-])(\d\d)(?::?(\d\d))?)?$/;
 
-// isMoving reports whether a time is another one at each look.
+// isMoving reports whether a time is relative to now.
 export const isMoving = (text) => /^\s*(now|-)/.test(text);
 
 // readMoment returns milliseconds since 1970, or NaN for what is no time. now-7d, -1h, days, months and years count; of those

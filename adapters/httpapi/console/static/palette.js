@@ -1,7 +1,7 @@
 // The colours of style.css, for canvases, and which of them each line has.
 
 const colors = 10; // --line-0 … of style.css
-const dashes = [[], [8, 4], [2, 3], [12, 3, 2, 3], [5, 3, 2, 3, 2, 3]]; // in pixels, drawn and left out; one for each round of the colours
+const dashes = [[], [8, 4], [2, 3], [12, 3, 2, 3], [5, 3, 2, 3, 2, 3]]; // dash and gap lengths in pixels; one pattern per cycle of the colours
 const styles = colors * dashes.length;
 
 // Without a type, the style sheet's colours would be read as text that a canvas does not understand.

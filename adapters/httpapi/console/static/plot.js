@@ -9,18 +9,18 @@ const margin = { top: 10, side: 2, bottom: 28, label: 46 }; // label: at least, 
 const toLabel = 10; // from the plot to the labels of an axis
 
 export class Plot {
-  // pen draws on a canvas of width and height. span has from, to, log and limit, styles are the numbers of slotsOf, and isHidden(line)
-  // tells which lines are left out.
+  // pen draws on a canvas of width and height. span has from, to, log and limit, styles are the numbers from slotsOf,
+  // and isHidden(line) reports which lines are omitted.
   constructor(pen, { width, height, data, span, styles, palette, isHidden }) {
     Object.assign(this, { pen, data, span, styles, palette, top: margin.top, height: height - margin.top - margin.bottom });
     this.shown = data.lines.filter((line) => !isHidden(line));
     const units = [...new Set((this.shown.length > 0 ? this.shown : data.lines).map((line) => line.unit))];
     this.axes = (units.length > 0 ? units : [undefined]).map((unit) => this.axisOf(unit));
     const [first, ...others] = this.axes;
-    this.left = Math.max(margin.label, first.room);
-    this.width = width - this.left - margin.side - others.reduce((sum, { room }) => sum + room, 0);
+    this.left = Math.max(margin.label, first.space);
+    this.width = width - this.left - margin.side - others.reduce((sum, { space }) => sum + space, 0);
     first.at = this.left;
-    others.reduce((at, axis) => { axis.at = at; return at + axis.room; }, this.left + this.width);
+    others.reduce((at, axis) => { axis.at = at; return at + axis.space; }, this.left + this.width);
   }
 
   get right() {
@@ -34,8 +34,8 @@ export class Plot {
     const log = this.span.log && greatest > 0;
     const axis = log ? logAxis(above, greatest, count, steps, least <= 0) : valueAxis(least, greatest, count, steps);
     const labels = axis.ticks.map((value) => (log && value === 0 ? "≤ 0" : withUnit(value, unit, steps === undefined ? axis.digits : axis.digits + 1)));
-    const room = toLabel + 4 + Math.ceil(Math.max(...labels.map((text) => this.pen.measureText(text).width)));
-    return { ...axis, unit, labels, room };
+    const space = toLabel + 4 + Math.ceil(Math.max(...labels.map((text) => this.pen.measureText(text).width)));
+    return { ...axis, unit, labels, space };
   }
 
   axis(line) {

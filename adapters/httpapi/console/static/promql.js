@@ -16,14 +16,14 @@ export const functions = {
   bottomk: ["k, v", "the k least series at each time"],
   quantile: ["0.95, v", "the value below which 95 % of the series are"],
   // Of counters.
-  rate: [range, "growth a second, for counters; resets are made up for"],
-  irate: [range, "growth a second between the last two samples"],
+  rate: [range, "per-second rate of a counter, adjusted for resets"],
+  irate: [range, "per-second rate between the last two samples"],
   increase: [range, "by how much a counter grew"],
-  resets: [range, "how often a counter began anew"],
+  resets: [range, "how often a counter was reset"],
   // Of gauges.
   delta: [range, "last minus first value, for gauges"],
   idelta: [range, "difference of the last two samples"],
-  deriv: [range, "slope a second of a line through the samples"],
+  deriv: [range, "per-second slope of a line through the samples"],
   predict_linear: ["v[1h], 3600", "value so many seconds ahead, if it goes on like that"],
   changes: [range, "how often the value changed"],
   // Of each series over time.

@@ -1,4 +1,4 @@
-// The page Queries: what runs now, and what has cost most.
+// The Queries page: the running queries and the most expensive ones.
 
 import { request } from "./api.js";
 import { el, every } from "./dom.js";
@@ -10,21 +10,21 @@ export function queries(main, query, signal) {
   main.append(el("div", { class: "row apart" }, el("h1", {}, "Queries"), note), tables);
   every(2, signal, async () => {
     try {
-      const answer = await request("/queries", { signal });
-      const silent = Object.keys(answer.missing ?? {});
-      note.textContent = `${answer.running.length} running on all nodes${silent.length === 0 ? "" : ` but ${silent.join(", ")}`}`;
+      const response = await request("/queries", { signal });
+      const unreachable = Object.keys(response.missing ?? {});
+      note.textContent = `${response.running.length} running on all nodes${unreachable.length === 0 ? "" : ` but ${unreachable.join(", ")}`}`;
       if (tables.matches(":focus-within, :has(button:hover)")) return; // a button that is about to be pressed stays
       tables.replaceChildren(
-        section("Running now", answer.running, { Over: over, For: (q) => duration(q.duration_ms), On: (q) => q.node, "": (q) => endButton(q.id, note) }),
-        section("Slowest", answer.slowest.filter((q) => q.duration_ms > 0), { Over: over, Took: (q) => duration(q.duration_ms), "Samples read": (q) => number(q.samples_read), On: (q) => q.node, Result: (q) => q.code ?? "answered" }),
-        section("Most time in all", answer.most_time, { "In all": (q) => duration(q.total_ms), Times: (q) => number(q.count), "At most": (q) => duration(q.slowest_ms) }));
+        section("Running now", response.running, { Over: over, For: (q) => duration(q.duration_ms), On: (q) => q.node, "": (q) => endButton(q.id, note) }),
+        section("Slowest", response.slowest.filter((q) => q.duration_ms > 0), { Over: over, Took: (q) => duration(q.duration_ms), "Samples read": (q) => number(q.samples_read), On: (q) => q.node, Result: (q) => q.code ?? "ok" }),
+        section("Most total time", response.most_time, { Total: (q) => duration(q.total_ms), Times: (q) => number(q.count), "At most": (q) => duration(q.slowest_ms) }));
     } catch (failure) {
       if (!signal.aborted) note.textContent = failure.message;
     }
   });
 }
 
-// section shows a table of queries. columns are what stands behind each, by title.
+// section shows a table of queries. columns maps each further title to its cell function.
 function section(title, rows, columns) {
   if (rows.length === 0) return el("section", {}, el("h2", {}, title), el("p", { class: "soft" }, "None."));
   return el("section", {}, el("h2", {}, title), el("table", { class: "queries" }, el("caption", { class: "unseen" }, title),
@@ -46,7 +46,7 @@ function readable(row) {
   return el("code", { title }, el("b", {}, row.route), parameters);
 }
 
-// over says how long the span is that a query asks for.
+// over returns the length of a query's time range.
 function over(row) {
   const span = new URLSearchParams(row.span);
   const length = Date.parse(span.get("to") ?? span.get("end")) - Date.parse(span.get("from") ?? span.get("start"));
@@ -57,10 +57,10 @@ function endButton(id, note) {
   const end = async () => {
     try {
       await request(`/queries/${encodeURIComponent(id)}`, { method: "DELETE" });
-      note.textContent = "It was ended.";
+      note.textContent = "The query was canceled.";
     } catch (failure) {
       note.textContent = failure.message;
     }
   };
-  return el("button", { type: "button", class: "quiet", onclick: end }, "End it");
+  return el("button", { type: "button", class: "quiet", onclick: end }, "Cancel");
 }

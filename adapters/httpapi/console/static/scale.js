@@ -19,8 +19,8 @@ function niceStep(span, count, steps) {
 export function valueAxis(least, greatest, count, steps) {
   if (!Number.isFinite(least)) return linear([0, 1]);
   if (greatest - least <= Math.abs(greatest) * 1e-13) {
-    const room = Math.abs(least) * 0.1 || 1;
-    return valueAxis(least - room, greatest + room, count, steps);
+    const padding = Math.abs(least) * 0.1 || 1;
+    return valueAxis(least - padding, greatest + padding, count, steps);
   }
   if (least > 0 && least < greatest * 0.5) least = 0;
   if (greatest < 0 && greatest > least * 0.5) greatest = 0;
@@ -39,8 +39,8 @@ function linear(ticks) {
 
 const belowAll = 0.1; // the part of a logarithmic axis that is below its least value, where others are 0 or less
 
-// logAxis is like valueAxis, but gives the same room to each factor. least is the least value above 0; what is not above 0 has
-// its place at the bottom, labelled 0, if some values need that.
+// logAxis is like valueAxis, but gives each factor the same space. least is the smallest positive value. If others is
+// set, values of 0 or less are placed at the bottom, labelled 0.
 export function logAxis(least, greatest, count, steps, others) {
   const near = greatest < 1.5 * least ? valueAxis(least, greatest, count, steps) : null;
   const fine = near?.ticks ?? roundValues(least, greatest, [1, 2, 5], steps);

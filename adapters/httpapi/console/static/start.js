@@ -1,4 +1,4 @@
-// What an empty store shows: the lines that write a first sample. It goes on by itself when one has arrived.
+// The page of an empty store: the commands that write a first sample. It proceeds automatically when one arrives.
 
 import { request } from "./api.js";
 import { copyButton, el, every } from "./dom.js";
@@ -18,8 +18,8 @@ curl -H "Authorization: Bearer $TOKEN" ${location.origin}/metrics \\
   const stop = new AbortController();
   signal.addEventListener("abort", () => stop.abort());
   every(1, stop.signal, async () => {
-    const answer = await request("/series?list=metrics&limit=1", { signal }).catch(() => null);
-    if (stop.signal.aborted || !answer?.metrics.length) return;
+    const response = await request("/series?list=metrics&limit=1", { signal }).catch(() => null);
+    if (stop.signal.aborted || !response?.metrics.length) return;
     stop.abort();
     page.remove();
     arrived();

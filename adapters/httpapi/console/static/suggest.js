@@ -6,27 +6,27 @@ import { name } from "./translate.js";
 
 const valuesMax = 1000;
 
-const asText = (texts, note) => texts.map((text) => ({ text, note }));
+const asText = (strings, note) => strings.map((text) => ({ text, note }));
 
-// Suggestions asks each thing once; names are the metrics.
+// Suggestions fetches each list once; names are the metrics.
 export class Suggestions {
   constructor(names) {
     this.names = names;
-    this.answers = new Map();
+    this.cache = new Map();
   }
 
-  ask(parameters, member) {
+  list(parameters, member) {
     const path = url("/series", parameters);
-    if (!this.answers.has(path)) this.answers.set(path, request(path).then((answer) => answer[member]));
-    return this.answers.get(path);
+    if (!this.cache.has(path)) this.cache.set(path, request(path).then((response) => response[member]));
+    return this.cache.get(path);
   }
 
   keys(metric) {
-    return this.ask([["metric", metric], ["list", "tag_keys"], ["limit", valuesMax]], "tag_keys");
+    return this.list([["metric", metric], ["list", "tag_keys"], ["limit", valuesMax]], "tag_keys");
   }
 
   values(metric, key) {
-    return this.ask([["metric", metric], ["list", "tag_values"], ["key", key], ["limit", valuesMax]], "tag_values");
+    return this.list([["metric", metric], ["list", "tag_values"], ["key", key], ["limit", valuesMax]], "tag_values");
   }
 
   metrics() {

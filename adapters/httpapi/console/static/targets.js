@@ -1,4 +1,4 @@
-// The page Targets: what is scraped, what is down, why and since when, each next to its series.
+// The Targets page: the scrape targets, why and since when they are down, and links to their series.
 
 import { now, request, url } from "./api.js";
 import { el, every } from "./dom.js";
@@ -13,9 +13,9 @@ export function targets(main, query, signal) {
   const list = el("div");
   main.append(el("div", { class: "row apart" }, el("h1", {}, "Targets"), note), problem, el("div", {}, find), list);
   let all = false; // whether every target has a row
-  let answer = null;
+  let response = null;
   const show = () => {
-    const { activeTargets: active, droppedTargetCounts: dropped } = answer;
+    const { activeTargets: active, droppedTargetCounts: dropped } = response;
     const down = active.filter((target) => target.health === "down").length;
     const left = Object.values(dropped ?? {}).reduce((a, b) => a + b, 0);
     find.hidden = active.length === 0;
@@ -23,14 +23,14 @@ export function targets(main, query, signal) {
     const words = find.value.toLowerCase().split(/\s+/).filter(Boolean);
     const found = active.filter((target) => words.every((word) => textOf(target).includes(word))).sort((a, b) => rank(a) - rank(b));
     const shown = all ? found : found.slice(0, rowsAtFirst);
-    const next = active.length === 0 ? firstTarget() : el("div", {}, found.length === 0 ? el("p", { class: "soft" }, "No target is like that.") : table(shown),
+    const next = active.length === 0 ? firstTarget() : el("div", {}, found.length === 0 ? el("p", { class: "soft" }, "No targets match.") : table(shown),
       found.length > shown.length && el("button", { type: "button", class: "quiet", onclick: () => { all = true; show(); list.querySelectorAll("tbody a")[rowsAtFirst].focus(); } }, `Show ${(found.length - shown.length).toLocaleString("en")} more`));
     if (!list.firstChild?.isEqualNode(next)) list.replaceChildren(next);
   };
   every(5, signal, async () => {
     try {
       const { data, warnings = [] } = await request("/api/v1/targets", { signal });
-      answer = data;
+      response = data;
       problem.textContent = warnings.join("\n");
       if (!list.matches(":focus-within")) show(); // a link that is about to be followed stays
     } catch (failure) {

@@ -1,11 +1,11 @@
-// The fields of Explore that all questions of a chart share: which time, in which zone, how fine, and how many lines.
+// The fields of Explore that all queries of a chart share: which time, in which zone, how fine, and how many lines.
 
 import { now } from "./api.js";
 import { complete } from "./complete.js";
 import { el, options } from "./dom.js";
 import { milliseconds, moment } from "./format.js";
 import { isMoving, readMoment, writeMoment } from "./moments.js";
-import { address, calendar, fixed, iso, linesMax, moves, questions, range, spans, windowOf, windows } from "./question.js";
+import { address, calendar, fixed, iso, linesMax, moves, queries, range, spans, windowOf, windows } from "./query.js";
 import { localZone, preferZone, useZone, zoneName, zones } from "./zone.js";
 
 // times returns the fields. Each change is another chart; go() opens it.
@@ -13,7 +13,7 @@ export function times(chart, go) {
   const { from, to } = range(chart);
   const half = (to - from) / 2;
   const usual = chart.from === "" && chart.to === "";
-  const forms = questions(chart).some((question) => question.mode === "form");
+  const forms = queries(chart).some((query) => query.mode === "form");
   const select = (name, label, choices) => el("label", {}, label,
     el("select", { name, onchange: (e) => go({ ...chart, [name]: e.target.value }) }, options(choices, chart[name])));
   const span = [...new Set([...spans, chart.span])].sort((a, b) => milliseconds(a) - milliseconds(b));
@@ -25,7 +25,7 @@ export function times(chart, go) {
     end(chart, "from", "From", go), end(chart, "to", "To", go),
     zone(chart, go),
     select("window", "Window", [["auto", `auto (${windowOf({ ...chart, window: "auto" })})`], ...new Set([...windows, ...(forms ? Object.keys(calendar) : [])])]),
-    select("top", "Lines", [["", chart.mode === "sql" ? "as asked" : `top ${linesMax({ ...chart, top: "" })}`], ...["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]), "all"]),
+    select("top", "Lines", [["", chart.mode === "sql" ? "as queried" : `top ${linesMax({ ...chart, top: "" })}`], ...["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]), "all"]),
     select("axis", "Axis", [["", "linear"], ["log", "log"]]),
     moves(chart) && select("refresh", "Refresh", [["", "off"], "5s", "15s", "1m"]));
 }

@@ -1,8 +1,8 @@
-// The question of the form in the other languages, so that each begins with what was asked before. They return "" where
-// there is no short equivalent.
+// Translates the form's query to PromQL and SQL, so that each editor starts from it. The functions return "" if there
+// is no short equivalent.
 
 import { milliseconds } from "./format.js";
-import { parseFilter, spacingOf, windowOf, windows } from "./question.js";
+import { parseFilter, spacingOf, windowOf, windows } from "./query.js";
 
 const ofSeries = ["avg", "min", "max", "sum", "count"];
 const overTime = { ...Object.fromEntries([...ofSeries, "last", "first", "stddev"].map((f) => [f, `${f}_over_time`])), rate: "rate", increase: "increase", delta: "delta" };
@@ -11,12 +11,12 @@ const joins = { avg: "avg", min: "min", max: "max", sum: "sum", count: "sum", ra
 
 // promqlOf aggregates each series over the window, then all of a group. Where PromQL cannot do that, as for quantiles, each
 // series stays alone.
-export function promqlOf(question) {
-  const { metric, agg, by, filters } = question;
+export function promqlOf(query) {
+  const { metric, agg, by, filters } = query;
   const matchers = filters.map(parseFilter).map((f) => `${label(f.key)}${f.comparison}${JSON.stringify(f.value)}`);
   const simple = /^[a-zA-Z_:][\w:]*$/.test(metric);
   if (!simple) matchers.unshift(`__name__=${JSON.stringify(metric)}`);
-  const selector = `${simple ? metric : ""}${matchers.length > 0 ? `{${matchers.join(",")}}` : ""}[${agg === "rate" ? rateRange(question) : windowOf(question)}]`;
+  const selector = `${simple ? metric : ""}${matchers.length > 0 ? `{${matchers.join(",")}}` : ""}[${agg === "rate" ? rateRange(query) : windowOf(query)}]`;
   const quantile = quantileOf(agg);
   const inner = quantile === null ? `${overTime[agg]}(${selector})` : `quantile_over_time(${quantile}, ${selector})`;
   const outer = joins[agg];
@@ -25,9 +25,9 @@ export function promqlOf(question) {
 }
 
 // rateRange is the window, or longer so that a few samples are in it: PromQL needs two for a rate.
-function rateRange(question) {
-  const least = Math.max(milliseconds(windowOf(question)), 4 * spacingOf(question.metric));
-  return windows.find((w) => milliseconds(w) >= least) ?? windowOf(question);
+function rateRange(query) {
+  const least = Math.max(milliseconds(windowOf(query)), 4 * spacingOf(query.metric));
+  return windows.find((w) => milliseconds(w) >= least) ?? windowOf(query);
 }
 
 // label quotes a label's name where PromQL needs that.
@@ -44,7 +44,7 @@ const inSQL = {
   last: "arg_max(value, time)", first: "arg_min(value, time)", stddev: "stddev_pop(value)",
 };
 
-// sqlOf leaves $from, $to and $window to be filled when it is asked.
+// sqlOf leaves $from, $to and $window to be filled in when the query runs.
 export function sqlOf({ metric, agg, by, filters }) {
   const quantile = quantileOf(agg);
   const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;

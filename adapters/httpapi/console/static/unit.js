@@ -48,17 +48,17 @@ function unitOfName(name) {
   return end;
 }
 
-// unitOf returns the unit of a question's values: the chosen one, or what the names say.
-export function unitOf(question) {
-  if (question.unit in known) return question.unit;
-  if (question.mode === "sql") return "number";
-  if (question.mode === "promql") return unitOfExpression(question.promql);
-  if (question.agg === "count") return "number";
-  const unit = unitOfName(question.metric);
-  return question.agg === "rate" ? aSecond[unit] ?? "number" : unit;
+// unitOf returns the unit of a query's values: the chosen one, or what the names say.
+export function unitOf(query) {
+  if (query.unit in known) return query.unit;
+  if (query.mode === "sql") return "number";
+  if (query.mode === "promql") return unitOfExpression(query.promql);
+  if (query.agg === "count") return "number";
+  const unit = unitOfName(query.metric);
+  return query.agg === "rate" ? aSecond[unit] ?? "number" : unit;
 }
 
-// bare returns an expression without its texts, labels and spans.
+// bare returns an expression without its strings, labels and ranges.
 const bare = (text) => text.replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g, "").replace(/\{[^}]*\}|\[[^\]]*\]|\b(by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)/g, " ");
 
 // metricsIn returns the names of the metrics in an expression.

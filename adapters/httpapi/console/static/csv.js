@@ -1,9 +1,9 @@
-// Saves what a chart shows as a file of comma separated values.
+// Downloads the values of a chart as a CSV file.
 
 import { el, escapeControls } from "./dom.js";
 
-// saveButton saves what data() returns: lines of a chart, or rows of an answer to SQL.
-export function saveButton(data, title) {
+// csvButton downloads what data() returns: the lines of a chart, or the rows of an SQL result.
+export function csvButton(data, title) {
   const save = () => {
     const all = data();
     const table = Array.isArray(all) ? ofRows(all) : ofLines(all);
@@ -27,7 +27,7 @@ function ofRows(rows) {
 
 const line = (cells) => `${cells.map(cell).join(",")}\r\n`;
 
-// cell quotes a text, with a ' before what spreadsheets would run as a formula.
+// cell quotes a string, and prefixes ' to anything that a spreadsheet would run as a formula.
 function cell(value) {
   if (value === null || value === undefined) return "";
   if (typeof value === "number") return String(value);

@@ -1,11 +1,11 @@
-// Keeps the chart of Explore on a dashboard, which the whole cluster has.
+// Saves the chart of the Explore page to a dashboard, which is stored in the cluster.
 
 import { request } from "./api.js";
 import { complete } from "./complete.js";
 import { el, field } from "./dom.js";
-import { address, inWords } from "./question.js";
+import { address, inWords } from "./query.js";
 
-const changesMax = 3; // by others, while a chart is added
+const changesMax = 3; // attempts, if others change the dashboard concurrently
 
 // dashboardPath returns the path of a dashboard in the API.
 export const dashboardPath = (name) => `/dashboards/${encodeURIComponent(name)}`;
@@ -13,9 +13,9 @@ export const dashboardPath = (name) => `/dashboards/${encodeURIComponent(name)}`
 // dashboardAddress returns the address of a dashboard in the console.
 export const dashboardAddress = (name) => `#/dashboards?${new URLSearchParams({ name })}`;
 
-// keepButton opens a dialog that asks where to keep the chart that chart() returns.
-export function keepButton(chart) {
-  return el("button", { type: "button", class: "quiet", onclick: () => open(chart()) }, "Keep this chart");
+// saveChartButton opens a dialog that saves the chart that chart() returns to a dashboard.
+export function saveChartButton(chart) {
+  return el("button", { type: "button", class: "quiet", onclick: () => open(chart()) }, "Save this chart");
 }
 
 async function open(chart) {
@@ -23,7 +23,7 @@ async function open(chart) {
   const name = el("input", { name: "dashboard", required: true, maxlength: 100, placeholder: "a new or an existing one" });
   const note = el("p", { class: "note", role: "status" });
   const names = request("/dashboards").then(({ dashboards }) => dashboards.map((d) => ({ text: d.name, note: `${d.charts.length} charts` })));
-  const keep = async (event) => {
+  const save = async (event) => {
     event.preventDefault();
     const on = name.value.trim();
     try {
@@ -33,10 +33,10 @@ async function open(chart) {
       note.textContent = failure.message;
     }
   };
-  const dialog = el("dialog", { "aria-label": "Keep this chart", onclose: () => dialog.remove() },
-    el("form", { onsubmit: keep }, el("h2", {}, "Keep this chart"), el("p", {}, "Dashboards are pages of charts. Everybody who may ask this cluster sees them."),
+  const dialog = el("dialog", { "aria-label": "Save this chart", onclose: () => dialog.remove() },
+    el("form", { onsubmit: save }, el("h2", {}, "Save this chart"), el("p", {}, "Dashboards are pages of charts. Everyone who may query this cluster can see them."),
       field("Dashboard", complete(name, async () => ({ start: 0, choices: await names }))), field("Title", title), note,
-      el("div", { class: "row end" }, el("button", { type: "button", class: "quiet", onclick: () => dialog.close() }, "Close"), el("button", { type: "submit" }, "Keep it"))));
+      el("div", { class: "row end" }, el("button", { type: "button", class: "quiet", onclick: () => dialog.close() }, "Close"), el("button", { type: "submit" }, "Save"))));
   document.body.append(dialog);
   dialog.showModal();
   const take = (all) => {
