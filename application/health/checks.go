@@ -61,6 +61,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "replica_corrupt", After: ClusterAfter, Find: i.ofMember((*Member).findCorrupt)},
 		{Code: "log_shortened", Informational: true, Find: i.ofMember((*Member).findShortened)},
 		{Code: "under_replicated", After: ClusterAfter, Find: i.ofMember((*Member).findUnderReplicated)},
+		{Code: "catching_up", After: ClusterAfter, Find: i.Reporter.findCatchingUp},
 		{Code: "copies_made", Informational: true, After: ClusterAfter, Find: i.ofMember((*Member).findCopying)},
 		{Code: "nodes_silent", After: ClusterAfter, Find: i.ofMember((*Member).findUnreachable)},
 		{Code: "clock_offset", After: ClusterAfter, Find: i.ofMember((*Member).findClockOffset)},

@@ -56,6 +56,8 @@ type ClusterStatus interface {
 	Impeded(own []outbound.ShardStatus) []shard.ID
 	// Bypassed reports whether clients had better use other nodes, which serve shards that this one does not reach.
 	Bypassed() bool
+	// Placed returns the shards of which this node should have a replica, ascending.
+	Placed() []shard.ID
 	// ShardCount returns how many shards the cluster has.
 	ShardCount() int
 	// UnderReplicated returns the shards with fewer live replicas than wanted.
@@ -76,6 +78,7 @@ type Reporter struct {
 		around   ClusterStatus          // nil on a node without a cluster
 		replicas outbound.ReplicaStatus // nil until the node has opened its data
 		problems []inbound.Problem      // oldest first, each code once
+		catchUp  catchUp
 	}
 }
 
@@ -155,7 +158,13 @@ func (r *Reporter) Joined(around ClusterStatus) {
 }
 
 // Opened marks all replicas of this node as open. The node counts as started once all of them serve.
-func (r *Reporter) Opened() { r.phase.CompareAndSwap(phaseOpening, phaseElecting) }
+func (r *Reporter) Opened() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.phase.CompareAndSwap(phaseOpening, phaseElecting) {
+		r.mu.catchUp.opened = r.clock.Monotonic()
+	}
+}
 
 // Stopping marks the node as stopping. This is final.
 func (r *Reporter) Stopping() { r.phase.Store(phaseStopping) }
@@ -169,11 +178,14 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	h.Problems = slices.Clone(r.mu.problems)
 	r.mu.Unlock()
 	rejection, count, bypassed := "", len(statuses), false
+	var awaited []shard.ID
+	var openFor time.Duration
 	if around != nil {
 		count = around.ShardCount()
 		h.Problems = append(h.Problems, overdue(around)...)
 		rejection, bypassed = around.Rejection(), around.Bypassed()
 		h.Cluster, h.UnderReplicated = around.Cluster(), len(around.UnderReplicated())
+		awaited, openFor = r.awaited(around, statuses)
 		for _, id := range around.Impeded(statuses) {
 			h.Impeded = append(h.Impeded, uint32(id))
 		}
@@ -184,7 +196,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 			}
 		}
 	}
-	if len(h.Impeded) == 0 {
+	// A long catch-up counts as degraded, not starting, so that no supervisor restarts the node for it.
+	if len(h.Impeded) == 0 && (len(awaited) == 0 || openFor > ClusterAfter) {
 		r.phase.CompareAndSwap(phaseElecting, phaseServing)
 	}
 	h.Rejects = len(h.Impeded) > 0 || rejection != "" || slices.ContainsFunc(h.Problems, func(p inbound.Problem) bool { return p.Rejects })
@@ -195,6 +208,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 		h.Status, h.Message = inbound.Starting, r.node.ID+" is starting: it "+waiting()
 	case phase == phaseOpening:
 		h.Status, h.Message = inbound.Starting, r.node.ID+" is starting"
+	case phase == phaseElecting && len(h.Impeded) == 0:
+		h.Status, h.Message = inbound.Starting, r.node.ID+" is starting: it "+catchingUp(awaited)
 	case phase == phaseElecting:
 		h.Status = inbound.Starting
 		h.Message = fmt.Sprintf("%s is starting: %s without a leader yet", r.node.ID, shardList(h.Impeded))
@@ -203,6 +218,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	case len(h.Impeded) > 0:
 		h.Status = inbound.Degraded
 		h.Message = fmt.Sprintf("%s cannot serve reads or writes of %s: no leader is known or reached", r.node.ID, shardList(h.Impeded))
+	case len(awaited) > 0:
+		h.Status, h.Message = inbound.Degraded, r.node.ID+" is not ready: it "+catchingUp(awaited)
 	case slices.ContainsFunc(h.Problems, isWrong):
 		first := h.Problems[slices.IndexFunc(h.Problems, isWrong)]
 		h.Status, h.Message = inbound.Degraded, r.node.ID+" has a problem: "+first.Message
@@ -211,7 +228,7 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	}
 	serving := h.Status == inbound.Healthy || h.Status == inbound.Degraded
 	h.Rejects = h.Rejects || !serving
-	h.Ready = serving && rejection == "" && !bypassed && (len(h.Impeded) < count || count == 0)
+	h.Ready = serving && rejection == "" && !bypassed && len(awaited) == 0 && (len(h.Impeded) < count || count == 0)
 	return h
 }
 

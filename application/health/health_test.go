@@ -114,6 +114,8 @@ func (around) Impeded(own []outbound.ShardStatus) []shard.ID {
 
 func (a around) Bypassed() bool { return a.bypassed }
 
+func (around) Placed() []shard.ID { return nil }
+
 func (around) ShardCount() int { return 8 }
 
 func (around) UnderReplicated() []shard.ID { return []shard.ID{6, 7} }

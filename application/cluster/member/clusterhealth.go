@@ -84,6 +84,16 @@ func (h *Heartbeat) isCutOff() bool {
 	return h.mu.failedRounds >= failedRoundsMax
 }
 
+// Placed implements health.ClusterStatus.
+func (h *Heartbeat) Placed() (placed []shard.ID) {
+	for i := range h.ShardCount() {
+		if _, here := h.View.State().Shard(shard.ID(i)).On(h.Self.Node); here {
+			placed = append(placed, shard.ID(i))
+		}
+	}
+	return placed
+}
+
 // ShardCount implements health.ClusterStatus.
 func (h *Heartbeat) ShardCount() int {
 	if state := h.View.State(); state != nil {
