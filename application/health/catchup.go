@@ -61,7 +61,7 @@ func (r *Reporter) awaited(around ClusterStatus, own []outbound.ShardStatus) ([]
 	return r.mu.catchUp.update(now, placed, own), now - r.mu.catchUp.opened
 }
 
-// findCatchingUp reports the awaited shards, and those whose voter has fallen behind later and needs a snapshot.
+// findCatchingUp reports the awaited shards, and those whose voter has fallen far behind later.
 func (r *Reporter) findCatchingUp() string {
 	r.mu.Lock()
 	around := r.mu.around

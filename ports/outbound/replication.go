@@ -51,7 +51,7 @@ type ShardStatus struct {
 	Learner bool // this replica receives the log but does not vote
 	Serving bool // a leader is known, so reads and writes are possible
 	// CaughtUp is true once this replica votes and has applied what its leader has committed, so that a quorum can rely
-	// on it. It turns false again when the replica needs a snapshot.
+	// on it. It turns false again when the replica falls far behind or needs a snapshot.
 	CaughtUp bool
 	// LeaderReplica is the Raft id of the leader, which may be this replica. 0 if no leader is known.
 	LeaderReplica uint64

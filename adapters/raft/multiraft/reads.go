@@ -133,6 +133,13 @@ func (r *Replica) completeRead(a readAttempt, out *Effects) {
 	}
 }
 
+// fallBehind makes the replica request confirmations until it has caught up again.
+func (r *Replica) fallBehind() {
+	if r.reads.caughtUp {
+		r.reads.caughtUp, r.reads.check = false, true
+	}
+}
+
 // requeueReads moves the reads that an earlier leader did not confirm back to waiting.
 func (r *Replica) requeueReads() {
 	q := &r.reads

@@ -56,7 +56,7 @@ type Status struct {
 	Voter   bool   // this replica votes, in the configuration that it has applied
 	// CaughtUp is true once this replica can stand in for any other in a quorum: it votes, outside a joint
 	// configuration, and has applied what the leader had committed a moment earlier. It turns false again when the
-	// replica needs a snapshot.
+	// replica falls far behind or needs a snapshot.
 	CaughtUp bool
 	Term     uint64
 	Commit   uint64
@@ -305,6 +305,11 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		}
 	case raftpb.MsgSnap:
 		r.receiveSnapshot(m, out)
+	case raftpb.MsgApp:
+		if m.GetCommit() > r.view.last+caughtUpLagMax {
+			r.fallBehind()
+		}
+		r.step(m)
 	case raftpb.MsgHeartbeat:
 		r.learnNeeded(m)
 		r.step(m)

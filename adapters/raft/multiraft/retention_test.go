@@ -215,3 +215,18 @@ func TestLearnerIsCaughtUpOnceItVotes(t *testing.T) {
 	c.change(leader, 1001, raftpb.ConfChangeAddNode, 2)
 	c.wantCaughtUp(learner, 1)
 }
+
+func TestReplicaFallsBehindWhileCutOff(t *testing.T) {
+	c, _, cut := newAbsence(t, 1<<20)
+	if !cut.core.Status().CaughtUp {
+		t.Fatal("not caught up before the cut")
+	}
+	c.writeAndFlush(caughtUpLagMax/10 + 1)
+	cut.down, cut.holdAppends = false, true
+	c.pass(10)
+	if cut.core.Status().CaughtUp {
+		t.Fatalf("caught up at %d, while the leader is at %d", cut.state.Index, c.leader().state.Index)
+	}
+	c.release(cut)
+	c.wantCaughtUp(cut, 0)
+}

@@ -62,9 +62,7 @@ func (r *Replica) receiveSnapshot(m *raftpb.Message, out *Effects) {
 		return
 	}
 	out.Fetch = &FetchSnapshot{Message: m}
-	if r.reads.caughtUp {
-		r.reads.caughtUp, r.reads.check = false, true
-	}
+	r.fallBehind()
 }
 
 // snapshotFetched passes the message that waited for its data to raft. If the leader has changed meanwhile, raft would

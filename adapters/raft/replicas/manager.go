@@ -36,6 +36,8 @@ type Log interface {
 type Storage interface {
 	outbound.ShardKeeper
 	outbound.Snapshots
+	// Admit is that of outbound.ShardWriter.
+	Admit(ctx context.Context, bytes int) error
 }
 
 // StateMachine applies the entries of the shards.
@@ -112,7 +114,7 @@ var _ outbound.ReplicaManager = (*Manager)(nil)
 func New(c Config) (*Manager, error) {
 	m := &Manager{c: c}
 	m.mu.running = map[cluster.RaftGroup]cluster.ReplicaID{}
-	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
+	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, pacedApplier{m}, snapshots{m}, m.logLost
 	c.Raft.Diverged, c.Raft.TailLost = m.markDiverged, m.logTailLost
 	var err error
 	m.raft, err = multiraft.New(c.Raft)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"time"
 )
 
 // chunkBytesMax bounds what one direction of a connection holds back while its link is frozen.
@@ -30,6 +31,7 @@ type Network struct {
 		changed   chan struct{} // closed and replaced at each change of frozen
 		pipes     map[*pipe]bool
 		received  map[string]int64 // bytes by node
+		rates     map[string]int   // bytes a second of each connection to a node; none: unlimited
 		listeners []net.Listener
 	}
 }
@@ -55,6 +57,7 @@ func newNetwork(identify func(source, target net.Addr) string) *Network {
 	n := &Network{identify: identify}
 	n.mu.frozen, n.mu.cut, n.mu.pipes = map[link]bool{}, map[link]bool{}, map[*pipe]bool{}
 	n.mu.changed, n.mu.received = make(chan struct{}), map[string]int64{}
+	n.mu.rates = map[string]int{}
 	return n
 }
 
@@ -138,9 +141,13 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 		if count > 0 {
 			n.mu.Lock()
 			n.mu.received[l.to] += int64(count)
+			rate := n.mu.rates[l.to]
 			n.mu.Unlock()
 			if _, err := to.Write(buffer[:count]); err != nil {
 				return
+			}
+			if rate > 0 {
+				time.Sleep(time.Duration(count) * time.Second / time.Duration(rate))
 			}
 		}
 		if err != nil {
@@ -195,11 +202,17 @@ func (n *Network) Cut(a, b string) {
 	n.change(func() { n.mu.cut[link{a, b}] = true })
 }
 
+// Throttle limits what each connection delivers to a node.
+func (n *Network) Throttle(to string, bytesPerSecond int) {
+	n.change(func() { n.mu.rates[to] = bytesPerSecond })
+}
+
 // Restore repairs all links. The bytes that frozen links held back are delivered.
 func (n *Network) Restore() {
 	n.change(func() {
 		clear(n.mu.frozen)
 		clear(n.mu.cut)
+		clear(n.mu.rates)
 	})
 }
 
