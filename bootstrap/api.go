@@ -102,6 +102,7 @@ func (m *member) ports() httpapi.Ports {
 		Recorder: authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
 		Queries:  m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
+		Routing: authz.NewRouting(m.monitoring.routing),
 	}
 }
 

@@ -75,6 +75,11 @@ var attempts = map[string][]attempt{
 	"GET /query":                   {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
 
 	"POST /alerts/test":               {{"/alerts/test", "", rejected, false}},
+	"GET /api/v2/status":              {{"/api/v2/status", "", ok, false}},
+	"GET /api/v2/receivers":           {{"/api/v2/receivers", "", ok, false}},
+	"GET /api/v2/alerts":              {{"/api/v2/alerts", "", ok, false}},
+	"GET /api/v2/alerts/groups":       {{"/api/v2/alerts/groups", "", ok, false}},
+	"POST /api/v2/alerts":             {{"/api/v2/alerts", "[]", rejected, false}},
 	"GET /api/v2/silences":            {{"/api/v2/silences", "", rejected, false}},
 	"POST /api/v2/silences":           {{"/api/v2/silences", "{}", rejected, false}},
 	"GET /api/v2/silence/{id}":        {{"/api/v2/silence/x", "", rejected, false}},

@@ -94,7 +94,7 @@ func (m *member) completeLocalNode() {
 		Journal: m.node.journal, Telemetry: m.node.metrics,
 		Monitoring: node.Monitoring{
 			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
-			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers,
+			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed, Router: mon.routing,
 		},
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
+	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
@@ -34,6 +35,8 @@ type monitor struct {
 	evaluator  *rules.Evaluator
 	backfiller *backfill.Backfiller
 	notifying  *notifying
+	feed       *routing.Feed
+	routing    *routing.Service
 	supervisor *monitoring.Supervisor
 	inspector  *monitoring.Inspector
 }
@@ -87,6 +90,7 @@ func (m *member) buildMonitoring() (err error) {
 	if mon.notifying, err = m.buildNotifying(n.registry); err != nil {
 		return err
 	}
+	m.buildRouting(mon)
 	externalURL, _ := url.Parse(n.externalURL()) // Templates do without one that does not parse.
 	engine := ruleengine.New(ruleengine.Config{
 		Querier:     ruleengine.NewQuerier(promql.New(m.queries, n.config.PromQLOptions()), m.queryAdmin),
@@ -94,7 +98,7 @@ func (m *member) buildMonitoring() (err error) {
 	})
 	mon.evaluator = rules.New(rules.Config{
 		Node: n.self().ID().String(), Registry: n.registry, Engine: engine, Shards: m.view.State().Blueprint().Shards,
-		Ownership: m.owners, Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.notifying.notifier,
+		Ownership: m.owners, Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.feed,
 		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events),
 	})
 	mon.backfiller = backfill.New(backfill.Config{
@@ -103,7 +107,8 @@ func (m *member) buildMonitoring() (err error) {
 	})
 	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{
 		Loader: mon.loader, Registry: n.registry, View: m.view, Scraper: mon.scraper,
-		HasPrometheusConfig: n.setup != nil, HasReceivers: n.config.AlertWebhook != "" || n.config.AlertHeartbeat != "",
+		HasPrometheusConfig: n.setup != nil,
+		HasReceivers:        n.config.AlertWebhook != "" || n.config.AlertHeartbeat != "" || n.config.AlertRouting != "",
 	})
 	sources := []outbound.FailureSource{mon.loader}
 	if n.setup != nil {
@@ -142,6 +147,7 @@ func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFu
 		startTask(ctx, "scraping", s.WhenScraping(mon.scraper.Run), fail),
 		startTask(ctx, "alertmanagers", s.WhenAlerting(m.runManagers), fail),
 		startTask(ctx, "notifications", s.WhenAlerting(mon.notifying.notifier.Run), fail),
+		startTask(ctx, "routing", m.runRouting, fail),
 		startTask(ctx, "alert heartbeat", s.WhenAlerting(mon.notifying.heartbeat.Run), fail),
 		startTask(ctx, "rules", s.WhenAlerting(mon.evaluator.Run), fail),
 		startTask(ctx, "monitoring supervisor", s.Run, fail),

@@ -62,11 +62,13 @@ type localStatus struct {
 func (l localStatus) Status() ownership.Status {
 	n := l.node
 	s := ownership.Status{
-		Delivery: l.monitor.notifying.notifier.Delivery(),
-		Failures: l.monitor.inspector.Failures(),
-		DiskFull: n.disk.IsFull(),
+		Delivery:       l.monitor.notifying.notifier.Delivery(),
+		Failures:       l.monitor.inspector.Failures(),
+		DiskFull:       n.disk.IsFull(),
+		RoutingFailure: l.monitor.routing.Failure(),
 		Settings: map[string]string{
 			monitoring.OptionPrometheus: n.setupDigest(),
+			monitoring.OptionRouting:    n.routes.Digest(),
 			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),
 			monitoring.OptionHeartbeat:  monitoring.Digest(string(n.config.AlertHeartbeat)),
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -61,6 +62,7 @@ type Node struct {
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
 	setupFiles     *config.Files      // nil without PROMETHEUS_CONFIG
 	registry       *rules.Registry
+	routes         router.Source          // of ALERTMANAGER_CONFIG
 	webhook        *webhook.Webhook       // nil without ALERT_WEBHOOK_URL
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
 	logFailed      chan error             // receives the error that ends the node
@@ -158,6 +160,7 @@ func (n *Node) buildServer() (err error) {
 		return err
 	}
 	n.watchPrometheus()
+	n.watchRouting()
 	if err := n.buildWebhook(); err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
+	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
@@ -99,7 +100,8 @@ func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	parts.notifier = notify.New(c)
 	beat := notify.HeartbeatConfig{
 		Ownership: m.owners, Rules: m.monitors, Configuration: monitoringConfiguration{m},
-		Senders: []notify.DeliveryChecker{parts.notifier}, Clock: n.clock, Timer: n.clock, Observer: n.events,
+		Senders: []notify.DeliveryChecker{parts.notifier, routing.DeliveryCheck{Owners: m.owners}},
+		Clock:   n.clock, Timer: n.clock, Observer: n.events,
 	}
 	if address := string(n.config.AlertHeartbeat); address != "" {
 		receiver, err := webhook.New(address, webhook.Options{})

@@ -37,6 +37,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "notifications_backlog", Find: n.ofQueue(health.WebhookBacklog)},
 		{Code: "notifications_dropped", Find: n.ofQueue(health.NotificationsDropped)},
 		{Code: "template_fails", Informational: true, Find: n.findTemplateFails},
+		{Code: "routing_fails", After: notifyAfter, Find: n.inspect((*monitoring.Inspector).RoutingFails)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 	}...)
 }

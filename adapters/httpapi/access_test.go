@@ -58,7 +58,7 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 					t.Errorf("%s %s with token %s: %d %v, want 401", method, target, why, w.Code, w.Header())
 				}
 				says := `"unauthenticated"`
-				if strings.HasPrefix(target, "/api/v2/silence") { // Alertmanager errors have no code
+				if strings.HasPrefix(target, "/api/v2/") { // Alertmanager errors have no code
 					says = "no valid token"
 				}
 				if method != "HEAD" && !strings.Contains(w.Body.String(), says) {

@@ -65,6 +65,7 @@ type Ports struct {
 	Dashboards    inbound.Dashboards
 	Targets       inbound.Targets
 	Notifications inbound.Notifications
+	Routing       inbound.Routing
 	// Now returns the time for samples without a timestamp and for relative times such as from=-1h, so that a node with
 	// a skewed clock responds like the others.
 	Now func() time.Time
@@ -73,7 +74,7 @@ type Ports struct {
 // isComplete reports whether every port is set.
 func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil && p.Running != nil &&
-		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Now != nil
+		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil && p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.

@@ -135,7 +135,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
-		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards, Notifications: &notifications{}, Now: received.Time,
+		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards, Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -491,6 +491,115 @@ paths:
       summary: The Alertmanagers that alerts are sent to
       security: *agents
       responses: *promResponses
+  /api/v2/status:
+    get:
+      tags: [Alertmanager]
+      summary: The routes, inhibition rules and time intervals in use, and the nodes that can route
+      security: *agents
+      responses:
+        "200":
+          description: Receivers appear by name only, so no secret is shown. Tokens with a selector get no routes or nodes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [cluster, config, uptime, versionInfo]
+                additionalProperties: false
+                properties:
+                  cluster:
+                    type: object
+                    required: [status, peers]
+                    properties:
+                      status: {type: string, enum: [ready, disabled]}
+                      peers: {type: array, items: {type: object, properties: {name: {type: string}, address: {type: string}}}}
+                  config: {type: object, required: [original], properties: {original: {type: string}}}
+                  uptime: {type: string, format: date-time}
+                  versionInfo: {$ref: "#/components/schemas/Labels"}
+        default: &alertmanagerError
+          description: The error message
+          content: {application/json: {schema: {type: string}}}
+  /api/v2/receivers:
+    get:
+      tags: [Alertmanager]
+      summary: List the receivers of ALERTMANAGER_CONFIG
+      security: *agents
+      parameters:
+        - &receiverMatchers {name: receiver_matchers, in: query, description: Matchers for the labels of receivers, schema: {type: array, items: {type: string}}}
+      responses:
+        "200":
+          description: The receivers; for a token with a selector, those of its alerts
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Receiver"}}}}
+        default: *alertmanagerError
+  /api/v2/alerts:
+    get:
+      tags: [Alertmanager]
+      summary: List the firing alerts of rules and of other programs
+      security: *agents
+      parameters:
+        - &alertFilter {name: filter, in: query, description: 'Matchers such as severity="critical"', schema: {type: array, items: {type: string}}}
+        - &alertReceiver {name: receiver, in: query, description: A regular expression for the receiver's name, schema: {type: string}}
+        - *receiverMatchers
+        - &alertActive {name: active, in: query, schema: {type: boolean, default: true}}
+        - &alertSilenced {name: silenced, in: query, schema: {type: boolean, default: true}}
+        - &alertInhibited {name: inhibited, in: query, schema: {type: boolean, default: true}}
+      responses:
+        "200":
+          description: The alerts by fingerprint. A Warning header says if those of some rule groups are missing.
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/RoutedAlert"}}}}
+        default: *alertmanagerError
+    post:
+      tags: [Alertmanager]
+      summary: Raise, update or resolve alerts, which ALERTMANAGER_CONFIG routes
+      security: *agents
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: array
+              items:
+                type: object
+                required: [labels]
+                properties:
+                  labels: {$ref: "#/components/schemas/Labels"}
+                  annotations: {$ref: "#/components/schemas/Labels"}
+                  startsAt: {type: string, format: date-time, description: Defaults to now}
+                  endsAt: {type: string, format: date-time, description: Defaults to now plus resolve_timeout}
+                  generatorURL: {type: string}
+            example: [{labels: {alertname: BackupFailed, severity: critical}, annotations: {summary: no backup since Monday}}]
+      responses:
+        "200": {description: The alerts are stored on a quorum}
+        default: *alertmanagerError
+  /api/v2/alerts/groups:
+    get:
+      tags: [Alertmanager]
+      summary: List the firing alerts in the groups in which they are sent
+      security: *agents
+      parameters:
+        - *alertFilter
+        - *alertReceiver
+        - *receiverMatchers
+        - *alertActive
+        - *alertSilenced
+        - *alertInhibited
+        - {name: muted, in: query, description: Include groups that a time interval mutes, schema: {type: boolean, default: true}}
+      responses:
+        "200":
+          description: The groups. A Warning header says if the alerts of some rule groups are missing.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  required: [labels, routeLabels, receiver, alerts]
+                  additionalProperties: false
+                  properties:
+                    labels: {$ref: "#/components/schemas/Labels"}
+                    routeLabels: {$ref: "#/components/schemas/Labels"}
+                    receiver: {$ref: "#/components/schemas/Receiver"}
+                    alerts: {type: array, items: {$ref: "#/components/schemas/RoutedAlert"}}
+        default: *alertmanagerError
   /api/v2/silences:
     get:
       tags: [Alertmanager]
@@ -499,16 +608,17 @@ paths:
       parameters:
         - {name: filter, in: query, description: 'Matchers such as alertname="DiskFull" that select silences', schema: {type: array, items: {type: string}}}
         - {name: creator, in: query, schema: {type: array, items: {type: string}}}
+        - {name: active, in: query, schema: {type: boolean, default: true}}
+        - {name: pending, in: query, schema: {type: boolean, default: true}}
+        - {name: expired, in: query, schema: {type: boolean, default: true}}
       responses:
         "200":
           description: The matching silences; expired ones are kept for 5 days
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Silence"}}}}
-        default: &alertmanagerError
-          description: The error message
-          content: {application/json: {schema: {type: string}}}
+        default: *alertmanagerError
     post:
       tags: [Alertmanager]
-      summary: Create or update a silence, which mutes notifications to ALERT_WEBHOOK_URL
+      summary: Create or update a silence, which mutes routed notifications and those to ALERT_WEBHOOK_URL
       security: *agents
       requestBody:
         required: true
@@ -1123,6 +1233,36 @@ components:
         endsAt: {type: string, format: date-time}
         createdBy: {type: string}
         comment: {type: string}
+        annotations: {$ref: "#/components/schemas/Labels"}
+    Labels: {type: object, additionalProperties: {type: string}}
+    Receiver:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties: {name: {type: string}, labels: {$ref: "#/components/schemas/Labels"}}
+    RoutedAlert:
+      type: object
+      required: [labels, annotations, startsAt, endsAt, updatedAt, fingerprint, receivers, status]
+      additionalProperties: false
+      properties:
+        labels: {$ref: "#/components/schemas/Labels"}
+        ruleLabels: {$ref: "#/components/schemas/Labels"}
+        annotations: {$ref: "#/components/schemas/Labels"}
+        startsAt: {type: string, format: date-time}
+        endsAt: {type: string, format: date-time}
+        updatedAt: {type: string, format: date-time}
+        generatorURL: {type: string}
+        fingerprint: {type: string}
+        receivers: {type: array, items: {$ref: "#/components/schemas/Receiver"}}
+        status:
+          type: object
+          required: [state, silencedBy, inhibitedBy, mutedBy]
+          additionalProperties: false
+          properties:
+            state: {type: string, enum: [active, suppressed]}
+            silencedBy: {$ref: "#/components/schemas/Names"}
+            inhibitedBy: {$ref: "#/components/schemas/Names"}
+            mutedBy: {$ref: "#/components/schemas/Names"}
     Names: {type: array, items: {type: string}}
     Role: {type: string, enum: [control, worker, embedded]}
     Verdict: {type: string, enum: [equal, different, incomplete]}

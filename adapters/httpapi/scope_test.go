@@ -50,7 +50,7 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 					allowed = allowed || s.String() == scope.String()
 				}
 				says := `"scope":"` + scope.String() + `"`
-				if strings.HasPrefix(pattern, "/api/v2/silence") { // Alertmanager errors are plain strings
+				if strings.HasPrefix(pattern, "/api/v2/") { // Alertmanager errors are plain strings
 					says = "with the scope " + scope.String()
 				}
 				if rejected := w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), says); rejected == allowed {

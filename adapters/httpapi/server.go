@@ -123,7 +123,7 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.prometheus.SetPorts(prometheus.Ports{
 		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, BeginRead: s.beginRead,
 	})
-	s.alertmanager.Notifications, s.alertmanager.Now = ports.Notifications, ports.Now
+	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications, ports.Routing, ports.Now
 	s.started.Store(true)
 	return nil
 }

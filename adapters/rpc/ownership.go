@@ -49,7 +49,7 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 	m := &workerpb.OwnershipReport{
 		Node: r.Node.String(), Current: r.Current, Legacy: r.Legacy, Settings: r.Settings, Rejected: r.Rejected,
 		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
-		DiskFull: r.DiskFull, Jobs: r.Jobs,
+		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure,
 	}
 	for _, ids := range r.Inventory.IDs {
 		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
@@ -74,7 +74,7 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.Node, err = cluster.NewNodeID(m.GetNode())
 	r.Current, r.Legacy, r.Settings, r.Rejected = m.GetCurrent(), m.GetLegacy(), m.GetSettings(), m.GetRejected()
 	r.Files, r.Inventory.Digest, r.DiskFull = int(m.GetFiles()), m.GetInventoryDigest(), m.GetDiskFull()
-	r.Jobs = m.GetJobs()
+	r.Jobs, r.RoutingFailure = m.GetJobs(), m.GetRoutingFailure()
 	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
 		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
 	}

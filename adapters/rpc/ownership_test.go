@@ -22,8 +22,9 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
-			Jobs:     []string{"job"},
-			Failures: []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
+			Jobs:           []string{"job"},
+			RoutingFailure: "a receiver fails",
+			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 		},
 	}}}
 	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)

@@ -42,6 +42,7 @@ func countTasks(tasks [ownership.Kinds]int) string {
 	add(tasks[ownership.Target], "target")
 	add(tasks[ownership.RecordingGroup]+tasks[ownership.AlertingGroup], "rule group")
 	add(tasks[ownership.Heartbeat], "heartbeat URL")
+	add(tasks[ownership.Router], "alert router")
 	return strings.Join(parts, " and ")
 }
 
@@ -109,6 +110,20 @@ func Rerouted(v *ownership.View) string {
 			return fmt.Sprintf("delivery to %v failed from %s, so alerting rules move to %s",
 				receiver, nodeList(failing), nodeList(working))
 		}
+	}
+	return ""
+}
+
+// RoutingFails repeats what the router reports, so that every node shows it.
+func RoutingFails(v *ownership.View) string {
+	for _, r := range v.Live {
+		if r.RoutingFailure != "" {
+			return fmt.Sprintf("routed notifications fail on %s: %s", r.Node, r.RoutingFailure)
+		}
+	}
+	if leader := v.Leader(0); v.Offered(ownership.Task{Kind: ownership.Router}) && leader.IsZero() &&
+		slices.ContainsFunc(v.Live, func(r ownership.Report) bool { return r.Legacy }) {
+		return "no alert is routed while a node of release 078e8c6 leads shard 0; upgrade all nodes"
 	}
 	return ""
 }

@@ -20,6 +20,7 @@ const (
 	OptionWebhook    = "ALERT_WEBHOOK_URL"
 	OptionTemplate   = "ALERT_WEBHOOK_TEMPLATE"
 	OptionHeartbeat  = "ALERT_HEARTBEAT_URL"
+	OptionRouting    = "ALERTMANAGER_CONFIG"
 )
 
 // failuresMax bounds the failures that a node reports to the others, which it does every second.
@@ -105,6 +106,9 @@ func (i *Inspector) LinksDown() string { return health.LinksDown(i.Owners.View()
 // Rerouted finds nodes whose notifications other nodes deliver.
 func (i *Inspector) Rerouted() string { return health.Rerouted(i.Owners.View()) }
 
+// RoutingFails finds why routed notifications are not delivered.
+func (i *Inspector) RoutingFails() string { return health.RoutingFails(i.Owners.View()) }
+
 // PrometheusDiffers finds nodes with different Prometheus configurations. Nodes of release 078e8c6 send their digest
 // only to the leader of the meta group, so only that node includes them.
 func (i *Inspector) PrometheusDiffers() string {
@@ -121,7 +125,7 @@ func (i *Inspector) PrometheusDiffers() string {
 
 // ReceiversDiffer finds nodes with different options for notifications.
 func (i *Inspector) ReceiversDiffer() string {
-	return health.SettingsDiffer(i.settings(), OptionWebhook, OptionTemplate, OptionHeartbeat)
+	return health.SettingsDiffer(i.settings(), OptionWebhook, OptionTemplate, OptionHeartbeat, OptionRouting)
 }
 
 // settings returns the digests of the options of the live nodes that report them.

@@ -22,7 +22,7 @@ type SupervisorConfig struct {
 	// HasPrometheusConfig says that the node has a Prometheus configuration file, which may get jobs and rules at any
 	// time.
 	HasPrometheusConfig bool
-	// HasReceivers says that the node has a webhook or a heartbeat URL, which are served even without rules.
+	// HasReceivers says that the node has a webhook, a heartbeat URL or a router, which run even without rules.
 	HasReceivers bool
 }
 

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -15,6 +17,8 @@ type Monitoring struct {
 	Evaluator     Evaluator
 	Scraper       Scraper
 	Notifier      Notifier
+	Feed          Feed
+	Router        Router
 	Alertmanagers Alertmanagers
 	Owners        Owners
 }
@@ -37,6 +41,18 @@ type Notifier interface {
 	Unsent() string
 	// TryNotifying is TestAlert of outbound.Node. It waits for the receivers.
 	TryNotifying(ctx context.Context) ([]notification.Response, error)
+}
+
+// Feed has the alerts of the groups that this node evaluates: routing.Feed.
+type Feed interface {
+	// Snapshots is Alerts of outbound.Node.
+	Snapshots(known []uint64) []routing.Snapshot
+}
+
+// Router has the receivers of ALERTMANAGER_CONFIG: routing.Service.
+type Router interface {
+	// TestAlert sends a test alert to the receivers that it is routed to, and waits for their responses.
+	TestAlert(ctx context.Context) []notification.Response
 }
 
 // Alertmanagers are those of PROMETHEUS_CONFIG.
@@ -76,7 +92,19 @@ func (m *Monitoring) Ownership(_ context.Context, known []uint64) ([]ownership.R
 
 // TestAlert implements outbound.Node.
 func (m *Monitoring) TestAlert(ctx context.Context) ([]notification.Response, error) {
-	return m.Notifier.TryNotifying(ctx)
+	routed := make(chan []notification.Response, 1)
+	go func() { routed <- m.Router.TestAlert(ctx) }() // so that a receiver that hangs takes no time from the others
+	responses, err := m.Notifier.TryNotifying(ctx)
+	responses = append(responses, <-routed...)
+	if len(responses) > 0 && fault.KindOf(err) == fault.Conflict {
+		return responses, nil // it has only routed receivers
+	}
+	return responses, err
+}
+
+// Alerts implements outbound.Node.
+func (m *Monitoring) Alerts(_ context.Context, known []uint64) ([]routing.Snapshot, error) {
+	return m.Feed.Snapshots(known), nil
 }
 
 // Targets implements outbound.Node.

@@ -20,10 +20,6 @@ import (
 var _ outbound.Notifier = (*Notifier)(nil)
 
 const (
-	// resendInterval is how often Alertmanagers get the same alert.
-	resendInterval = time.Minute
-	// resendsMissed is how many resends may be lost before an Alertmanager resolves an alert.
-	resendsMissed = 4
 	// testAlertDuration is when Alertmanagers resolve a test alert.
 	testAlertDuration = time.Minute
 )
@@ -100,7 +96,7 @@ func (n *Notifier) Notify(group rule.Group, at time.Time, alerts []rule.Alert) {
 func Notifications(
 	d outbound.AlertDecorator, group rule.Group, at time.Time, alerts []rule.Alert,
 ) map[string]notification.Notification {
-	until := at.Add(resendsMissed * max(group.Interval, resendInterval))
+	until := group.ValidUntil(at)
 	all := make(map[string]notification.Notification, len(alerts))
 	for _, a := range alerts {
 		if a.FiredAt.IsZero() {
@@ -113,7 +109,7 @@ func Notifications(
 		all[notification.AlertID(a.Labels)] = notification.Notification{
 			Group: group.Key().String(), Identity: a.Labels, Labels: labels, Annotations: a.Annotations,
 			Fired: a.FiredAt.Truncate(time.Millisecond), Ended: a.ResolvedAt, Until: until,
-			Source: d.GeneratorURL(expressionOf(group, a)),
+			Source: d.GeneratorURL(group.ExpressionOf(a)),
 		}
 	}
 	return all
@@ -128,7 +124,7 @@ func (n *Notifier) takeDue(
 	sent := make(map[string]time.Time, len(current))
 	for id, one := range current {
 		last, known := n.mu.sent[group][id]
-		if !known || !at.Before(last.Add(resendInterval)) || one.Ended.After(last) || one.Fired.After(last) {
+		if !known || !at.Before(last.Add(rule.ResendInterval)) || one.Ended.After(last) || one.Fired.After(last) {
 			due, last = append(due, one), at
 		}
 		sent[id] = last
@@ -138,27 +134,6 @@ func (n *Notifier) takeDue(
 		delete(n.mu.sent, group)
 	}
 	return due
-}
-
-// expressionOf returns the expression of an alert's rule. Of rules with the same name, that is the one that shares the
-// most static labels with the alert.
-func expressionOf(group rule.Group, a rule.Alert) (expression string) {
-	most := -1
-	for _, r := range group.Rules {
-		if r.Alert == "" || r.Alert != a.Labels["alertname"] {
-			continue
-		}
-		equal := 0
-		for name, value := range r.Labels {
-			if a.Labels[name] == value {
-				equal++
-			}
-		}
-		if equal > most {
-			most, expression = equal, r.Expression
-		}
-	}
-	return expression
 }
 
 // TryNotifying sends a test alert from this node, as outbound.Node.TestAlert describes. It bypasses the queue.

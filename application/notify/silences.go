@@ -16,7 +16,7 @@ import (
 
 const (
 	silenceKind = "silence"
-	// silenceKept is how long an expired silence can be seen, as with Alertmanager. Of many only the newest expiredMax are kept.
+	// silenceKept is how long an expired silence is listed, as in Alertmanager. At most expiredMax are kept.
 	silenceKept = 5 * 24 * time.Hour
 	expiredMax  = 100
 )
@@ -28,52 +28,63 @@ type Silences struct {
 	entropy   outbound.Entropy
 	mu        struct {
 		sync.Mutex
-		changed <-chan struct{} // closed: rules are to be made again
-		rules   []muting
+		changed  <-chan struct{} // closed: compiled is out of date
+		compiled []compiledSilence
 	}
 }
 
-// muting is a silence that is ready for use.
-type muting struct {
+// compiledSilence is a silence with its matchers compiled.
+type compiledSilence struct {
 	silence.Silence
-	selects func(map[string]string) bool
+	matches func(map[string]string) bool
 }
 
-// NewSilences returns the silences among documents.
+// NewSilences returns the silences that are stored in documents.
 func NewSilences(documents outbound.Documents, clock outbound.Clock, entropy outbound.Entropy) *Silences {
 	return &Silences{documents: documents, clock: clock, entropy: entropy}
 }
 
-// Mute reports, at once, whether an active silence selects an alert.
+// Mute implements outbound.Silencer.
 func (s *Silences) Mute(labels map[string]string) bool {
 	now := s.clock.Now()
-	return slices.ContainsFunc(s.current(), func(m muting) bool { return m.State(now) == silence.Active && m.selects(labels) })
+	return slices.ContainsFunc(s.current(), func(m compiledSilence) bool { return m.State(now) == silence.Active && m.matches(labels) })
+}
+
+// Matching returns, at once, the IDs of the active silences that match the labels of an alert.
+func (s *Silences) Matching(labels map[string]string) (ids []string) {
+	now := s.clock.Now()
+	for _, one := range s.current() {
+		if one.State(now) == silence.Active && one.matches(labels) {
+			ids = append(ids, one.ID)
+		}
+	}
+	return ids
 }
 
 // current returns all silences as this node knows them.
-func (s *Silences) current() []muting {
+func (s *Silences) current() []compiledSilence {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.changed != nil {
 		select {
 		case <-s.mu.changed:
 		default:
-			return s.mu.rules
+			return s.mu.compiled
 		}
 	}
 	changed := s.documents.Changed()
 	list, err := s.list()
 	if err != nil {
-		return s.mu.rules
+		return s.mu.compiled
 	}
-	rules := make([]muting, 0, len(list))
+	compiled := make([]compiledSilence, 0, len(list))
 	for _, one := range list {
-		if selects, err := one.Compile(); err == nil {
-			rules = append(rules, muting{one, selects})
+		if matches, err := one.Compile(); err == nil {
+			compiled = append(compiled, compiledSilence{one, matches})
 		}
 	}
-	s.mu.changed, s.mu.rules = changed, rules
-	return rules
+	s.mu.changed, s.mu.compiled = changed, compiled
+	return compiled
 }
 
 func (s *Silences) list() ([]silence.Silence, error) {
@@ -119,36 +130,39 @@ func (s *Silences) Silence(ctx context.Context, id string) (silence.Silence, err
 // SetSilence implements inbound.Notifications.
 func (s *Silences) SetSilence(ctx context.Context, next silence.Silence) (string, error) {
 	now := s.clock.Now().UTC().Truncate(time.Millisecond)
-	if !next.Ends.After(now) {
-		return "", fault.Field("endsAt", "is in the past", "a time to come")
+	if !next.EndsAt.After(now) {
+		return "", fault.Field("endsAt", "is in the past", "a future time")
 	}
-	before, found := silence.Silence{}, false
+	previous, found := silence.Silence{}, false
 	if next.ID != "" {
 		var err error
-		if before, err = s.Silence(ctx, next.ID); err != nil {
+		if previous, err = s.Silence(ctx, next.ID); err != nil {
 			return "", err
 		}
 		found = true
 	}
-	if next.Starts.Before(now) && !(found && next.Starts.Equal(before.Starts)) {
-		next.Starts = now
+	switch {
+	case found && previous.State(now) == silence.Active && next.StartsAt.Unix() == previous.StartsAt.Unix():
+		next.StartsAt = previous.StartsAt // clients may drop the milliseconds
+	case next.StartsAt.Before(now):
+		next.StartsAt = now
 	}
-	next.Updated = now
-	if err := next.Check(); err != nil {
+	next.UpdatedAt = now
+	if err := next.Validate(); err != nil {
 		return "", err
 	}
-	if !found || !next.Continues(&before, now) {
+	if !found || !next.CanUpdate(&previous, now) {
 		next.ID = s.newID()
 	}
 	if err := s.put(ctx, next); err != nil {
 		return "", err
 	}
-	if found && next.ID != before.ID && before.State(now) != silence.Expired {
-		if err := s.end(ctx, before, now); err != nil {
+	if found && next.ID != previous.ID && previous.State(now) != silence.Expired {
+		if err := s.expire(ctx, previous, now); err != nil {
 			return "", err
 		}
 	}
-	s.tidy(ctx, now)
+	s.deleteExpired(ctx, now)
 	return next.ID, nil
 }
 
@@ -160,16 +174,16 @@ func (s *Silences) EndSilence(ctx context.Context, id string) error {
 	}
 	now := s.clock.Now().UTC().Truncate(time.Millisecond)
 	if one.State(now) == silence.Expired {
-		return fault.New(fault.Conflict, "silence_expired", "the silence has expired already")
+		return nil
 	}
-	return s.end(ctx, one, now)
+	return s.expire(ctx, one, now)
 }
 
-func (s *Silences) end(ctx context.Context, one silence.Silence, now time.Time) error {
-	if one.Starts.After(now) {
-		one.Starts = now
+func (s *Silences) expire(ctx context.Context, one silence.Silence, now time.Time) error {
+	if one.StartsAt.After(now) {
+		one.StartsAt = now
 	}
-	one.Ends, one.Updated = now, now
+	one.EndsAt, one.UpdatedAt = now, now
 	return s.put(ctx, one)
 }
 
@@ -182,16 +196,16 @@ func (s *Silences) put(ctx context.Context, one silence.Silence) error {
 	return err
 }
 
-// tidy removes what expired long ago. What it cannot remove now, the next call does.
-func (s *Silences) tidy(ctx context.Context, now time.Time) {
+// deleteExpired deletes the silences that expired long ago. The next call retries what fails.
+func (s *Silences) deleteExpired(ctx context.Context, now time.Time) {
 	list, err := s.list()
 	if err != nil {
 		return
 	}
 	list = slices.DeleteFunc(list, func(one silence.Silence) bool { return one.State(now) != silence.Expired })
-	slices.SortFunc(list, func(a, b silence.Silence) int { return cmp.Or(b.Ends.Compare(a.Ends), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b silence.Silence) int { return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID)) })
 	for i, one := range list {
-		if i >= expiredMax || now.Sub(one.Ends) > silenceKept {
+		if i >= expiredMax || now.Sub(one.EndsAt) > silenceKept {
 			_ = s.documents.Delete(ctx, silenceKind, one.ID, outbound.AnyRevision)
 		}
 	}

@@ -66,8 +66,8 @@ func TestSilences(t *testing.T) {
 		disk, other := map[string]string{"alertname": "DiskFull", "host": "a"}, map[string]string{"alertname": "Hot"}
 		now := time.Now().UTC()
 		first := silence.Silence{
-			Matchers: []silence.Matcher{{Name: "alertname", Value: "Disk.*", Pattern: true}, {Name: "host", Value: "b", Unlike: true}},
-			Starts:   now.Add(-time.Hour), Ends: now.Add(time.Hour), CreatedBy: "ops", Comment: "new disks",
+			Matchers: []silence.Matcher{{Name: "alertname", Value: "Disk.*", IsRegex: true}, {Name: "host", Value: "b", Negated: true}},
+			StartsAt: now.Add(-time.Hour), EndsAt: now.Add(time.Hour), CreatedBy: "ops", Comment: "new disks",
 		}
 		set := func(one silence.Silence) string {
 			t.Helper()
@@ -93,7 +93,7 @@ func TestSilences(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept.Ends = now.Add(2 * time.Hour)
+		kept.EndsAt = now.Add(2 * time.Hour)
 		if again := set(kept); again != id {
 			t.Errorf("a longer one has the id %s, want %s", again, id)
 		}
@@ -109,11 +109,11 @@ func TestSilences(t *testing.T) {
 		if err := s.EndSilence(t.Context(), next); err != nil || s.Mute(other) {
 			t.Errorf("it did not end: %v", err)
 		}
-		if err := s.EndSilence(t.Context(), next); fault.KindOf(err) != fault.Conflict {
-			t.Errorf("it ends twice: %v", err)
+		if err := s.EndSilence(t.Context(), next); err != nil {
+			t.Errorf("expiring it twice: %v, want success as in Alertmanager", err)
 		}
 		time.Sleep(6 * 24 * time.Hour)
-		first.Starts, first.Ends = time.Now(), time.Now().Add(time.Hour)
+		first.StartsAt, first.EndsAt = time.Now(), time.Now().Add(time.Hour)
 		set(first)
 		if all, err := s.Silences(t.Context()); err != nil || len(all) != 1 {
 			t.Errorf("%d silences, %v; want those that ended long ago to be gone", len(all), err)
@@ -126,17 +126,17 @@ func TestWrongSilences(t *testing.T) {
 		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, clock{time.Now()}, &one{})
 		good := []silence.Matcher{{Name: "a", Value: "b"}}
 		for what, wrong := range map[string]silence.Silence{
-			"no matcher":        {Ends: time.Now().Add(time.Hour)},
-			"all alerts":        {Ends: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: ".*", Pattern: true}}},
-			"a wrong pattern":   {Ends: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: "(", Pattern: true}}},
-			"over":              {Ends: time.Now().Add(-time.Hour), Matchers: good},
-			"ends before start": {Starts: time.Now().Add(2 * time.Hour), Ends: time.Now().Add(time.Hour), Matchers: good},
+			"no matcher":        {EndsAt: time.Now().Add(time.Hour)},
+			"all alerts":        {EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: ".*", IsRegex: true}}},
+			"a wrong pattern":   {EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: "(", IsRegex: true}}},
+			"over":              {EndsAt: time.Now().Add(-time.Hour), Matchers: good},
+			"ends before start": {StartsAt: time.Now().Add(2 * time.Hour), EndsAt: time.Now().Add(time.Hour), Matchers: good},
 		} {
 			if _, err := s.SetSilence(t.Context(), wrong); fault.KindOf(err) != fault.Invalid {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		if _, err := s.SetSilence(t.Context(), silence.Silence{ID: "x", Ends: time.Now().Add(time.Hour), Matchers: good}); fault.KindOf(err) != fault.NotFound {
+		if _, err := s.SetSilence(t.Context(), silence.Silence{ID: "x", EndsAt: time.Now().Add(time.Hour), Matchers: good}); fault.KindOf(err) != fault.NotFound {
 			t.Errorf("an unknown one is changed: %v", err)
 		}
 	})

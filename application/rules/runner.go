@@ -148,7 +148,8 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			return 0, err
 		}
 		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
-		if failover && len(gr.state.alerts) > 0 {
+		// The router also needs to know that there are none.
+		if failover && gr.state.alerts != nil {
 			gr.unnotified = &evaluation{plan: gr.plan, after: gr.state}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
+	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -54,6 +55,7 @@ var writeLimits = []limit{
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
 	{"rule files and other config objects of the cluster, compressed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
+	{"alerts posted to /api/v2/alerts that fire at once", routing.PostedAlertsMax, routing.ErrTooManyAlerts},
 	{"series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},

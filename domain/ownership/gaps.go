@@ -74,7 +74,7 @@ func (v *View) gapCause(t Task) (_ Cause, isGap bool) {
 		return NodeCutOff, true
 	}
 	// Alerting rules are still evaluated and sent on a full disk, so that the alert about it goes out.
-	return DiskFull, best.losesResults(t) && t.Kind != AlertingGroup
+	return DiskFull, best.losesResults(t) && t.Kind != AlertingGroup && t.Kind != Router
 }
 
 // lacksReceiver reports whether another member has a kind of receiver that the node does not have.

@@ -44,6 +44,8 @@ type Status struct {
 	Jobs []string
 	// Failures are the parts of the Prometheus configuration that do not work on the node.
 	Failures []target.Failure
+	// RoutingFailure is why the node does not deliver the routed notifications that it should, or "".
+	RoutingFailure string
 }
 
 // Report is what a node publishes about its ability to own tasks. It is immutable.

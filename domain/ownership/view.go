@@ -213,3 +213,9 @@ func (v *View) Removed(t Task) bool {
 	mayHave := func(r Report) bool { return r.Legacy || r.Rejected || r.Inventory.Has(t) }
 	return v.Unknown == 0 && !slices.ContainsFunc(v.Live, mayHave) && !slices.ContainsFunc(v.Down, mayHave)
 }
+
+// Offered reports whether a member is known to have a task, even if it is down.
+func (v *View) Offered(t Task) bool {
+	has := func(r Report) bool { return r.Inventory.Has(t) }
+	return slices.ContainsFunc(v.Live, has) || slices.ContainsFunc(v.Down, has)
+}

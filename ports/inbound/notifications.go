@@ -19,6 +19,6 @@ type Notifications interface {
 	// SetSilence adds a silence, which has no id, or changes the one with its id, and returns the id. If the one that is there selects
 	// other alerts or has ended, it stays as it was until now, and the new one gets another id.
 	SetSilence(ctx context.Context, s silence.Silence) (id string, err error)
-	// EndSilence ends a silence now. It returns the errors of Silence, and Conflict (silence_expired) if it has ended.
+	// EndSilence expires a silence now, unless it has expired. It returns the errors of Silence.
 	EndSilence(ctx context.Context, id string) error
 }

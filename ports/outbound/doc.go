@@ -12,6 +12,7 @@
 //   - documents.go: config objects that the whole cluster stores
 //   - rules.go: what evaluates rules, and where their alerts go
 //   - observer.go: the events of use cases
+//   - routing.go: what groups and delivers alerts as an alertmanager.yml says
 //   - environment.go: clock, timer and random numbers
 //
 // Unless its comment says otherwise, a method is safe for concurrent use and returns when its context ends. A method
@@ -19,4 +20,4 @@
 // error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound AlertRouter,BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Dispatcher,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -77,6 +78,9 @@ type Node interface {
 	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
 	// Conflict (no_receiver) if the node has none.
 	TestAlert(ctx context.Context) ([]notification.Response, error)
+	// Alerts returns the newest alerts of the rule groups that the node evaluates, and nothing if its version has no
+	// router. A snapshot whose digest is in known comes without its alerts.
+	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
 }
 
 // ShardQuerier reads given shards. One node of the cluster offers it to the others for its own replicas, and the

@@ -3,6 +3,8 @@ package commands
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,22 +16,67 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// alertsResponse is the displayed part of the response to GET /api/v1/alerts.
+// alertsResponse is the response of GET /api/v1/alerts.
 type alertsResponse struct {
-	Data struct {
-		Alerts []alertResponse
-	}
-	Warnings []string
+	Status string `json:"status"`
+	Data   struct {
+		Alerts []alertResponse `json:"alerts"`
+	} `json:"data"`
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 type alertResponse struct {
-	Labels, Annotations map[string]string
-	State               string
-	ActiveAt            time.Time
-	Value               string
+	Labels          map[string]string `json:"labels"`
+	Annotations     map[string]string `json:"annotations"`
+	State           string            `json:"state"`
+	ActiveAt        time.Time         `json:"activeAt"`
+	KeepFiringSince time.Time         `json:"keepFiringSince,omitzero"`
+	Value           string            `json:"value"`
+	// Suppressed is added here: "silenced", "inhibited" or both.
+	Suppressed []string `json:"suppressed,omitempty"`
+}
+
+// routedAlert is the part that is shown of an alert of GET /api/v2/alerts.
+type routedAlert struct {
+	Labels, RuleLabels, Annotations map[string]string
+	StartsAt                        time.Time
+	Status                          struct{ SilencedBy, InhibitedBy []string }
+}
+
+// merge marks the suppressed alerts, and adds those that other programs have posted. It reports whether there were any.
+func (r *alertsResponse) merge(routed []routedAlert) (changed bool) {
+	indexes := map[string][]int{}
+	for i, a := range r.Data.Alerts {
+		key := rule.LabelsKey(a.Labels)
+		indexes[key] = append(indexes[key], i)
+	}
+	for _, a := range routed {
+		var suppressed []string
+		if len(a.Status.SilencedBy) > 0 {
+			suppressed = append(suppressed, "silenced")
+		}
+		if len(a.Status.InhibitedBy) > 0 {
+			suppressed = append(suppressed, "inhibited")
+		}
+		if a.RuleLabels != nil {
+			a.Labels = a.RuleLabels
+		}
+		known := indexes[rule.LabelsKey(a.Labels)]
+		for _, i := range known {
+			r.Data.Alerts[i].Suppressed = suppressed
+		}
+		if len(known) == 0 {
+			r.Data.Alerts = append(r.Data.Alerts, alertResponse{
+				Labels: a.Labels, Annotations: a.Annotations, State: "firing", ActiveAt: a.StartsAt, Suppressed: suppressed,
+			})
+		}
+		changed = changed || len(known) == 0 || len(suppressed) > 0
+	}
+	return changed
 }
 
 func (c *factory) showAlerts() *cobra.Command {
@@ -38,9 +85,35 @@ func (c *factory) showAlerts() *cobra.Command {
 	return c.tableCommand(cmd, runAlerts)
 }
 
-func runAlerts(ctx context.Context, s *session) error {
-	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/api/v1/alerts"}, alertTable)
+// fetchAlerts returns the alerts of both of the server's lists, also as JSON.
+func fetchAlerts(ctx context.Context, s *session) (response alertsResponse, text []byte, err error) {
+	text, err = s.Fetch(ctx, client.Request{Path: "/api/v1/alerts"})
 	if err != nil {
+		return response, nil, err
+	}
+	if err := json.Unmarshal(text, &response); err != nil {
+		return response, nil, fmt.Errorf("read the server's response: %w", err)
+	}
+	routed, err := fetchJSON[[]routedAlert](ctx, s, client.Request{Path: "/api/v2/alerts"})
+	if err != nil && fault.KindOf(err) != fault.NotFound { // release 078e8c6 lacks the route
+		s.warn([]string{"silences, inhibitions and posted alerts are not shown: " + err.Error()})
+	}
+	if !response.merge(routed) {
+		return response, text, nil
+	}
+	text, err = json.Marshal(response)
+	return response, append(text, '\n'), err
+}
+
+func runAlerts(ctx context.Context, s *session) error {
+	if _, err := s.outputFormat(); err != nil {
+		return err
+	}
+	response, text, err := fetchAlerts(ctx, s)
+	if err != nil {
+		return err
+	}
+	if err := s.print(text, func() *show.Table { return alertTable(response) }); err != nil {
 		return err
 	}
 	firing := 0
@@ -59,13 +132,13 @@ func runAlerts(ctx context.Context, s *session) error {
 	return nil
 }
 
-// alertTable lists firing alerts first, and the oldest first within each state.
+// alertTable lists firing alerts first, and within a state the oldest first.
 func alertTable(response alertsResponse) *show.Table {
 	alerts := response.Data.Alerts
 	slices.SortStableFunc(alerts, func(a, b alertResponse) int {
 		return cmp.Or(cmp.Compare(a.State, b.State), a.ActiveAt.Compare(b.ActiveAt))
 	})
-	t := &show.Table{Columns: []string{"state", "alert", "labels", "active_since", "value", "summary"}}
+	t := &show.Table{Columns: []string{"state", "alert", "labels", "active_since", "value", "summary", "suppressed"}}
 	for _, a := range alerts {
 		var labels []string
 		for _, name := range slices.Sorted(maps.Keys(a.Labels)) {
@@ -77,7 +150,8 @@ func alertTable(response alertsResponse) *show.Table {
 		if number, err := strconv.ParseFloat(a.Value, 64); err == nil {
 			value = number
 		}
-		t.Add(a.State, a.Labels["alertname"], strings.Join(labels, " "), a.ActiveAt, value, cmp.Or(a.Annotations["summary"], a.Annotations["description"]))
+		t.Add(a.State, a.Labels["alertname"], strings.Join(labels, " "), a.ActiveAt, value,
+			cmp.Or(a.Annotations["summary"], a.Annotations["description"]), strings.Join(a.Suppressed, " "))
 	}
 	return t
 }

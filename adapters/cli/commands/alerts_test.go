@@ -6,26 +6,50 @@ import (
 )
 
 func TestAlerts(t *testing.T) {
-	const request = "GET /api/v1/alerts"
-	f := &fake{t: t, results: map[string]string{request: `{"status":"success","data":{"alerts":[]}}`}}
-	f.expect("alerts", 0, f.results[request], request)
+	const request, routed = "GET /api/v1/alerts", "GET /api/v2/alerts"
+	f := &fake{t: t, results: map[string]string{request: `{"status":"success","data":{"alerts":[]}}`, routed: `[]`}}
+	f.expect("alerts", 0, f.results[request], request, routed)
 	const pending = `{"labels":{"alertname":"Slow","host":"b","az":"x"},"annotations":{},"state":"pending","activeAt":"2026-01-02T03:04:05.5Z","value":"1.5e+00"}`
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + `]}}`
-	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY
-pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request)
-	f.expect("alerts -o csv", 0, "state,alert,labels,active_since,value,summary\npending,Slow,az=x host=b,2026-01-02T03:04:05.5Z,1.5,", request)
+	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED
+pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request, routed)
+	f.expect("alerts -o csv", 0, "state,alert,labels,active_since,value,summary,suppressed\npending,Slow,az=x host=b,2026-01-02T03:04:05.5Z,1.5,,", request, routed)
 
 	const firing = `{"labels":{"alertname":"High"},"annotations":{"summary":"too high \u001b[2J"},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"+Inf"}`
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + "," + firing + `]}}`
-	f.expect("alerts", 3, "1 alert fires", request)
+	f.expect("alerts", 3, "1 alert fires", request, routed)
 	if _, out, _ := f.run("alerts", "-o", "table"); !strings.Contains(out, "\nfiring   High") || strings.Index(out, "High") > strings.Index(out, "Slow") || strings.Contains(out, "\x1b") {
 		t.Errorf("the firing alert is not the first, or its text reaches the terminal: %q", out)
 	}
 	f.results[request] = `{"status":"success","data":{"alerts":[]},"warnings":["what node c evaluates is missing: it does not answer"]}`
-	f.expect("alerts", 1, "what node c evaluates is missing", request)
-	f.expect("alerts", 1, "some nodes did not respond", request)
+	f.expect("alerts", 1, "what node c evaluates is missing", request, routed)
+	f.expect("alerts", 1, "some nodes did not respond", request, routed)
 	f.results[request] = `403 {"status":"error","errorType":"forbidden","error":"this request is about all series","code":"missing_scope"}`
 	f.expect("alerts", 1, "this request is about all series", request)
+}
+
+func TestSuppressedAndPostedAlerts(t *testing.T) {
+	const ofRules, routed = "GET /api/v1/alerts", "GET /api/v2/alerts"
+	f := &fake{t: t, results: map[string]string{
+		ofRules: `{"status":"success","data":{"alerts":[` +
+			`{"labels":{"alertname":"High"},"annotations":{},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"2"}]}}`,
+		routed: `[{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},"status":{"inhibitedBy":["1"]}},` +
+			`{"labels":{"alertname":"Backup"},"startsAt":"2026-01-02T05:00:00Z","status":{"silencedBy":["id"]}}]`,
+	}}
+	code, out, _ := f.run("alerts", "-o", "csv")
+	const want = "firing,High,,2026-01-02T04:00:00Z,2,,inhibited\nfiring,Backup,,2026-01-02T05:00:00Z,,,silenced\n"
+	if code != 3 || !strings.HasSuffix(out, want) {
+		t.Errorf("exit code %d and\n%s, want 3 and\n%s", code, out, want)
+	}
+	if _, out, _ := f.run("alerts", "-o", "json"); !strings.Contains(out, `"value":"2","suppressed":["inhibited"]`) {
+		t.Errorf("the JSON does not say that the alert is inhibited: %s", out)
+	}
+	f.results[routed] = `404 {"error":{"code":"not_found","message":"there is no such route"}}`
+	if code, _, errs := f.run("alerts"); code != 3 || strings.Contains(errs, "not shown") {
+		t.Errorf("with a server without the route: exit code %d, %q; want 3 and no warning", code, errs)
+	}
+	f.results[routed] = `422 "no quorum"`
+	f.expect("alerts", 3, "posted alerts are not shown", ofRules, routed)
 }
 
 func TestTargets(t *testing.T) {

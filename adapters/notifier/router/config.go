@@ -1,47 +1,142 @@
-// Package router routes, groups, inhibits and delivers alerts as an alertmanager.yml says, with Alertmanager's own
-// packages.
 package router
 
 import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"path/filepath"
+	"reflect"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"time"
 
 	"github.com/prometheus/alertmanager/config"
 	"github.com/prometheus/alertmanager/config/receiver"
 	"github.com/prometheus/alertmanager/dispatch"
+	"github.com/prometheus/alertmanager/featurecontrol"
+	"github.com/prometheus/alertmanager/matcher/compat"
 	"github.com/prometheus/alertmanager/notify"
 	"github.com/prometheus/alertmanager/template"
+	"github.com/prometheus/alertmanager/timeinterval"
+	"go.yaml.in/yaml/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 )
 
-// Config is a loaded alertmanager.yml. It is immutable.
-type Config struct {
+// loadedConfig is an alertmanager.yml that is ready for use. It is immutable.
+type loadedConfig struct {
 	file         *config.Config
 	route        *dispatch.Route
 	templates    *template.Template
-	integrations map[string][]notify.Integration // by receiver
+	intervals    *timeinterval.Intervener
+	integrations map[string][]notify.Integration // by receiver; only those that a route uses
+	public       routing.Config
+	digest       string
 }
 
-// Load reads an alertmanager.yml and its templates. Links in notifications lead to externalURL.
-func Load(path string, externalURL *url.URL, logger *slog.Logger) (*Config, error) {
+// useDefaultMatcherSyntax selects what Alertmanager accepts without feature flags. The setting is global.
+var useDefaultMatcherSyntax = sync.OnceFunc(func() {
+	compat.InitFromFlags(slog.New(slog.DiscardHandler), featurecontrol.NoopFlags{})
+})
+
+// defaultConfig groups alerts for the API while no file is loaded.
+var defaultConfig = sync.OnceValue(func() *loadedConfig {
+	file, err := config.Load("{route: {receiver: default, group_by: [alertname]}, receivers: [{name: default}]}")
+	if err != nil {
+		panic(fmt.Sprintf("the default routing configuration is invalid: %v", err))
+	}
+	return newLoadedConfig(file)
+})
+
+func newLoadedConfig(file *config.Config) *loadedConfig {
+	intervals := map[string][]timeinterval.TimeInterval{}
+	for _, i := range file.MuteTimeIntervals {
+		intervals[i.Name] = i.TimeIntervals
+	}
+	for _, i := range file.TimeIntervals {
+		intervals[i.Name] = i.TimeIntervals
+	}
+	return &loadedConfig{
+		file: file, route: dispatch.NewRoute(file.Route, nil), intervals: timeinterval.NewIntervener(intervals),
+		integrations: map[string][]notify.Integration{}, public: publicPart(file),
+	}
+}
+
+// loadConfig reads an alertmanager.yml and its templates. Links in notifications lead to externalURL.
+func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *loadedConfig, err error) {
+	defer func() { // a file must not end the process, whatever Alertmanager's parser makes of it
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the file cannot be loaded: %v", cause)
+		}
+	}()
+	useDefaultMatcherSyntax()
 	file, err := config.LoadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	templates, err := template.FromGlobs(file.Templates)
+	c := newLoadedConfig(file)
+	c.templates, err = template.FromGlobs(file.Templates)
 	if err != nil {
 		return nil, fmt.Errorf("parse templates: %w", err)
 	}
-	templates.ExternalURL = externalURL
-	c := &Config{
-		file: file, route: dispatch.NewRoute(file.Route, nil), templates: templates,
-		integrations: map[string][]notify.Integration{},
-	}
+	c.templates.ExternalURL = externalURL
+	used := map[string]bool{}
+	c.route.Walk(func(r *dispatch.Route) { used[r.RouteOpts.Receiver] = true })
 	for _, r := range file.Receivers {
-		c.integrations[r.Name], err = receiver.BuildReceiverIntegrations(r, templates, logger)
+		if !used[r.Name] {
+			continue
+		}
+		c.integrations[r.Name], err = receiver.BuildReceiverIntegrations(r, c.templates, logger)
 		if err != nil {
 			return nil, fmt.Errorf("build receiver %q: %w", r.Name, err)
 		}
 	}
+	if !reflect.ValueOf(file.TracingConfig).IsZero() || !reflect.ValueOf(file.EventRecorder).IsZero() {
+		logger.Warn("the sections tracing and event_recorder of ALERTMANAGER_CONFIG have no effect")
+	}
 	return c, nil
+}
+
+// publicPart copies the sections that hold no secret. Alertmanager's own masking is not enough: it shows credentials in
+// plain URLs, headers and custom fields.
+func publicPart(file *config.Config) routing.Config {
+	shown := config.Config{
+		Route: file.Route, InhibitRules: file.InhibitRules,
+		MuteTimeIntervals: file.MuteTimeIntervals, TimeIntervals: file.TimeIntervals,
+	}
+	public := routing.Config{ResolveTimeout: time.Duration(file.Global.ResolveTimeout), Version: moduleVersion()}
+	for _, r := range file.Receivers {
+		shown.Receivers = append(shown.Receivers, config.Receiver{Name: r.Name})
+		public.Receivers = append(public.Receivers, routing.Receiver{Name: r.Name, Labels: r.Labels})
+	}
+	public.YAML = shown.String()
+	return public
+}
+
+// moduleVersion returns the version of Alertmanager's packages in this binary, or "" if it does not say.
+func moduleVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, module := range info.Deps {
+			if module.Path == "github.com/prometheus/alertmanager" {
+				return strings.TrimPrefix(module.Version, "v")
+			}
+		}
+	}
+	return ""
+}
+
+// TemplateFiles returns the files that match the section templates of an alertmanager.yml at path with this content.
+// Errors are left to Source.Load.
+func TemplateFiles(path string, content []byte) (paths []string) {
+	var file struct{ Templates []string }
+	_ = yaml.Unmarshal(content, &file)
+	for _, pattern := range file.Templates {
+		if !filepath.IsAbs(pattern) {
+			pattern = filepath.Join(filepath.Dir(path), pattern)
+		}
+		matches, _ := filepath.Glob(pattern)
+		paths = append(paths, matches...)
+	}
+	return paths
 }

@@ -70,6 +70,8 @@ const (
 	WorkerOwnershipProcedure = "/raftmetrics.worker.v1.Worker/Ownership"
 	// WorkerTestAlertProcedure is the fully-qualified name of the Worker's TestAlert RPC.
 	WorkerTestAlertProcedure = "/raftmetrics.worker.v1.Worker/TestAlert"
+	// WorkerAlertsProcedure is the fully-qualified name of the Worker's Alerts RPC.
+	WorkerAlertsProcedure = "/raftmetrics.worker.v1.Worker/Alerts"
 )
 
 // WorkerClient is a client for the raftmetrics.worker.v1.Worker service.
@@ -111,6 +113,8 @@ type WorkerClient interface {
 	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
 	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
+	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
+	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
 }
 
 // NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. By default, it
@@ -232,6 +236,12 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("TestAlert")),
 			connect.WithClientOptions(opts...),
 		),
+		alerts: connect.NewClient[AlertsRequest, AlertsResponse](
+			httpClient,
+			baseURL+WorkerAlertsProcedure,
+			connect.WithSchema(workerMethods.ByName("Alerts")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -255,6 +265,7 @@ type workerClient struct {
 	metrics     *connect.Client[MetricsRequest, MetricsResponse]
 	ownership   *connect.Client[OwnershipRequest, OwnershipResponse]
 	testAlert   *connect.Client[TestAlertRequest, TestAlertResponse]
+	alerts      *connect.Client[AlertsRequest, AlertsResponse]
 }
 
 // Partials calls raftmetrics.worker.v1.Worker.Partials.
@@ -415,6 +426,15 @@ func (c *workerClient) TestAlert(ctx context.Context, req *TestAlertRequest) (*T
 	return nil, err
 }
 
+// Alerts calls raftmetrics.worker.v1.Worker.Alerts.
+func (c *workerClient) Alerts(ctx context.Context, req *AlertsRequest) (*AlertsResponse, error) {
+	response, err := c.alerts.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // WorkerHandler is an implementation of the raftmetrics.worker.v1.Worker service.
 type WorkerHandler interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
@@ -454,6 +474,8 @@ type WorkerHandler interface {
 	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
 	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
+	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
+	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
 }
 
 // NewWorkerHandler builds an HTTP handler from the service implementation. It returns the path on
@@ -571,6 +593,12 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("TestAlert")),
 		connect.WithHandlerOptions(opts...),
 	)
+	workerAlertsHandler := connect.NewUnaryHandlerSimple(
+		WorkerAlertsProcedure,
+		svc.Alerts,
+		connect.WithSchema(workerMethods.ByName("Alerts")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/raftmetrics.worker.v1.Worker/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case WorkerPartialsProcedure:
@@ -609,6 +637,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerOwnershipHandler.ServeHTTP(w, r)
 		case WorkerTestAlertProcedure:
 			workerTestAlertHandler.ServeHTTP(w, r)
+		case WorkerAlertsProcedure:
+			workerAlertsHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -688,4 +718,8 @@ func (UnimplementedWorkerHandler) Ownership(context.Context, *OwnershipRequest) 
 
 func (UnimplementedWorkerHandler) TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.TestAlert is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Alerts is not implemented"))
 }

@@ -4373,6 +4373,7 @@ type OwnershipReport struct {
 	Failures        []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
 	DiskFull        bool                   `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	Jobs            []string               `protobuf:"bytes,14,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	RoutingFailure  string                 `protobuf:"bytes,15,opt,name=routing_failure,json=routingFailure,proto3" json:"routing_failure,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4503,6 +4504,13 @@ func (x *OwnershipReport) GetJobs() []string {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *OwnershipReport) GetRoutingFailure() string {
+	if x != nil {
+		return x.RoutingFailure
+	}
+	return ""
 }
 
 // ConfigFailure is target.Failure.
@@ -4820,6 +4828,264 @@ func (x *MetricsResponse) GetText() []byte {
 		return x.Text
 	}
 	return nil
+}
+
+type AlertsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Known         []uint64               `protobuf:"fixed64,1,rep,packed,name=known,proto3" json:"known,omitempty"` // digests of the snapshots that the caller has
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlertsRequest) Reset() {
+	*x = AlertsRequest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlertsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlertsRequest) ProtoMessage() {}
+
+func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
+func (*AlertsRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *AlertsRequest) GetKnown() []uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
+type AlertsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Snapshots     []*AlertSnapshot       `protobuf:"bytes,1,rep,name=snapshots,proto3" json:"snapshots,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlertsResponse) Reset() {
+	*x = AlertsResponse{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlertsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlertsResponse) ProtoMessage() {}
+
+func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
+func (*AlertsResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+// AlertSnapshot is routing.Snapshot.
+type AlertSnapshot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        uint64                 `protobuf:"fixed64,1,opt,name=source,proto3" json:"source,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"` // micros since 1970
+	IntervalNanos int64                  `protobuf:"varint,3,opt,name=interval_nanos,json=intervalNanos,proto3" json:"interval_nanos,omitempty"`
+	Digest        uint64                 `protobuf:"fixed64,4,opt,name=digest,proto3" json:"digest,omitempty"`
+	Alerts        []*RoutedAlert         `protobuf:"bytes,5,rep,name=alerts,proto3" json:"alerts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlertSnapshot) Reset() {
+	*x = AlertSnapshot{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlertSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlertSnapshot) ProtoMessage() {}
+
+func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
+func (*AlertSnapshot) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *AlertSnapshot) GetSource() uint64 {
+	if x != nil {
+		return x.Source
+	}
+	return 0
+}
+
+func (x *AlertSnapshot) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *AlertSnapshot) GetIntervalNanos() int64 {
+	if x != nil {
+		return x.IntervalNanos
+	}
+	return 0
+}
+
+func (x *AlertSnapshot) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *AlertSnapshot) GetAlerts() []*RoutedAlert {
+	if x != nil {
+		return x.Alerts
+	}
+	return nil
+}
+
+// RoutedAlert is routing.Alert. Its times are micros since 1970; 0: none.
+type RoutedAlert struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Labels        map[string]string      `protobuf:"bytes,1,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	RuleLabels    map[string]string      `protobuf:"bytes,2,rep,name=rule_labels,json=ruleLabels,proto3" json:"rule_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Annotations   map[string]string      `protobuf:"bytes,3,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	GeneratorUrl  string                 `protobuf:"bytes,4,opt,name=generator_url,json=generatorUrl,proto3" json:"generator_url,omitempty"`
+	StartsAt      int64                  `protobuf:"zigzag64,5,opt,name=starts_at,json=startsAt,proto3" json:"starts_at,omitempty"`
+	ResolvedAt    int64                  `protobuf:"zigzag64,6,opt,name=resolved_at,json=resolvedAt,proto3" json:"resolved_at,omitempty"`
+	ValidUntil    int64                  `protobuf:"zigzag64,7,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoutedAlert) Reset() {
+	*x = RoutedAlert{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoutedAlert) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoutedAlert) ProtoMessage() {}
+
+func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
+func (*RoutedAlert) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *RoutedAlert) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *RoutedAlert) GetRuleLabels() map[string]string {
+	if x != nil {
+		return x.RuleLabels
+	}
+	return nil
+}
+
+func (x *RoutedAlert) GetAnnotations() map[string]string {
+	if x != nil {
+		return x.Annotations
+	}
+	return nil
+}
+
+func (x *RoutedAlert) GetGeneratorUrl() string {
+	if x != nil {
+		return x.GeneratorUrl
+	}
+	return ""
+}
+
+func (x *RoutedAlert) GetStartsAt() int64 {
+	if x != nil {
+		return x.StartsAt
+	}
+	return 0
+}
+
+func (x *RoutedAlert) GetResolvedAt() int64 {
+	if x != nil {
+		return x.ResolvedAt
+	}
+	return 0
+}
+
+func (x *RoutedAlert) GetValidUntil() int64 {
+	if x != nil {
+		return x.ValidUntil
+	}
+	return 0
 }
 
 var File_adapters_rpc_workerpb_worker_proto protoreflect.FileDescriptor
@@ -5215,7 +5481,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xa5\x05\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xce\x05\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5231,7 +5497,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05files\x18\v \x01(\rR\x05files\x12@\n" +
 	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x12\x1b\n" +
 	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x12\x12\n" +
-	"\x04jobs\x18\x0e \x03(\tR\x04jobs\x1a;\n" +
+	"\x04jobs\x18\x0e \x03(\tR\x04jobs\x12'\n" +
+	"\x0frouting_failure\x18\x0f \x01(\tR\x0eroutingFailure\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
@@ -5253,11 +5520,41 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\afailure\x18\x02 \x01(\v2\x1c.raftmetrics.worker.v1.FaultR\afailure\"\x10\n" +
 	"\x0eMetricsRequest\"%\n" +
 	"\x0fMetricsResponse\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text*S\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"%\n" +
+	"\rAlertsRequest\x12\x14\n" +
+	"\x05known\x18\x01 \x03(\x06R\x05known\"T\n" +
+	"\x0eAlertsResponse\x12B\n" +
+	"\tsnapshots\x18\x01 \x03(\v2$.raftmetrics.worker.v1.AlertSnapshotR\tsnapshots\"\xb2\x01\n" +
+	"\rAlertSnapshot\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\x06R\x06source\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
+	"\x0einterval_nanos\x18\x03 \x01(\x03R\rintervalNanos\x12\x16\n" +
+	"\x06digest\x18\x04 \x01(\x06R\x06digest\x12:\n" +
+	"\x06alerts\x18\x05 \x03(\v2\".raftmetrics.worker.v1.RoutedAlertR\x06alerts\"\xbf\x04\n" +
+	"\vRoutedAlert\x12F\n" +
+	"\x06labels\x18\x01 \x03(\v2..raftmetrics.worker.v1.RoutedAlert.LabelsEntryR\x06labels\x12S\n" +
+	"\vrule_labels\x18\x02 \x03(\v22.raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntryR\n" +
+	"ruleLabels\x12U\n" +
+	"\vannotations\x18\x03 \x03(\v23.raftmetrics.worker.v1.RoutedAlert.AnnotationsEntryR\vannotations\x12#\n" +
+	"\rgenerator_url\x18\x04 \x01(\tR\fgeneratorUrl\x12\x1b\n" +
+	"\tstarts_at\x18\x05 \x01(\x12R\bstartsAt\x12\x1f\n" +
+	"\vresolved_at\x18\x06 \x01(\x12R\n" +
+	"resolvedAt\x12\x1f\n" +
+	"\vvalid_until\x18\a \x01(\x12R\n" +
+	"validUntil\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a=\n" +
+	"\x0fRuleLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
+	"\x10AnnotationsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*S\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\xe7\f\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\xbe\r\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
 	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12R\n" +
@@ -5277,7 +5574,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aTargets\x12%.raftmetrics.worker.v1.TargetsRequest\x1a&.raftmetrics.worker.v1.TargetsResponse\x12X\n" +
 	"\aMetrics\x12%.raftmetrics.worker.v1.MetricsRequest\x1a&.raftmetrics.worker.v1.MetricsResponse\x12^\n" +
 	"\tOwnership\x12'.raftmetrics.worker.v1.OwnershipRequest\x1a(.raftmetrics.worker.v1.OwnershipResponse\x12^\n" +
-	"\tTestAlert\x12'.raftmetrics.worker.v1.TestAlertRequest\x1a(.raftmetrics.worker.v1.TestAlertResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
+	"\tTestAlert\x12'.raftmetrics.worker.v1.TestAlertRequest\x1a(.raftmetrics.worker.v1.TestAlertResponse\x12U\n" +
+	"\x06Alerts\x12$.raftmetrics.worker.v1.AlertsRequest\x1a%.raftmetrics.worker.v1.AlertsResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
 
 var (
 	file_adapters_rpc_workerpb_worker_proto_rawDescOnce sync.Once
@@ -5292,7 +5590,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 85)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),               // 1: raftmetrics.worker.v1.Fault
@@ -5363,16 +5661,23 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*TestAlertResult)(nil),     // 66: raftmetrics.worker.v1.TestAlertResult
 	(*MetricsRequest)(nil),      // 67: raftmetrics.worker.v1.MetricsRequest
 	(*MetricsResponse)(nil),     // 68: raftmetrics.worker.v1.MetricsResponse
-	nil,                         // 69: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                         // 70: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                         // 71: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                         // 72: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                         // 73: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                         // 74: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                         // 75: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                         // 76: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                         // 77: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                         // 78: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	(*AlertsRequest)(nil),       // 69: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),      // 70: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),       // 71: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),         // 72: raftmetrics.worker.v1.RoutedAlert
+	nil,                         // 73: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                         // 74: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                         // 75: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                         // 76: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                         // 77: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                         // 78: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                         // 79: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                         // 80: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                         // 81: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                         // 82: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                         // 83: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                         // 84: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                         // 85: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -5412,65 +5717,72 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	47, // 34: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
 	52, // 35: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
 	53, // 36: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	69, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	70, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	73, // 37: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	74, // 38: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
 	54, // 39: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	71, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	72, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	75, // 40: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	76, // 41: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
 	57, // 42: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
 	58, // 43: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	73, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	74, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	75, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	76, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	77, // 44: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	78, // 45: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	79, // 46: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	80, // 47: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
 	61, // 48: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	77, // 49: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	81, // 49: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
 	63, // 50: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	78, // 51: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	82, // 51: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
 	62, // 52: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
 	66, // 53: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
 	1,  // 54: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	8,  // 55: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	13, // 56: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	17, // 57: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	24, // 58: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	22, // 59: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	28, // 60: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	33, // 61: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	35, // 62: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	38, // 63: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	40, // 64: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	42, // 65: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	44, // 66: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	48, // 67: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	50, // 68: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	55, // 69: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	67, // 70: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	59, // 71: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	64, // 72: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	9,  // 73: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	14, // 74: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	19, // 75: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	25, // 76: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	23, // 77: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	32, // 78: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	34, // 79: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	36, // 80: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	39, // 81: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	41, // 82: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	43, // 83: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	45, // 84: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	49, // 85: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	51, // 86: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	56, // 87: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	68, // 88: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	60, // 89: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	65, // 90: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	73, // [73:91] is the sub-list for method output_type
-	55, // [55:73] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	71, // 55: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	72, // 56: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	83, // 57: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	84, // 58: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	85, // 59: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	8,  // 60: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	13, // 61: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	17, // 62: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	24, // 63: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	22, // 64: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	28, // 65: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	33, // 66: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	35, // 67: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	38, // 68: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	40, // 69: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	42, // 70: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	44, // 71: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	48, // 72: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	50, // 73: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	55, // 74: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	67, // 75: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	59, // 76: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	64, // 77: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	69, // 78: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	9,  // 79: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	14, // 80: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	19, // 81: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	25, // 82: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	23, // 83: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	32, // 84: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	34, // 85: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	36, // 86: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	39, // 87: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	41, // 88: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	43, // 89: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	45, // 90: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	49, // 91: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	51, // 92: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	56, // 93: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	68, // 94: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	60, // 95: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	65, // 96: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	70, // 97: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	79, // [79:98] is the sub-list for method output_type
+	60, // [60:79] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -5486,7 +5798,7 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   78,
+			NumMessages:   85,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,11 +1,10 @@
-// Package silence has the wishes of people not to hear of some alerts for a while.
+// Package silence has Alertmanager's silences: matchers that mute the notifications of alerts for a time.
 package silence
 
 import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -15,45 +14,47 @@ import (
 const (
 	// MatchersMax bounds the matchers of a silence.
 	MatchersMax = 64
-	// TextBytesMax bounds each text of a silence.
+	// TextBytesMax bounds each matcher, the author, the comment, and the annotations of a silence.
 	TextBytesMax = 4 << 10
 )
 
-// Matcher is a condition on a label. Labels that an alert does not have are empty.
+// Matcher is a condition on a label. A missing label has the empty value. Its JSON form is stored.
 type Matcher struct {
 	Name, Value string
-	Pattern     bool // Value is a regular expression for the whole text
-	Unlike      bool // the condition is that it does not match
+	IsRegex     bool `json:"Pattern"` // Value is a regular expression, anchored at both ends
+	Negated     bool `json:"Unlike"`
 }
 
-// Compile returns a function that reports whether a text satisfies m.
+// Compile returns a function that reports whether a label value satisfies m.
 func (m Matcher) Compile() (func(string) bool, error) {
-	if !m.Pattern {
-		return func(text string) bool { return (text == m.Value) != m.Unlike }, nil
+	if !m.IsRegex {
+		return func(value string) bool { return (value == m.Value) != m.Negated }, nil
 	}
 	if err := metric.CheckPattern("matchers", m.Value); err != nil {
 		return nil, err
 	}
-	pattern, err := regexp.Compile("^(?s:" + m.Value + ")$")
+	pattern, err := regexp.Compile("^(?:" + m.Value + ")$")
 	if err != nil {
-		return nil, fault.Field("matchers", "have a wrong pattern for "+m.Name, "a regular expression")
+		return nil, fault.Field("matchers", "have an invalid pattern for "+m.Name, "a regular expression")
 	}
-	return func(text string) bool { return pattern.MatchString(text) != m.Unlike }, nil
+	return func(value string) bool { return pattern.MatchString(value) != m.Negated }, nil
 }
 
-// Silence selects the alerts that satisfy all matchers, from one time to another.
+// Silence mutes the alerts that satisfy all of its matchers, from one time to another. Its JSON form is stored.
 type Silence struct {
 	ID                 string
 	Matchers           []Matcher
-	Starts, Ends       time.Time
-	Updated            time.Time
+	StartsAt           time.Time `json:"Starts"`
+	EndsAt             time.Time `json:"Ends"`
+	UpdatedAt          time.Time `json:"Updated"`
 	CreatedBy, Comment string
+	Annotations        map[string]string `json:",omitempty"`
 }
 
-// State says whether a silence is in force.
+// State says whether a silence is in effect.
 type State string
 
-// The states, in the order in which people see them.
+// The states, as Alertmanager names them.
 const (
 	Active  State = "active"
 	Pending State = "pending"
@@ -63,62 +64,70 @@ const (
 // State returns the state of s at a time.
 func (s *Silence) State(now time.Time) State {
 	switch {
-	case !now.Before(s.Ends):
+	case !now.Before(s.EndsAt):
 		return Expired
-	case now.Before(s.Starts):
+	case now.Before(s.StartsAt):
 		return Pending
 	}
 	return Active
 }
 
-// Check returns an error for a silence that cannot be.
-func (s *Silence) Check() error {
+// Validate returns an error for an invalid silence. As in Alertmanager, one matcher must be negated or reject the empty
+// value, so that nobody silences all alerts by accident.
+func (s *Silence) Validate() error {
 	if len(s.Matchers) == 0 || len(s.Matchers) > MatchersMax {
 		return fault.Field("matchers", "are missing or too many", "1 to 64")
 	}
-	all := true // alerts
+	selective := false
 	for _, m := range s.Matchers {
 		if m.Name == "" || len(m.Name)+len(m.Value) > TextBytesMax {
-			return fault.Field("matchers", "have a name or value that cannot be", "names of labels, and at most 4096 bytes")
+			return fault.Field("matchers", "have an empty name or are too long", "a label name, and at most 4096 bytes")
 		}
-		match, err := m.Compile()
+		matches, err := m.Compile()
 		if err != nil {
 			return err
 		}
-		all = all && match("")
+		selective = selective || m.Negated || !matches("")
+	}
+	annotationBytes := 0
+	for name, value := range s.Annotations {
+		annotationBytes += len(name) + len(value)
 	}
 	switch {
-	case all:
-		return fault.Field("matchers", "all match labels that are not there", "at least one that does not match an empty text")
+	case !selective:
+		return fault.Field("matchers", "all match the empty string", "at least one that does not")
 	case len(s.CreatedBy) > TextBytesMax || len(s.Comment) > TextBytesMax:
 		return fault.Field("comment", "is too long", "at most 4096 bytes")
-	case !s.Starts.Before(s.Ends):
+	case annotationBytes > TextBytesMax:
+		return fault.Field("annotations", "are too long", "at most 4096 bytes")
+	case !s.StartsAt.Before(s.EndsAt):
 		return fault.Field("endsAt", "is not after startsAt", "a later time")
 	}
 	return nil
 }
 
-// Continues reports whether s may take the place of before under its id: it selects the same alerts, and rewrites nothing that is past.
-func (s *Silence) Continues(before *Silence, now time.Time) bool {
-	if !slices.Equal(s.Matchers, before.Matchers) {
+// CanUpdate reports whether s may replace previous under its ID: it has the same matchers and rewrites no history.
+func (s *Silence) CanUpdate(previous *Silence, now time.Time) bool {
+	if !slices.Equal(s.Matchers, previous.Matchers) {
 		return false
 	}
-	switch before.State(now) {
+	switch previous.State(now) {
 	case Active:
-		return s.Starts.Equal(before.Starts)
+		return s.StartsAt.Equal(previous.StartsAt)
 	case Pending:
-		return !s.Starts.Before(now)
+		return !s.StartsAt.Before(now)
 	default:
 		return false
 	}
 }
 
-// Compile returns a function that reports whether s selects an alert.
+// Compile returns a function that reports whether s matches the labels of an alert.
 func (s *Silence) Compile() (func(labels map[string]string) bool, error) {
 	conditions := make([]func(string) bool, len(s.Matchers))
 	for i, m := range s.Matchers {
 		var err error
-		if conditions[i], err = m.Compile(); err != nil {
+		conditions[i], err = m.Compile()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -132,21 +141,22 @@ func (s *Silence) Compile() (func(labels map[string]string) bool, error) {
 	}, nil
 }
 
-// Sort orders silences as people want to see them: those in force first, which end soon before others.
+// Sort orders silences as Alertmanager does: active ones by their end, then pending ones by their start, then expired
+// ones with the most recent first.
 func Sort(list []Silence, now time.Time) {
-	order := strings.Join([]string{string(Active), string(Pending), string(Expired)}, " ")
+	order := []State{Active, Pending, Expired}
 	slices.SortFunc(list, func(a, b Silence) int {
 		state := a.State(now)
-		if state != b.State(now) {
-			return cmp.Compare(strings.Index(order, string(state)), strings.Index(order, string(b.State(now))))
+		if other := b.State(now); other != state {
+			return cmp.Compare(slices.Index(order, state), slices.Index(order, other))
 		}
 		switch state {
 		case Pending:
-			return cmp.Or(a.Starts.Compare(b.Starts), cmp.Compare(a.ID, b.ID))
+			return cmp.Or(a.StartsAt.Compare(b.StartsAt), cmp.Compare(a.ID, b.ID))
 		case Expired:
-			return cmp.Or(b.Ends.Compare(a.Ends), cmp.Compare(a.ID, b.ID))
+			return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID))
 		default:
-			return cmp.Or(a.Ends.Compare(b.Ends), cmp.Compare(a.ID, b.ID))
+			return cmp.Or(a.EndsAt.Compare(b.EndsAt), cmp.Compare(a.ID, b.ID))
 		}
 	})
 }

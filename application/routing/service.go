@@ -1,0 +1,179 @@
+// Package routing makes the cluster act as one Alertmanager: it collects the alerts of all nodes, lets one node route
+// them, and keeps what was sent in the replicated store. DESIGN.md gives the reasons.
+package routing
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/route"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var _ inbound.Routing = (*Service)(nil)
+
+// listWaitMax is how long a request for the alerts waits for rule groups that are moving to another node.
+const listWaitMax = 3 * time.Second
+
+// routerTask is owned by the leader of shard 0, unless another node is better able to route.
+var routerTask = ownership.Task{Kind: ownership.Router}
+
+// Owners says which node does which work.
+type Owners interface {
+	outbound.Ownership
+	// View returns, at once, what this node knows of all members.
+	View() *ownership.View
+}
+
+// Silences knows the silences of the cluster.
+type Silences interface {
+	// Matching returns, at once, the IDs of the active silences that match the labels.
+	Matching(labels map[string]string) []string
+}
+
+// Config is what a Service needs.
+type Config struct {
+	Router    outbound.AlertRouter
+	Store     outbound.NotificationStore
+	Owners    Owners
+	Peers     outbound.Peers
+	Silences  Silences
+	Decorator outbound.AlertDecorator
+	// Handover is how long the previous router may take to finish and record its deliveries.
+	Handover time.Duration
+	Clock    outbound.Clock // shows the cluster's time
+	Timer    outbound.Timer
+	Observer outbound.TaskObserver
+}
+
+// Service answers Alertmanager's API on every node, and routes on one of them while Run runs. It is safe for concurrent
+// use.
+type Service struct {
+	c         Config
+	startedAt time.Time
+	posted    postedAlerts
+	log       *notificationLog
+	running   atomic.Bool
+	term      atomic.Pointer[term] // nil while this node does not route
+}
+
+// New returns a service.
+func New(c Config) *Service {
+	return &Service{
+		c: c, startedAt: c.Clock.Now(), posted: postedAlerts{c.Store}, log: newNotificationLog(c.Store, c.Clock),
+	}
+}
+
+// RoutingStatus implements inbound.Routing.
+func (s *Service) RoutingStatus(context.Context) (inbound.RoutingStatus, error) {
+	status := inbound.RoutingStatus{Config: s.c.Router.Config(), StartedAt: s.startedAt}
+	for _, report := range s.c.Owners.View().Live {
+		if report.Inventory.Has(routerTask) {
+			status.Nodes = append(status.Nodes, report.Node.String())
+		}
+	}
+	slices.Sort(status.Nodes)
+	return status, nil
+}
+
+// Receivers implements inbound.Routing.
+func (s *Service) Receivers(context.Context) ([]routing.Receiver, error) {
+	return s.c.Router.Config().Receivers, nil
+}
+
+// AlertGroups implements inbound.Routing.
+func (s *Service) AlertGroups(ctx context.Context) (result inbound.AlertGroups, err error) {
+	began := s.c.Clock.Monotonic()
+	table := routing.NewTable(nil, began)
+	for {
+		if err := s.collect(ctx, table); err != nil {
+			return result, err
+		}
+		result.MissingSources = table.Missing(s.c.Owners.View())
+		if result.MissingSources == 0 || s.c.Clock.Monotonic()-began >= listWaitMax {
+			break
+		}
+		if !s.sleep(ctx, roundSpacing) {
+			return result, ctx.Err()
+		}
+	}
+	result.Groups, err = s.c.Router.Group(ctx, table.Changes(s.c.Clock.Now()))
+	for _, g := range result.Groups {
+		for i := range g.Alerts {
+			g.Alerts[i].SilencedBy = s.c.Silences.Matching(g.Alerts[i].Labels)
+		}
+	}
+	return result, err
+}
+
+// PostAlerts implements inbound.Routing.
+func (s *Service) PostAlerts(ctx context.Context, alerts []routing.Alert) error {
+	config := s.c.Router.Config()
+	if config.Generation == 0 && !s.c.Owners.View().Offered(routerTask) {
+		return fault.New(fault.Conflict, "no_router",
+			"posted alerts would reach nobody; set ALERTMANAGER_CONFIG to a valid alertmanager.yml")
+	}
+	now := s.c.Clock.Now()
+	var invalid error
+	valid := make([]routing.Alert, 0, len(alerts))
+	for _, a := range alerts {
+		if err := a.Accept(now, config.ResolveTimeout); err != nil {
+			invalid = err
+			continue
+		}
+		valid = append(valid, a)
+	}
+	if err := s.posted.save(ctx, valid, now); err != nil {
+		return err
+	}
+	return invalid
+}
+
+// TestAlert sends a test alert from this node to the receivers that it is routed to, bypassing groups and silences.
+func (s *Service) TestAlert(ctx context.Context) []notification.Response {
+	labels := map[string]string{"alertname": "TestAlert", "severity": "none"}
+	if decorated, keep := s.c.Decorator.Labels(labels); keep { // a test is to arrive even if relabeling drops it
+		labels = decorated
+	}
+	return s.c.Router.Try(ctx, routing.Alert{
+		Labels: labels, StartsAt: s.c.Clock.Now(), GeneratorURL: s.c.Decorator.GeneratorURL("vector(1)"),
+		Annotations: map[string]string{"summary": "This is a test of notifications: nothing is wrong."},
+	})
+}
+
+// collect updates a table with the alerts of all live nodes and the posted ones. It returns an error if those cannot be
+// read; the table is updated nevertheless.
+func (s *Service) collect(ctx context.Context, table *routing.Table) error {
+	posted, err := s.posted.snapshot(ctx, s.c.Clock.Now())
+	var nodes []cluster.NodeID
+	for _, report := range s.c.Owners.View().Live {
+		nodes = append(nodes, report.Node)
+	}
+	known := table.Digests()
+	reports, _ := route.Broadcast(ctx, s.c.Peers, nodes, // the table notices whose groups are missing
+		func(ctx context.Context, n outbound.Node) ([]routing.Snapshot, error) { return n.Alerts(ctx, known) })
+	snapshots := slices.Concat(reports...)
+	if err == nil {
+		snapshots = append(snapshots, posted)
+	}
+	table.Update(snapshots, s.c.Owners.View(), s.c.Clock.Now(), s.c.Clock.Monotonic())
+	return err
+}
+
+// sleep reports whether d has passed before ctx ended.
+func (s *Service) sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-s.c.Timer.After(d):
+		return true
+	}
+}

@@ -1,0 +1,267 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var _ outbound.RoutingTerm = (*term)(nil)
+
+const (
+	// roundInterval is how often the router collects alerts. A notification that is due triggers a round earlier, but
+	// rounds are at least roundSpacing apart.
+	roundInterval = time.Second
+	roundSpacing  = 250 * time.Millisecond
+	// requestTimeout bounds a read and write of the log.
+	requestTimeout = 5 * time.Second
+	// postedMaintenanceInterval is how often the records of posted alerts are renewed and deleted.
+	postedMaintenanceInterval = 5 * time.Minute
+	// unsavedKept is how long a node that no longer routes keeps log entries that it could not store. Later another
+	// router may have deleted the record that supersedes them.
+	unsavedKept = 10 * time.Minute
+	// failuresShownMax bounds the integrations that Failure names.
+	failuresShownMax = 3
+)
+
+// Run offers this node as the router once it has a configuration, and routes whenever it is chosen, until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	s.running.Store(true)
+	for s.c.Router.Config().Generation == 0 {
+		if !s.sleep(ctx, roundSpacing) {
+			return nil
+		}
+	}
+	s.c.Owners.Offer(ownership.Router, []uint64{routerTask.ID})
+	since := s.c.Clock.Monotonic() // when this node last was not the owner
+	ended := since                 // when its last term ended
+	for s.sleep(ctx, roundSpacing) {
+		switch now := s.c.Clock.Monotonic(); {
+		case !s.c.Owners.Owns(routerTask):
+			since = now
+			if now-ended > unsavedKept {
+				s.log.forget()
+			}
+		case now-since >= max(s.c.Handover, roundInterval):
+			t := &term{Service: s, wake: make(chan struct{}, 1)}
+			s.term.Store(t)
+			t.run(ctx)
+			s.term.Store(nil)
+			ended = s.c.Clock.Monotonic()
+		}
+	}
+	return nil
+}
+
+// Failure returns why this node does not deliver what it should, or "".
+func (s *Service) Failure() string {
+	if s.running.Load() && s.c.Router.Config().Generation == 0 && !s.c.Owners.View().Offered(routerTask) {
+		return "ALERTMANAGER_CONFIG is invalid, so no alert is routed"
+	}
+	t := s.term.Load()
+	if t == nil {
+		return ""
+	}
+	t.mu.Lock()
+	dispatcher, err := t.mu.dispatcher, t.mu.failure
+	t.mu.Unlock()
+	var reasons []string
+	if err != nil {
+		reasons = append(reasons, "the routing state cannot be read or stored: "+fault.From(err).Message())
+	}
+	if dispatcher != nil {
+		for i, f := range dispatcher.Failures() {
+			if i == failuresShownMax {
+				reasons = append(reasons, "the log has further receivers")
+				break
+			}
+			reasons = append(reasons, fault.From(f.Err).Message())
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// DeliveryCheck lets the heartbeat stop while routed notifications fail on any node.
+type DeliveryCheck struct{ Owners Owners }
+
+// CheckDelivery implements notify.DeliveryChecker.
+func (c DeliveryCheck) CheckDelivery(context.Context) error {
+	if problem := health.RoutingFails(c.Owners.View()); problem != "" {
+		return errors.New(problem)
+	}
+	return nil
+}
+
+// term is the time for which this node routes with one configuration.
+type term struct {
+	*Service
+	wake chan struct{}
+	mu   struct {
+		sync.Mutex
+		dispatcher outbound.Dispatcher // nil until enough alerts are known
+		synced     chan struct{}       // closed by the first complete round that starts later; nil if nobody waits
+		failure    error               // of the store
+	}
+}
+
+// run routes until ctx ends, another node takes over, or the configuration changes.
+func (t *term) run(ctx context.Context) {
+	generation := t.c.Router.Config().Generation
+	lasts := func() bool { return t.IsOwner() && t.c.Router.Config().Generation == generation }
+	notified, err := t.log.open(ctx)
+	for ; err != nil; notified, err = t.log.open(ctx) {
+		t.setFailure(ctx, err)
+		if !t.sleep(ctx, roundInterval) || !lasts() {
+			return
+		}
+	}
+	table := routing.NewTable(notified, t.c.Clock.Monotonic())
+	var (
+		dispatcher outbound.Dispatcher
+		waiting    []chan struct{}
+		maintained = t.c.Clock.Monotonic() - postedMaintenanceInterval
+	)
+	for {
+		waiting = t.takeWaiters(waiting)
+		err := t.collect(ctx, table)
+		if ctx.Err() != nil || !lasts() {
+			break
+		}
+		if !table.MustWait(t.c.Owners.View(), t.c.Clock.Monotonic()) {
+			dispatcher = t.dispatch(dispatcher, table)
+			for _, synced := range waiting {
+				close(synced)
+			}
+			waiting = nil
+		}
+		if err == nil {
+			err = t.maintain(ctx, &maintained)
+		}
+		t.setFailure(ctx, err)
+		t.awaitNextRound(ctx, len(waiting) > 0)
+	}
+	if dispatcher != nil {
+		dispatcher.Stop()
+	}
+}
+
+// takeWaiters adds the callers of Sync that the round which starts now can serve.
+func (t *term) takeWaiters(waiting []chan struct{}) []chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.synced != nil {
+		waiting, t.mu.synced = append(waiting, t.mu.synced), nil
+	}
+	return waiting
+}
+
+// dispatch passes the table's changes to the dispatcher, which it starts if it is nil.
+func (t *term) dispatch(dispatcher outbound.Dispatcher, table *routing.Table) outbound.Dispatcher {
+	changes := table.Changes(t.c.Clock.Now())
+	if dispatcher != nil {
+		dispatcher.Put(changes)
+		return dispatcher
+	}
+	if missing := table.Missing(t.c.Owners.View()); missing > 0 {
+		t.c.Observer.TaskFailed("wait for all alerts before routing", fmt.Errorf("%d rule groups did not report in time", missing))
+	}
+	alerts := table.Firing()
+	for _, a := range changes {
+		if !a.IsFiring() {
+			alerts = append(alerts, a)
+		}
+	}
+	dispatcher = t.c.Router.Start(t, alerts)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.dispatcher = dispatcher
+	return dispatcher
+}
+
+// maintain keeps the records in the store up to date. maintained is when that was last done for posted alerts.
+func (t *term) maintain(ctx context.Context, maintained *time.Duration) error {
+	if err := t.log.maintain(ctx); err != nil {
+		return err
+	}
+	now := t.c.Clock.Monotonic()
+	if now-*maintained < postedMaintenanceInterval {
+		return nil
+	}
+	if err := t.posted.maintain(ctx, t.c.Clock.Now()); err != nil {
+		return err
+	}
+	*maintained = now
+	return nil
+}
+
+func (t *term) setFailure(ctx context.Context, err error) {
+	t.mu.Lock()
+	isNew := t.mu.failure == nil
+	t.mu.failure = err
+	t.mu.Unlock()
+	if err != nil && isNew && ctx.Err() == nil {
+		t.c.Observer.TaskFailed("route alerts", err)
+	}
+}
+
+func (t *term) awaitNextRound(ctx context.Context, urgent bool) {
+	if !t.sleep(ctx, roundSpacing) || urgent {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-t.wake:
+	case <-t.c.Timer.After(roundInterval - roundSpacing):
+	}
+}
+
+// Sync implements outbound.RoutingTerm.
+func (t *term) Sync(ctx context.Context) error {
+	t.mu.Lock()
+	if t.mu.synced == nil {
+		t.mu.synced = make(chan struct{})
+	}
+	synced := t.mu.synced
+	t.mu.Unlock()
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
+	select {
+	case <-synced:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// IsOwner implements outbound.RoutingTerm.
+func (t *term) IsOwner() bool { return t.c.Owners.Owns(routerTask) }
+
+// LastSent implements outbound.RoutingTerm.
+func (t *term) LastSent(ctx context.Context, key string) (routing.LogEntry, error) {
+	for {
+		entry, err := t.log.get(ctx, key)
+		if err == nil {
+			return entry, nil
+		}
+		t.setFailure(ctx, err)
+		if !t.sleep(ctx, roundSpacing) {
+			return entry, err
+		}
+	}
+}
+
+// Record implements outbound.RoutingTerm.
+func (t *term) Record(ctx context.Context, key string, entry routing.LogEntry) {
+	t.log.put(ctx, key, entry)
+}
