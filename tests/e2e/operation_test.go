@@ -3,9 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -184,38 +182,27 @@ func typeAuthority(t *testing.T, typed []example) {
 	m.typeAll(t, typed[1:], shows)
 }
 
-// typeAlerts follows docs/alerts.md with a chat of its own: a message for a test, and rules, arrive.
+// typeAlerts follows docs/alerts.md with a chat and a mail server of its own, which get the documented messages.
 func typeAlerts(t *testing.T) {
 	nodetest.Long(t)
-	const documented = "https://hooks.slack.com/services/…"
-	messages := make(chan string, 10)
-	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		text, _ := io.ReadAll(r.Body) // what is missing fails below
-		select {
-		case messages <- string(text):
-		default:
+	in, found := newInbox(t), readExamples(t, "docs/alerts.md", 5)
+	for documented, own := range map[string]string{
+		"https://hooks.slack.com/services/…": in.url + "/slack",
+		"mail.example.org:587":               in.smtp + ", smtp_require_tls: false",
+	} {
+		if !strings.Contains(found[0].typed, documented) {
+			t.Fatalf("the first example does not name %s", documented)
 		}
-	}))
-	defer chat.Close()
-	found := readExamples(t, "docs/alerts.md", 3)
-	i := slices.IndexFunc(found, func(e example) bool { return strings.Contains(e.typed, documented) })
-	if i < 0 {
-		t.Fatalf("no example names %s", documented)
+		found[0].typed = strings.Replace(found[0].typed, documented, own, 1)
 	}
-	server := found[i]
-	server.typed = strings.Replace(server.typed, documented, chat.URL, 1)
+	server := found[1]
+	server.before = found[0].typed
 	m := newMachine(t)
 	if err := m.serve(t, server).AwaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	m.typeAll(t, append(slices.Delete(found, i, i+1), example{typed: "raftmetrics alerts test\n", printed: "…"}), shows)
-	select {
-	case text := <-messages:
-		if !strings.HasPrefix(text, `{"text": "`) {
-			t.Errorf("the chat got %s", text)
-		}
-	case <-t.Context().Done():
-	case <-time.After(time.Minute):
-		t.Error("no message came")
+	m.typeAll(t, append(found[2:], example{typed: "raftmetrics alerts test\n", printed: "…"}), shows)
+	for _, want := range []string{"TestAlert", "[FIRING:2] Warm (warning)", "[FIRING:1] Hot (kitchen critical)"} {
+		awaitText(t, want, func() string { return strings.Join(in.await(t, 1), "") })
 	}
 }
