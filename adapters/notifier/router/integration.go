@@ -28,9 +28,9 @@ import (
 )
 
 const (
-	// firingKeptMin is the least time for which the log remembers firing alerts, so that they are still resolved after a
+	// firingKept is the least time for which the log remembers firing alerts, so that they are still resolved after a
 	// long outage. resolvedKept is the time for a group without any.
-	firingKeptMin = 24 * time.Hour
+	firingKept = 24 * time.Hour
 	resolvedKept  = 15 * time.Minute
 	// recordTimeout bounds the first attempt to record a delivery.
 	recordTimeout = 5 * time.Second
@@ -115,7 +115,7 @@ func (s *integrationStage) record(
 	members, _ := ctx.Value(membersKey{}).(map[model.Fingerprint]member)
 	for _, a := range alerts {
 		if m, found := members[a.Fingerprint()]; found && m.original.IsFiring() {
-			entry.Firing, entry.ExpiresAt = append(entry.Firing, m.original), now.Add(max(log.expiry, firingKeptMin))
+			entry.Firing, entry.ExpiresAt = append(entry.Firing, m.original), now.Add(max(log.expiry, firingKept))
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
