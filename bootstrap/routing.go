@@ -44,6 +44,7 @@ func (m *member) buildRouting(mon *monitor) {
 		Decorator: decorator, Clock: m.clock,
 	})
 	c := routing.Config{
+		Node:   n.self().ID().String(),
 		Router: &router.Router{Source: &n.routes, Silencer: m.silences, Clock: m.clock, Logger: n.slogger()},
 		Store:  ledger.New(m.ownRecorder(), m.queries, m.clock), Owners: m.owners,
 		Peers: m.members, Silences: m.silences, Decorator: decorator, Clock: m.clock, Timer: n.clock, Observer: n.events,

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -20,6 +22,10 @@ const (
 	PostedAlertsMax = 10_000
 	// postedKind is the kind of their records in the store.
 	postedKind = "routing/alerts"
+	// revisionKind has a record for each node, which it writes after alerts. While none changes, the alerts are not read
+	// again for cacheAgeMax.
+	revisionKind = "routing/revision"
+	cacheAgeMax  = time.Minute
 	// resolvedKept is how long a resolved one is kept, so that the next router knows when it ended.
 	resolvedKept = 15 * time.Minute
 )
@@ -29,7 +35,19 @@ var ErrTooManyAlerts = fault.Newf(fault.Exhausted, "too_many_alerts",
 	"at most %d posted alerts can fire at once; new ones were not stored", PostedAlertsMax)
 
 // postedAlerts keeps the alerts of other programs in the replicated store, one record each.
-type postedAlerts struct{ store outbound.NotificationStore }
+type postedAlerts struct {
+	self  string // the key of this node's revision
+	store outbound.NotificationStore
+	clock outbound.Clock
+	cache atomic.Pointer[postedCache]
+}
+
+// postedCache is all posted alerts at one revision. It is immutable.
+type postedCache struct {
+	alerts   map[string]postedAlert
+	revision map[string]metric.Timestamp
+	loaded   time.Duration // monotonic
+}
 
 type postedAlert struct {
 	routing.Alert
@@ -42,7 +60,7 @@ func recordKey(a *routing.Alert) string {
 }
 
 // load returns the alerts with these keys, or all of them, by key. It skips a record that is no alert.
-func (p postedAlerts) load(ctx context.Context, keys ...string) (map[string]postedAlert, error) {
+func (p *postedAlerts) load(ctx context.Context, keys ...string) (map[string]postedAlert, error) {
 	records, err := p.store.Load(ctx, postedKind, keys...)
 	if err != nil {
 		return nil, fmt.Errorf("read the posted alerts: %w", err)
@@ -57,9 +75,30 @@ func (p postedAlerts) load(ctx context.Context, keys ...string) (map[string]post
 	return alerts, nil
 }
 
+// loadAll is load for all alerts, from the cache if that is current. The caller must not modify the map.
+func (p *postedAlerts) loadAll(ctx context.Context) (map[string]postedAlert, error) {
+	records, err := p.store.Load(ctx, revisionKind)
+	if err != nil {
+		return nil, fmt.Errorf("read the revision of the posted alerts: %w", err)
+	}
+	next := &postedCache{revision: map[string]metric.Timestamp{}, loaded: p.clock.Monotonic()}
+	for _, record := range records {
+		next.revision[record.Key] = record.Version
+	}
+	if c := p.cache.Load(); c != nil && maps.Equal(c.revision, next.revision) && next.loaded-c.loaded < cacheAgeMax {
+		return c.alerts, nil
+	}
+	next.alerts, err = p.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.cache.Store(next)
+	return next.alerts, nil
+}
+
 // snapshot returns all posted alerts. Those whose time is up are resolved.
-func (p postedAlerts) snapshot(ctx context.Context, now time.Time) (routing.Snapshot, error) {
-	stored, err := p.load(ctx)
+func (p *postedAlerts) snapshot(ctx context.Context, now time.Time) (routing.Snapshot, error) {
+	stored, err := p.loadAll(ctx)
 	if err != nil {
 		return routing.Snapshot{}, err
 	}
@@ -74,24 +113,29 @@ func (p postedAlerts) snapshot(ctx context.Context, now time.Time) (routing.Snap
 }
 
 // save stores accepted alerts. At the limit it still updates and resolves those that are known.
-func (p postedAlerts) save(ctx context.Context, alerts []routing.Alert, now time.Time) error {
+func (p *postedAlerts) save(ctx context.Context, alerts []routing.Alert, now time.Time) error {
 	if len(alerts) == 0 {
 		return nil
 	}
-	stored, err := p.load(ctx)
+	keys := make([]string, len(alerts))
+	for i := range alerts {
+		keys[i] = recordKey(&alerts[i])
+	}
+	stored, err := p.load(ctx, keys...)
 	if err != nil {
 		return err
 	}
-	firing := 0
-	for _, a := range stored {
-		if a.ValidUntil.After(now) {
-			firing++
+	firing := 0 // counted only if it can grow
+	if slices.ContainsFunc(keys, func(key string) bool { return !stored[key].ValidUntil.After(now) }) {
+		firing, err = p.countFiring(ctx, now)
+		if err != nil {
+			return err
 		}
 	}
 	var rejected error
 	records := map[string]outbound.NotificationRecord{}
-	for _, a := range alerts {
-		key := recordKey(&a)
+	for i, a := range alerts {
+		key := keys[i]
 		previous, known := stored[key]
 		fired, fires := previous.ValidUntil.After(now), a.ValidUntil.After(now)
 		switch {
@@ -116,11 +160,24 @@ func (p postedAlerts) save(ctx context.Context, alerts []routing.Alert, now time
 	if err := p.store.Save(ctx, postedKind, slices.Collect(maps.Values(records))); err != nil {
 		return fmt.Errorf("store the posted alerts: %w", err)
 	}
+	if err := p.store.Save(ctx, revisionKind, []outbound.NotificationRecord{{Key: p.self, Value: []byte{1}}}); err != nil {
+		return fmt.Errorf("store the revision of the posted alerts: %w", err)
+	}
 	return rejected
 }
 
+func (p *postedAlerts) countFiring(ctx context.Context, now time.Time) (count int, err error) {
+	all, err := p.loadAll(ctx)
+	for _, a := range all {
+		if a.ValidUntil.After(now) {
+			count++
+		}
+	}
+	return count, err
+}
+
 // maintain deletes the alerts that resolved long ago, and renews those that their clients do not post again.
-func (p postedAlerts) maintain(ctx context.Context, now time.Time) error {
+func (p *postedAlerts) maintain(ctx context.Context, now time.Time) error {
 	stored, err := p.load(ctx)
 	if err != nil {
 		return err

@@ -170,7 +170,7 @@ func (w *world) start(name string) *routingservice.Service {
 	}).AnyTimes()
 	c := clock{time.Now()}
 	s := routingservice.New(routingservice.Config{
-		Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w, Handover: handover,
+		Node: name, Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w, Handover: handover,
 		Clock: c, Timer: c, Observer: w,
 	})
 	var running sync.WaitGroup
@@ -405,21 +405,35 @@ func TestPostedAlerts(t *testing.T) {
 	})
 }
 
+// mapStore keeps the posted alerts in a map, which is faster than samples.
+type mapStore struct {
+	outbound.NotificationStore
+	alerts map[string]outbound.NotificationRecord
+}
+
+func (s *mapStore) Load(ctx context.Context, kind string, keys ...string) ([]outbound.NotificationRecord, error) {
+	if kind != "routing/alerts" {
+		return s.NotificationStore.Load(ctx, kind, keys...)
+	}
+	return slices.Collect(maps.Values(s.alerts)), nil
+}
+
+func (s *mapStore) Save(ctx context.Context, kind string, records []outbound.NotificationRecord) error {
+	if kind != "routing/alerts" {
+		return s.NotificationStore.Save(ctx, kind, records)
+	}
+	for _, r := range records {
+		s.alerts[r.Key] = r
+	}
+	return nil
+}
+
 func TestLimitOfPostedAlerts(t *testing.T) {
-	stored := map[string]outbound.NotificationRecord{}
-	ctrl := gomock.NewController(t)
-	store, router := outboundmock.NewMockNotificationStore(ctrl), outboundmock.NewMockAlertRouter(ctrl)
+	samples, router := &samplestore.Store{}, outboundmock.NewMockAlertRouter(gomock.NewController(t))
 	router.EXPECT().Config().Return(routing.Config{Generation: 1, ResolveTimeout: time.Hour}).AnyTimes()
-	store.EXPECT().Load(gomock.Any(), gomock.Any()).DoAndReturn(func(context.Context, string, ...string) ([]outbound.NotificationRecord, error) {
-		return slices.Collect(maps.Values(stored)), nil
-	}).AnyTimes()
-	store.EXPECT().Save(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, _ string, records []outbound.NotificationRecord) error {
-		for _, r := range records {
-			stored[r.Key] = r
-		}
-		return nil
-	}).AnyTimes()
-	s := routingservice.New(routingservice.Config{Router: router, Store: store, Clock: clock{}})
+	store := &mapStore{NotificationStore: ledger.New(samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{}}
+	stored := store.alerts
+	s := routingservice.New(routingservice.Config{Node: "a", Router: router, Store: store, Clock: clock{time.Now()}})
 	alerts := make([]routing.Alert, routingservice.PostedAlertsMax+1)
 	for i := range alerts {
 		alerts[i] = alert(routing.Posted, strconv.Itoa(i))
@@ -427,6 +441,9 @@ func TestLimitOfPostedAlerts(t *testing.T) {
 	err := s.PostAlerts(t.Context(), alerts)
 	if !errors.Is(err, routingservice.ErrTooManyAlerts) || len(stored) != routingservice.PostedAlertsMax {
 		t.Fatalf("%d stored, %v; want the limit and its error", len(stored), err)
+	}
+	if err := s.PostAlerts(t.Context(), alerts[len(alerts)-1:]); !errors.Is(err, routingservice.ErrTooManyAlerts) {
+		t.Errorf("one more in another request: %v, want the limit's error", err)
 	}
 	alerts[0].ValidUntil = time.Now().Add(-time.Second)
 	if err := s.PostAlerts(t.Context(), []routing.Alert{alerts[0], alerts[1], alerts[len(alerts)-1]}); err != nil {

@@ -41,6 +41,7 @@ type Silences interface {
 
 // Config is what a Service needs.
 type Config struct {
+	Node      string // the name of this one
 	Router    outbound.AlertRouter
 	Store     outbound.NotificationStore
 	Owners    Owners
@@ -59,7 +60,7 @@ type Config struct {
 type Service struct {
 	c         Config
 	startedAt time.Time
-	posted    postedAlerts
+	posted    *postedAlerts
 	log       *notificationLog
 	running   atomic.Bool
 	term      atomic.Pointer[term] // nil while this node does not route
@@ -68,7 +69,8 @@ type Service struct {
 // New returns a service.
 func New(c Config) *Service {
 	return &Service{
-		c: c, startedAt: c.Clock.Now(), posted: postedAlerts{c.Store}, log: newNotificationLog(c.Store, c.Clock),
+		c: c, startedAt: c.Clock.Now(), log: newNotificationLog(c.Store, c.Clock),
+		posted: &postedAlerts{self: c.Node, store: c.Store, clock: c.Clock},
 	}
 }
 
