@@ -53,6 +53,8 @@ type groupID struct{ receiver, key string }
 type member struct {
 	alert    *alert.Alert
 	original routing.Alert
+	// flushed marks an end that was sent before the dispatcher knew of it, which will therefore flush it again.
+	flushed bool
 }
 
 type failure struct {
@@ -110,7 +112,7 @@ func (d *dispatcher) index(c *loadedConfig, alerts []routing.Alert, now time.Tim
 			if d.mu.groups[id] == nil {
 				d.mu.groups[id] = map[model.Fingerprint]member{}
 			}
-			d.mu.groups[id][a.Fingerprint()] = member{a, original}
+			d.mu.groups[id][a.Fingerprint()] = member{alert: a, original: original}
 		}
 	}
 	return converted
@@ -135,7 +137,9 @@ func (d *dispatcher) flush(
 	members := d.members(id)
 	alerts := make(alert.AlertSlice, 0, len(members))
 	for _, m := range members {
-		alerts = append(alerts, m.alert)
+		if !m.flushed {
+			alerts = append(alerts, m.alert)
+		}
 	}
 	for _, a := range captured { // two routes can share an id, and the other one may have flushed a resolved alert
 		if _, found := members[a.Fingerprint()]; !found {
@@ -149,7 +153,7 @@ func (d *dispatcher) flush(
 	if _, _, err := d.receivers.Exec(sending, logger, alerts...); err != nil {
 		return ctx, nil, err
 	}
-	d.forgetResolved(id, members)
+	d.forgetResolved(id, members, captured)
 	return ctx, alerts, nil
 }
 
@@ -161,13 +165,23 @@ func (d *dispatcher) members(id groupID) map[model.Fingerprint]member {
 	return maps.Clone(d.mu.groups[id])
 }
 
-// forgetResolved removes the flushed alerts that are resolved, unless they have been put again.
-func (d *dispatcher) forgetResolved(id groupID, flushed map[model.Fingerprint]member) {
+// forgetResolved removes the flushed alerts that are resolved, unless they have been put again. It only marks those
+// that the dispatcher did not capture as resolved, since it keeps them for another flush.
+func (d *dispatcher) forgetResolved(id groupID, flushed map[model.Fingerprint]member, captured []*alert.Alert) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.mu.groups[id], func(fingerprint model.Fingerprint, m member) bool {
-		return !m.original.IsFiring() && flushed[fingerprint].alert == m.alert
-	})
+	group := d.mu.groups[id]
+	for fingerprint, m := range group {
+		if !m.original.IsFiring() && flushed[fingerprint].alert == m.alert {
+			m.flushed = true
+			group[fingerprint] = m
+		}
+	}
+	for _, a := range captured {
+		if m := group[a.Fingerprint()]; m.flushed && a.UpdatedAt.Equal(m.alert.UpdatedAt) {
+			delete(group, a.Fingerprint())
+		}
+	}
 	if len(d.mu.groups[id]) == 0 {
 		delete(d.mu.groups, id)
 	}

@@ -30,8 +30,8 @@ import (
 const (
 	// firingKept is the least time for which the log remembers firing alerts, so that they are still resolved after a
 	// long outage. resolvedKept is the time for a group without any.
-	firingKept = 24 * time.Hour
-	resolvedKept  = 15 * time.Minute
+	firingKept   = 24 * time.Hour
+	resolvedKept = 15 * time.Minute
 	// recordTimeout bounds the first attempt to record a delivery.
 	recordTimeout = 5 * time.Second
 )

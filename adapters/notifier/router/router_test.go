@@ -41,6 +41,7 @@ type rig struct {
 	deposed  atomic.Bool
 	skew     atomic.Int64 // of the cluster's time
 	log      sync.Map
+	onSync   atomic.Pointer[func()] // is called once
 }
 
 func newRig(t *testing.T, config string) *rig {
@@ -83,8 +84,15 @@ func (r *rig) load(config string) error {
 func (r *rig) Now() time.Time                     { return time.Now().Add(time.Duration(r.skew.Load())) }
 func (r *rig) Monotonic() time.Duration           { return 0 }
 func (r *rig) Mute(labels map[string]string) bool { return labels["alertname"] == "Silenced" }
-func (r *rig) Sync(context.Context) error         { r.flushes.Add(1); return nil }
 func (r *rig) IsOwner() bool                      { return !r.deposed.Load() }
+
+func (r *rig) Sync(context.Context) error {
+	r.flushes.Add(1)
+	if do := r.onSync.Swap(nil); do != nil {
+		(*do)()
+	}
+	return nil
+}
 
 func (r *rig) Record(_ context.Context, key string, entry routing.LogEntry) { r.log.Store(key, entry) }
 
@@ -172,6 +180,18 @@ func TestNextDispatcherRepeatsNothing(t *testing.T) {
 	d.Stop()
 	r.start(resolve(down...)...)
 	r.expect("[resolved Down:2]")
+}
+
+func TestEndThatArrivesDuringAFlushIsSentOnce(t *testing.T) {
+	r, down := newRig(t, hookConfig), firing("Down", 2)
+	d := r.start(down...)
+	r.expect("[firing Down:2]")
+	r.onSync.Store(new(func() {
+		d.Put(resolve(down[0]))
+		r.onSync.Store(new(func() { d.Put(resolve(down[1])) }))
+	}))
+	r.expect("[firing Down:1 resolved Down:1]")
+	r.expect("[resolved Down:1]")
 }
 
 func TestOnlyTheOwnerSends(t *testing.T) {
