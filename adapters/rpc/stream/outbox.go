@@ -25,6 +25,11 @@ const (
 	batchCommandsMax = 64
 	// outcomeWaitMax is how long a stuck shard may delay the outcomes of the others.
 	outcomeWaitMax = 100 * time.Millisecond
+	// While lingerCallsMin writes await their outcomes, less than lingerBytesMax of further ones wait up to lingerMax.
+	// Fewer concurrent writes never wait.
+	lingerCallsMin = 3
+	lingerBytesMax = 64 << 10
+	lingerMax      = 5 * time.Millisecond
 	// ProposerSilenceMax is how long either end of a proposal connection waits for the other.
 	ProposerSilenceMax = 2500 * time.Millisecond
 	// aliveInterval is the interval of the server's heartbeats.
@@ -77,6 +82,12 @@ func (o *outbox) put(bytes int, write func([]byte) []byte) bool {
 	}
 	o.mu.frames = write(o.mu.frames)
 	return true
+}
+
+func (o *outbox) queuedBytes() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.mu.frames)
 }
 
 func (o *outbox) signal() {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -25,7 +26,12 @@ type Proposals struct {
 	outbox *outbox
 	ended  chan struct{} // closed when the connection broke or was closed
 	work   sync.WaitGroup
-	mu     struct {
+
+	calls    atomic.Int64  // of Submit that have queued their frames and not returned
+	unsent   atomic.Int64  // those of them that came after the last flush
+	returned chan struct{} // signaled when such a call returns
+
+	mu struct {
 		sync.Mutex
 		err     error // why it ended
 		last    uint64
@@ -47,7 +53,7 @@ var (
 // NewProposals returns the client side of conn and takes ownership of it. The other end is a ProposalServer.
 func NewProposals(conn net.Conn) *Proposals {
 	timed := timedConn{conn, ProposerSilenceMax}
-	p := &Proposals{conn: conn, outbox: newOutbox(timed), ended: make(chan struct{})}
+	p := &Proposals{conn: conn, outbox: newOutbox(timed), ended: make(chan struct{}), returned: make(chan struct{}, 1)}
 	p.mu.pending = map[uint64]chan response{}
 	p.work.Go(func() { p.fail(p.read(timed)) })
 	p.work.Go(func() { p.fail(p.write()) })
@@ -112,6 +118,9 @@ func (p *Proposals) Submit(ctx context.Context, kind frame.Kind, commands []outb
 		p.forget(numbers)
 		return errOutboxFull
 	}
+	p.unsent.Add(1)
+	p.calls.Add(1)
+	defer p.endCall()
 	p.outbox.signal()
 	for range commands {
 		select {
@@ -166,9 +175,40 @@ func (p *Proposals) write() error {
 		case <-p.ended:
 			return nil
 		case <-p.outbox.wake:
+			p.linger()
+			p.unsent.Store(0)
 			if err := p.outbox.flush(); err != nil {
 				return err
 			}
+		}
+	}
+}
+
+func (p *Proposals) endCall() {
+	p.calls.Add(-1)
+	select {
+	case p.returned <- struct{}{}:
+	default:
+	}
+}
+
+// linger delays a small flush while the other node is busy with earlier proposals, so that those that follow travel
+// with it and share its log write. It is Nagle's algorithm with a time limit.
+func (p *Proposals) linger() {
+	isBusy := func() bool { return p.calls.Load()-p.unsent.Load() >= lingerCallsMin }
+	if !isBusy() {
+		return
+	}
+	timer := time.NewTimer(lingerMax)
+	defer timer.Stop()
+	for isBusy() && p.outbox.queuedBytes() < lingerBytesMax {
+		select {
+		case <-p.returned:
+		case <-p.outbox.wake:
+		case <-p.ended:
+			return
+		case <-timer.C:
+			return
 		}
 	}
 }
