@@ -2,16 +2,22 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 const (
 	// generationAge is the time between two replacements of all pods.
-	generationAge = 6 * time.Hour
+	generationAge = 12 * time.Hour
+	// endingWaitMax covers a few rounds in which a node ends idle series.
+	endingWaitMax = 4 * time.Minute
 	// activeScrapes is how often the active pods are scraped.
 	activeScrapes = 2
 )
@@ -19,6 +25,7 @@ const (
 // The rows of the shape churn, besides those of restart.
 const (
 	rowRejected = "requests with rejected series"
+	rowInMemory = "series in memory"
 	relative    = ", relative to none ended"
 )
 
@@ -32,7 +39,7 @@ func measureChurn(ctx context.Context, o options, folder string, out io.Writer) 
 				if err != nil {
 					return err
 				}
-				rows := []string{rowRejected, rowStartCPU, rowStartTime, rowStartMemory, rowDiskMiB}
+				rows := []string{rowRejected, rowInMemory, rowStartCPU, rowStartTime, rowStartMemory, rowDiskMiB}
 				if without != nil {
 					rows = append(rows, t.addRatios(all, without, rowStartCPU, rowStartTime, rowStartMemory)...)
 				}
@@ -84,8 +91,17 @@ func (t *trial) measureChurn(ctx context.Context, active, ended int) ([]figures,
 		return nil, err
 	}
 	complete := make([]bool, len(t.systems))
-	if err := onAll(t.systems, func(i int, s *system) error {
+	for i, s := range t.systems {
 		all[i][rowRejected], complete[i] = float64(s.rejected.Load()), s.rejected.Load() == 0
+	}
+	// A node ends idle series once an hour, and soon after a start. The restart stands for that hour.
+	if err := errors.Join(t.stopSystems(), t.start(ctx)); err != nil {
+		return nil, err
+	}
+	if err := onAll(t.systems, func(i int, s *system) error {
+		if !s.peer && !s.before {
+			all[i][rowInMemory] = s.awaitEnded(ctx, active)
+		}
 		if err := s.settle(ctx); err != nil {
 			return err
 		}
@@ -108,4 +124,21 @@ func (t *trial) measureChurn(ctx context.Context, active, ended int) ([]figures,
 		}
 		return s.check(ctx, checks)
 	})
+}
+
+// awaitEnded waits until a node has only about so many series in memory, or for endingWaitMax. It returns their number.
+func (s *system) awaitEnded(ctx context.Context, active int) (inMemory float64) {
+	for began := time.Now(); ; {
+		text, err := s.get(ctx, "/metrics")
+		inMemory = 0
+		for line := range strings.Lines(text) {
+			if strings.HasPrefix(line, "raftmetrics_shard_series{") {
+				count, _ := strconv.ParseFloat(strings.Fields(line)[1], 64) // The node formats it.
+				inMemory += count
+			}
+		}
+		if err == nil && inMemory <= 1.05*float64(active) || time.Since(began) > endingWaitMax || fleet.Pause(ctx, time.Second) != nil {
+			return inMemory
+		}
+	}
 }
