@@ -24,17 +24,21 @@ func TestCatchUp(t *testing.T) {
 	for name, retention := range map[string]string{"by log": "1GiB", "by snapshot": "0"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := form(t, 2, "FLUSH_EVERY=2s", "RAFT_LOG_RETENTION_LIMIT="+retention)
+			f := form(t, 2, "FLUSH_EVERY=3s", "RAFT_LOG_RETENTION_LIMIT="+retention)
 			l := load(t, f)
 			late, next := f.Node("w1"), f.Node("w2")
 			_, err := late.Stop(t.Context())
 			must(t, err)
 			wait(t, 3*time.Second) // The leaders no longer count it as active.
 			for _, n := range f.Others(late) {
-				a, err := n.Client.Do(t.Context(), http.MethodPost, "/cluster/flush", "")
-				if err != nil || a.Status != http.StatusOK {
-					t.Fatalf("flush through %s: %v, %v", n.Name, a, err)
-				}
+				const flushes = `raftmetrics_storage_flushes_total{result="ok"}`
+				want := sumOfMetric(t, n, flushes) + 2*shards
+				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+					if got := sumOfMetric(t, n, flushes); got < want {
+						return errors.Join(fmt.Errorf("%s has flushed %d times, want %d", n.Name, got, want), fleet.Pause(ctx, time.Second))
+					}
+					return nil
+				}))
 			}
 
 			f.Network.Throttle(late.Name, 1<<20)
@@ -43,7 +47,7 @@ func TestCatchUp(t *testing.T) {
 				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error { return saysCatchingUp(ctx, late) }))
 			}
 			must(t, late.AwaitReady(t.Context()))
-			received, stored := snapshotBytes(t, late), shardFileBytes(t, late)
+			received, stored := sumOfMetric(t, late, "raftmetrics_snapshot_received_bytes"), shardFileBytes(t, late)
 			t.Logf("ready after %d bytes of snapshots, with %d bytes of shard files", received, stored)
 			if (received > 0) != (retention == "0") || received > stored*3/2 {
 				t.Errorf("received %d bytes of snapshots for %d bytes of shard files", received, stored)
@@ -73,13 +77,13 @@ func saysCatchingUp(ctx context.Context, n *fleet.Node) error {
 	return err
 }
 
-// snapshotBytes returns how many bytes of snapshots the node has received since its start.
-func snapshotBytes(t *testing.T, n *fleet.Node) (total int64) {
+// sumOfMetric adds up the node's own metrics that start with prefix.
+func sumOfMetric(t *testing.T, n *fleet.Node, prefix string) (total int64) {
 	t.Helper()
 	a, err := n.Client.Do(t.Context(), http.MethodGet, "/metrics", "")
 	must(t, err)
 	for line := range strings.Lines(a.Body) {
-		if fields := strings.Fields(line); strings.HasPrefix(line, "raftmetrics_snapshot_received_bytes") {
+		if fields := strings.Fields(line); strings.HasPrefix(line, prefix) {
 			value, err := strconv.ParseFloat(fields[len(fields)-1], 64)
 			must(t, err)
 			total += int64(value)
