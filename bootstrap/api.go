@@ -44,8 +44,8 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.proposer = route.NewProposer(routes, route.Peers{Self: n.self().ID(), Own: m.numberer.Own(m.local), Others: m.peers})
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
-		Limits: n.config.SeriesLimits(),
-		Clock:  m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
+		Limits: n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
+		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies,
 	})
 	m.queries = query.New(placement, route.NewQuerier(routes, m.members, n.clock, n.clock), memory, m.view)

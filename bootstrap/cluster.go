@@ -74,6 +74,7 @@ func (m *member) buildRetention() {
 	})
 	m.pruner = retention.NewPruner(retention.PrunerConfig{
 		Replicas: m.replication, Series: m.storage.shards, PruneProposer: m.writer,
+		Ending: n.config.EndingPolicy(), Features: m.view, Clock: m.clock,
 		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 }

@@ -173,7 +173,7 @@ var definitions = map[Metric]definition{
 	RetentionCutoffAge: {gauge, "Maximum sample age under the default retention, by the cluster time; 0 if retention is unlimited.", nil, nil},
 	CertificateExpiry:  {gauge, "Unix time at which the client API's TLS certificate expires.", nil, nil},
 	FileProblems:       {gauge, "Files with tokens, secrets or certificates that cannot be used (refused), or whose secrets every user of the machine can read (exposed).", []string{"problem"}, nil},
-	ShardSeriesLimit:   {gauge, "Series that each shard may store, see raftmetrics_shard_series.", nil, nil},
+	ShardSeriesLimit:   {gauge, "Active series that each shard may have, see raftmetrics_shard_series.", nil, nil},
 	MetricSeries:       {gauge, "Series of the metric with the highest cardinality in the shard.", []string{"shard"}, nil},
 	MetricSeriesLimit:  {gauge, "Series that each metric may have in a shard, see raftmetrics_shard_largest_metric_series.", nil, nil},
 	KeysUsed:           {gauge, "Used fraction of the shard's idempotency key capacity; at 1, writes with new keys are rejected.", []string{"shard"}, nil},

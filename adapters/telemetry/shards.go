@@ -8,10 +8,10 @@ import (
 
 // shardCollector reads the state of the node's replicas at each scrape.
 type shardCollector struct {
-	shards                                            func() []outbound.ShardStatus
-	meta                                              func() (outbound.ShardStatus, bool)
-	counter                                           outbound.ShardWriter
-	leader, serving, term, committed, applied, series *prometheus.Desc
+	shards                                                   func() []outbound.ShardStatus
+	meta                                                     func() (outbound.ShardStatus, bool)
+	counter                                                  outbound.ShardWriter
+	leader, serving, term, committed, applied, series, ended *prometheus.Desc
 }
 
 var _ prometheus.Collector = (*shardCollector)(nil)
@@ -34,7 +34,8 @@ func (t *Telemetry) WatchShards(shards func() []outbound.ShardStatus, meta func(
 		term:      desc("term", "Raft term of the shard."),
 		committed: desc("committed_index", "Index of the last log entry known to be committed."),
 		applied:   desc("applied_index", "Index of the last log entry applied here."),
-		series:    desc("series", "Series in this node's replica of the shard; see raftmetrics_shard_series_limit."),
+		series:    desc("series", "Active series of the shard on this node. The limit is raftmetrics_shard_series_limit."),
+		ended:     desc("ended_series", "Ended series of the shard on this node. The limit is ENDED_SERIES_PER_SHARD_MAX."),
 	})
 }
 
@@ -57,7 +58,9 @@ func (c *shardCollector) Collect(metrics chan<- prometheus.Metric) {
 	}
 	for _, s := range c.shards() {
 		emitStatus(s.Shard.String(), s)
-		emit(s.Shard.String(), c.series, float64(c.counter.CountSeries(s.Shard).Stored))
+		count := c.counter.CountSeries(s.Shard)
+		emit(s.Shard.String(), c.series, float64(count.Stored))
+		emit(s.Shard.String(), c.ended, float64(count.Ended))
 	}
 	if s, here := c.meta(); here {
 		emitStatus(metaShard, s)

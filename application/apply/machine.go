@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -128,6 +129,8 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 		return command.Outcome{Verdict: v}, err
 	case command.RemoveEmpty:
 		return m.removeEmpty(ctx)
+	case command.End:
+		return m.end(ctx, body)
 	default:
 	}
 	w := m.ledger.session(h.Session)
@@ -190,7 +193,7 @@ func (m *machine) body(ctx context.Context, h command.Header, body []byte, prior
 		if f, err := command.DecodeFinish(body); err == nil {
 			return command.Outcome{Verdict: command.Applied}, m.ledger.finish(ctx, f)
 		}
-	case command.Register, command.Mark, command.Retain, command.RemoveEmpty: // have no session
+	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End: // have no session
 	}
 	return command.Outcome{Verdict: command.Malformed}, nil
 }
@@ -234,9 +237,9 @@ func (m *machine) open(ctx context.Context, h command.Header, body []byte, o com
 	}
 	if known.Verdict == command.KeyKnown {
 		if known.Key.Finished {
-			known.Missing = m.missing(columns)
+			known.Missing, err = m.missing(ctx, columns)
 		}
-		return known, nil
+		return known, err
 	}
 	samples := len(columns.Values)
 	if outcome, err := m.append(ctx, columns); err != nil || outcome.Verdict != command.Applied {
@@ -266,7 +269,9 @@ func (m *machine) append(ctx context.Context, columns outbound.Columns) (command
 
 // missing returns the series of a repeated write that the shard does not have. They were rejected the first time, or
 // removed since. It only informs the gateway, and is no part of the replicated state.
-func (m *machine) missing(columns outbound.Columns) (missing []uint32) {
+//
+// An ended series is missing if all its samples are older than the write's: then it was rejected when it tried to return.
+func (m *machine) missing(ctx context.Context, columns outbound.Columns) (missing []uint32, err error) {
 	numbers := make([]uint32, len(columns.Keys))
 	m.writer.NumberSeries(m.id, columns.Keys, numbers)
 	for i, number := range numbers {
@@ -274,7 +279,26 @@ func (m *machine) missing(columns outbound.Columns) (missing []uint32) {
 			missing = append(missing, uint32(i))
 		}
 	}
-	return missing
+	if len(missing) == 0 {
+		return nil, nil
+	}
+	stored, err := m.writer.NewestSince(ctx, m.id, columns, metric.TimestampMin)
+	if err != nil {
+		return nil, fmt.Errorf("find ended series: %w", err)
+	}
+	newest := make(map[uint32]metric.Timestamp, len(stored))
+	for _, s := range stored {
+		newest[s.Key] = s.At
+	}
+	for i, key := range columns.Series {
+		if metric.Timestamp(columns.Timestamps[i]) > newest[key] {
+			delete(newest, key)
+		}
+	}
+	return slices.DeleteFunc(missing, func(key uint32) bool {
+		_, has := newest[key]
+		return has
+	}), nil
 }
 
 func (m *machine) removeEmpty(ctx context.Context) (command.Outcome, error) {
@@ -282,6 +306,17 @@ func (m *machine) removeEmpty(ctx context.Context) (command.Outcome, error) {
 		return command.Outcome{}, fmt.Errorf("remove series: %w", err)
 	}
 	return command.Outcome{Verdict: command.Applied}, nil
+}
+
+func (m *machine) end(ctx context.Context, body []byte) (command.Outcome, error) {
+	ending, err := command.DecodeEnd(body)
+	if err != nil {
+		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the verdict reports it
+	}
+	if _, err := m.writer.EndSeries(ctx, m.id, ending); err != nil {
+		return command.Outcome{}, fmt.Errorf("end series: %w", err)
+	}
+	return m.removeEmpty(ctx)
 }
 
 func (m *machine) delete(ctx context.Context, body []byte) (command.Outcome, error) {

@@ -89,9 +89,12 @@ func (r *rig) RemoveEmptySeries(context.Context, shard.ID) (int, error) { return
 func (r *rig) SeriesEpoch(shard.ID) uint32                              { return 1 }
 
 // NewestSince knows no samples, so no slot is taken.
-func (r *rig) NewestSince(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample {
-	return nil
+func (r *rig) NewestSince(context.Context, shard.ID, outbound.Columns, metric.Timestamp) ([]outbound.SeriesSample, error) {
+	return nil, nil
 }
+
+// EndSeries ends none.
+func (r *rig) EndSeries(context.Context, shard.ID, outbound.Ending) (int, error) { return 0, r.broken }
 
 // NumberSeries knows every series: none of them is ever removed.
 func (r *rig) NumberSeries(_ shard.ID, _ []string, numbers []uint32) uint32 {

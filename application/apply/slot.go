@@ -41,9 +41,9 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 // taken returns the last sample in the slot of each series that has one, by its index in the keys. A stale marker is no sample.
 func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint32]outbound.SeriesSample, error) {
 	slot := columns.Slot
-	newest := m.writer.NewestSince(m.id, columns, slot.From)
+	newest, err := m.writer.NewestSince(ctx, m.id, columns, slot.From)
 	if len(newest) == 0 { // as for nearly all scrapes
-		return nil, nil //nolint:nilnil // an empty map
+		return nil, err
 	}
 	taken := make(map[uint32]outbound.SeriesSample, len(newest))
 	var hidden []outbound.SeriesSample // series whose newest sample says nothing about the slot

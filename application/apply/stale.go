@@ -60,7 +60,11 @@ func (m *machine) findStoredValues(ctx context.Context, columns outbound.Columns
 ) error {
 	earliest := slices.MinFunc(markers, func(a, b marker) int { return cmp.Compare(a.at, b.at) }).at
 	newest := map[uint32]outbound.SeriesSample{}
-	for _, s := range m.writer.NewestSince(m.id, columns, earliest) {
+	stored, err := m.writer.NewestSince(ctx, m.id, columns, earliest)
+	if err != nil {
+		return err
+	}
+	for _, s := range stored {
 		newest[s.Key] = s
 	}
 	var late []outbound.SeriesSample

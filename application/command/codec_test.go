@@ -67,6 +67,7 @@ func vectors() (names []string, data [][]byte) {
 	add("claim", command.EncodeClaim(command.Claim{Key: key, Digest: command.Digest{1, 2, 3}}))
 	add("claim also", command.EncodeClaim(command.Claim{Key: key, Digest: command.Digest{1, 2, 3}, Also: command.KeyOfCaller("a", "order-1")}))
 	add("remove empty", command.EncodeRemoveEmpty())
+	add("end", command.EncodeEnd(outbound.Ending{Before: 1_700_000_000_000_000, Limit: 20_000_000}))
 	c = grouped()
 	c.Limits = outbound.SeriesLimits{Shard: 1_000_000, Metric: 300}
 	f.EncodeWrite(command.Identity{}, c)
@@ -448,6 +449,8 @@ func decodeAny(name string, data []byte) error {
 		_, err = command.DecodeDelete(body)
 	case command.Retain:
 		_, err = command.DecodeRetain(h, body)
+	case command.End:
+		_, err = command.DecodeEnd(body)
 	case command.Register, command.Mark, command.RemoveEmpty:
 	}
 	return err

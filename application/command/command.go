@@ -54,6 +54,9 @@ const (
 	// RemoveEmpty removes the series without samples. Applying it again removes what is without samples then, so it
 	// belongs to no session. Nodes of release 03c388b send each other requests of kind 8, which are never in a log.
 	RemoveEmpty Kind = 9
+	// End ends the series without recent samples, and does what RemoveEmpty does. It stands outside sessions too. Since format
+	// level 4.
+	End Kind = 10
 )
 
 // Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.

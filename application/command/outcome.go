@@ -51,7 +51,8 @@ const (
 	KeyExpired Verdict = 24
 	// Expired rejects samples if one is before its metric's cut-off.
 	Expired Verdict = 25
-	// SeriesRemoved rejects the number of a series that was removed. The gateway proposes the same command with keys.
+	// SeriesRemoved rejects the number of a series that was removed or has ended. The gateway proposes the same command
+	// with keys.
 	SeriesRemoved Verdict = 26
 	// SeriesRejected is SeriesLimit with the series that do not fit.
 	SeriesRejected Verdict = 27

@@ -3,9 +3,11 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -71,4 +73,22 @@ func (r *Recorder) proposeOutside(ctx context.Context, id shard.ID, encoded []by
 		return rejection
 	}
 	return nil
+}
+
+// EndSeries does what RemoveEmptySeries does, and ends series. It needs cluster.EndedSeries.
+func (r *Recorder) EndSeries(ctx context.Context, id shard.ID, e outbound.Ending) error {
+	return r.proposeOutside(ctx, id, command.EncodeEnd(e))
+}
+
+// idleAtLimit is how long a series without samples may keep new ones out of its shard.
+const idleAtLimit = time.Hour
+
+// endingAt returns the series that end before a write is rejected at a limit.
+func (r *Recorder) endingAt(received metric.Timestamp) outbound.Ending {
+	policy := r.options.Ending
+	if policy.Limit == 0 || r.options.Features == nil || !r.options.Features.Enabled(cluster.EndedSeries) {
+		return outbound.Ending{}
+	}
+	policy.After = min(policy.After, idleAtLimit)
+	return policy.At(time.UnixMicro(int64(received)))
 }

@@ -43,6 +43,7 @@ type Options struct {
 	Shards    shard.Map
 	Series    outbound.ShardWriter  // nil: commands identify all series by their keys
 	Limits    outbound.SeriesLimits // of new series; they are proposed with the samples
+	Ending    outbound.EndingPolicy // for shards at their limits, where series end after idleAtLimit at the latest
 	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
 	Clock     outbound.Clock
@@ -116,7 +117,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	}
 	c, _ := r.calls.Get().(*call)
 	c.write.reset(req, received, keys)
-	c.write.limits = r.options.Limits
+	c.write.limits, c.write.ending = r.options.Limits, r.endingAt(received)
 	c.write.keepValues = req.Special && req.Replace && req.Idempotency == nil &&
 		r.options.Features != nil && r.options.Features.Enabled(cluster.KeepValues)
 	if req.UseReserve {

@@ -23,14 +23,18 @@ type reduction struct {
 	lost   int      // number of samples of rejected series
 }
 
-// pruneSeries removes the shard's series without samples, once for each task. Otherwise a client that has just deleted
-// series could not write others until retention.Pruner removes them. It returns false if that was done already.
+// pruneSeries removes the shard's series without samples and ends its idle ones, once for each task. Otherwise a client
+// could not write other series until retention.Pruner does that. It returns false if that was done already.
 func (s *stepper) pruneSeries(t *Task) bool {
 	if t.reduction.pruned {
 		return false
 	}
 	t.reduction.pruned = true
-	s.propose(t, removing, removeEmptyCommand)
+	proposal := removeEmptyCommand
+	if t.write.ending.Limit > 0 {
+		proposal = command.EncodeEnd(t.write.ending)
+	}
+	s.propose(t, removing, proposal)
 	return true
 }
 

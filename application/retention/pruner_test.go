@@ -12,6 +12,8 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -24,6 +26,8 @@ type pruneStore struct {
 	counts  map[shard.ID]outbound.SeriesCount
 	failing bool
 	removed []shard.ID
+	idle    int // of every shard
+	endings []outbound.Ending
 	told    []error
 }
 
@@ -50,10 +54,19 @@ func (s *pruneStore) RemoveEmptySeries(_ context.Context, id shard.ID) error {
 	return nil
 }
 
+func (c seriesCounter) CountIdle(shard.ID, metric.Timestamp) int { return c.of.idle }
+
+func (s *pruneStore) EndSeries(_ context.Context, _ shard.ID, e outbound.Ending) error {
+	s.endings = append(s.endings, e)
+	return nil
+}
+
 // virtualClock is synctest's clock, with fixed entropy.
 type virtualClock struct{}
 
 func (virtualClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+func (virtualClock) Now() time.Time                         { return time.Now() }
+func (virtualClock) Monotonic() time.Duration               { return time.Duration(time.Now().UnixNano()) }
 func (virtualClock) Uint64() uint64                         { return 7 }
 
 // TestPruner removes empty series from the shards that this node leads.
@@ -92,4 +105,34 @@ func TestPruner(t *testing.T) {
 		cancel()
 		synctest.Wait()
 	})
+}
+
+// TestPrunerEndsSeries ends idle series once an hour, if the format level, their number and the limit allow it.
+func TestPrunerEndsSeries(t *testing.T) {
+	f := func(level cluster.FormatLevel, idle, ended, want int) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			s := &pruneStore{idle: idle, counts: map[shard.ID]outbound.SeriesCount{0: {Stored: 5000, Ended: ended}}}
+			replicas := outboundmock.NewMockReplication(gomock.NewController(t))
+			replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0, Leader: true}}).AnyTimes()
+			c := retention.NewPruner(retention.PrunerConfig{
+				Replicas: replicas, Series: seriesCounter{of: s}, PruneProposer: s, Clock: virtualClock{}, Features: level,
+				Ending: outbound.EndingPolicy{After: 6 * time.Hour, Limit: 100},
+			})
+			first := outbound.Ending{Before: metric.Timestamp(time.Now().Add(-6 * time.Hour).UnixMicro()), Limit: 100}
+			for range 90 {
+				if err := c.Round(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Minute)
+			}
+			if len(s.endings) != want || want > 0 && s.endings[0] != first {
+				t.Errorf("level %d, %d idle, %d ended: proposed %+v, want %d from %+v on", level, idle, ended, s.endings, want, first)
+			}
+		})
+	}
+	f(4, 2000, 0, 2)
+	f(3, 2000, 0, 0)
+	f(4, 10, 0, 0)
+	f(4, 2000, 100, 0)
 }

@@ -56,8 +56,10 @@ type Config struct {
 	LogRetention      ByteSize      `env:"RAFT_LOG_RETENTION_LIMIT" envDefault:"1GiB" expect:"a size such as 4GiB, or 0" help:"maximum size of the flushed Raft log entries that a node keeps for replicas that are absent or catching up, divided among its shards; a replica that has missed more needs a snapshot of the shard"`
 	Retention         string        `env:"RETENTION" expect:"a whole number of hours, days, weeks or years such as 30d, or 0; optionally followed by rules for metrics such as 30d,debug_*=7d" help:"how long samples are kept, such as 30d; rules for metrics may follow, such as 30d,debug_*=7d, and the first one that matches applies; used when the cluster is created, later changed by PUT /cluster/retention; default: for ever"`
 	FutureMax         time.Duration `env:"FUTURE_MAX" envDefault:"0" expect:"a duration such as 24h, or 0" help:"samples whose timestamps are further ahead of the cluster's clock are rejected, such as 24h; 0: none"`
-	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of series in a shard, about 200 bytes of memory each; further new series are rejected, known ones are not; the same on all nodes"`
-	SeriesPerMetric   int           `env:"SERIES_PER_METRIC_MAX" expect:"a number from 1 to 100000000" help:"maximum number of series of one metric in a shard, so that one metric cannot use up all; the same on all nodes; default: SERIES_PER_SHARD_MAX"`
+	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of active series in a shard, about 200 bytes of memory each; further series are rejected, active ones are not; the same on all nodes"`
+	SeriesPerMetric   int           `env:"SERIES_PER_METRIC_MAX" expect:"a number from 1 to 100000000" help:"maximum number of active series of one metric in a shard, so that one metric cannot use up all; the same on all nodes; default: SERIES_PER_SHARD_MAX"`
+	SeriesEndAfter    time.Duration `env:"SERIES_END_AFTER" envDefault:"6h" expect:"a duration of at least 1m" help:"time without a sample after which a series ends: it moves from memory to disk and no longer counts as active; at most 1h in a shard that is at a series limit"`
+	EndedPerShard     int           `env:"ENDED_SERIES_PER_SHARD_MAX" envDefault:"20000000" expect:"a number from 0 to 1000000000" help:"maximum number of ended series in a shard; further ones stay active; 0 ends none; the same on all nodes"`
 	Storage           string        `env:"STORAGE" envDefault:"duckdb" expect:"duckdb or memory" help:"where samples are stored: duckdb (durable) or memory (lost when the process ends; DATA_DIR is not used)"`
 	DuckDBMemory      ByteSize      `env:"DUCKDB_MEMORY_LIMIT" expect:"a size of at least 64MiB, such as 512MiB or 2GiB" help:"maximum memory of DuckDB; default: a quarter of the machine's or container's, at most 4GiB"`
 	MemtableMemory    ByteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then rejected with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, of which 256MiB or 512 bytes a series are used, whichever is more"`
@@ -243,6 +245,12 @@ func checkSeries(c *Config) error {
 	if c.SeriesPerMetric < 1 || c.SeriesPerMetric > seriesPerShardMax {
 		return invalid("SeriesPerMetric", strconv.Itoa(c.SeriesPerMetric))
 	}
+	if c.SeriesEndAfter < time.Minute {
+		return invalid("SeriesEndAfter", c.SeriesEndAfter.String())
+	}
+	if c.EndedPerShard < 0 || c.EndedPerShard > endedPerShardMax {
+		return invalid("EndedPerShard", strconv.Itoa(c.EndedPerShard))
+	}
 	return nil
 }
 
@@ -289,4 +297,9 @@ func (c Config) IsSet(option string) bool { return c.explicit[option] }
 // SeriesLimits returns the limits on the cardinality of a shard.
 func (c Config) SeriesLimits() outbound.SeriesLimits {
 	return outbound.SeriesLimits{Shard: c.SeriesPerShard, Metric: c.SeriesPerMetric}
+}
+
+// EndingPolicy returns when series end.
+func (c Config) EndingPolicy() outbound.EndingPolicy {
+	return outbound.EndingPolicy{After: c.SeriesEndAfter, Limit: c.EndedPerShard}
 }

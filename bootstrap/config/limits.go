@@ -56,7 +56,7 @@ var writeLimits = []limit{
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
 	{"rule files and other config objects of the cluster, compressed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
 	{"alerts posted to /api/v2/alerts that fire at once", routing.PostedAlertsMax, routing.ErrTooManyAlerts},
-	{"series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
+	{"active series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},

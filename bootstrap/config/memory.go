@@ -25,6 +25,8 @@ const (
 	duckDBThreadsMax = 128
 	// seriesPerShardMax bounds SERIES_PER_SHARD_MAX: 100 million series take 20 GB of memory.
 	seriesPerShardMax = 100_000_000
+	// endedPerShardMax bounds ENDED_SERIES_PER_SHARD_MAX, well below the 4 billion series numbers of a shard.
+	endedPerShardMax = 1_000_000_000
 )
 
 // MemoryBytes returns the memory of the machine or container.

@@ -38,6 +38,8 @@ const (
 	EqualRoles
 	// LeaderNumbers lets gateways without a replica of a shard learn series numbers from its leader.
 	LeaderNumbers
+	// EndedSeries lets the logs of shards end series, and their files hold an index of those.
+	EndedSeries
 )
 
 var featureLevels = [...]FormatLevel{
@@ -46,6 +48,7 @@ var featureLevels = [...]FormatLevel{
 	OwnKeys: 3, DeletedCount: 3, ListedNames: 3, LeadSteps: 3, Chunks: 3, EvenShards: 3, Claims: 3, Slots: 3, Documents: 3,
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
+	EndedSeries: 4,
 }
 
 // Level returns the lowest format level that has the feature.

@@ -14,8 +14,10 @@ const (
 	SeriesKeyBytesMax = 128 << 10
 	// BatchSamplesMax bounds the samples of one write.
 	BatchSamplesMax = 100_000
-	// SeriesPerShardMax bounds the series that one shard holds, by default.
+	// SeriesPerShardMax bounds the active series of one shard, by default.
 	SeriesPerShardMax = 1_000_000
+	// EndedSeriesPerShardMax bounds the ended series of one shard, by default.
+	EndedSeriesPerShardMax = 20_000_000
 )
 
 // ErrTooManySamples is returned for a write of more than BatchSamplesMax samples.

@@ -16,7 +16,7 @@ const (
 	ListMetrics   ListingKind = 2 // metric names
 	ListTagKeys   ListingKind = 3 // keys of tags
 	ListTagValues ListingKind = 4 // values of the tag Key
-	RankMetrics   ListingKind = 5 // metrics by their number of series, as Ranked strings
+	RankMetrics   ListingKind = 5 // metrics by their number of active series, as Ranked strings
 	RankTags      ListingKind = 6 // tag keys by their highest cardinality in one shard, as Ranked strings
 )
 

@@ -31,15 +31,20 @@ func AppendSeriesKey(b []byte, name Metric, tags Tags) []byte {
 		} else {
 			b = append(b, ',')
 		}
-		b = appendEscaped(b, t.Key, nameEscapes)
-		b = append(b, `="`...)
-		b = appendEscaped(b, t.Value, valueEscapes)
-		b = append(b, '"')
+		b = AppendTag(b, *t)
 	}
 	if len(tags.sorted) > 0 {
 		b = append(b, '}')
 	}
 	return b
+}
+
+// AppendTag appends a tag to b as it stands in series keys.
+func AppendTag(b []byte, t Tag) []byte {
+	b = appendEscaped(b, t.Key, nameEscapes)
+	b = append(b, `="`...)
+	b = appendEscaped(b, t.Value, valueEscapes)
+	return append(b, '"')
 }
 
 func appendEscaped(b []byte, text string, where escapes) []byte {

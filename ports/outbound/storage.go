@@ -86,7 +86,8 @@ type SeriesSample struct {
 	Value  float64
 }
 
-// SeriesLimits bound the cardinality of a shard. Beyond them new series are rejected, but known ones are not.
+// SeriesLimits bound the active series of a shard. Beyond them new and returning series are rejected, but active ones
+// are not.
 type SeriesLimits struct {
 	Shard  int // 0: metric.SeriesPerShardMax
 	Metric int // series of one metric in the shard; 0: not limited
@@ -110,8 +111,27 @@ type Deletion struct {
 
 // SeriesCount is the number of a shard's series.
 type SeriesCount struct {
-	Stored int // count against the shard's limit
+	Stored int // active ones, which count against SeriesLimits
 	Empty  int // of these, without samples: all were deleted or have expired
+	Ended  int // further ones, see ShardWriter.EndSeries
+}
+
+// Ending selects the series that end: those whose newest sample is older than Before.
+type Ending struct {
+	Before metric.Timestamp
+	Limit  int // of the shard's ended series
+}
+
+// EndingPolicy says when series end. The zero EndingPolicy ends none.
+type EndingPolicy struct {
+	After time.Duration // without a sample
+	Limit int           // see Ending
+}
+
+// At returns the Ending as of a time. Before is a whole minute, so that repeated Endings cost a shard nothing.
+func (p EndingPolicy) At(now time.Time) Ending {
+	before := metric.Timestamp(now.Add(-p.After).Truncate(time.Minute).UnixMicro())
+	return Ending{Before: min(max(before, metric.TimestampMin), metric.TimestampMax), Limit: p.Limit}
 }
 
 // ShardWriter changes what shards hold, in the order of their logs. Calls for one shard that change it must be serial. Queries see the
@@ -125,7 +145,7 @@ type ShardWriter interface {
 	// every replica.
 	//   - series_limit (Unprocessable), with a RejectedSeriesError: new series would exceed Limits
 	//   - timestamp_expired (Unprocessable): a sample is before its metric's cut-off
-	//   - series_removed (Conflict): Numbers has the number of a removed series, see RemoveEmptySeries
+	//   - series_removed (Conflict): Numbers has the number of a removed or ended series
 	//
 	// Any other error means that the shard's storage is broken. Corrupt is returned for a series number that was never
 	// assigned, because then this replica's series differ from those of the others.
@@ -144,24 +164,35 @@ type ShardWriter interface {
 	// is durable after a later Cut and Flush. The numbers of removed series are never used again: a series that
 	// comes back gets a new one.
 	RemoveEmptySeries(ctx context.Context, id shard.ID) (removed int, err error)
+	// EndSeries ends the active series that have samples, but none at or after e.Before, and returns how many. If the
+	// shard would have more than e.Limit ended series, only those with the lowest numbers end. It gives the same result
+	// on every replica. Calls must be serial with Append. It is durable after a later Cut and Flush.
+	//
+	// An ended series does not count against SeriesLimits, and need not take memory. Readers see it as before, except
+	// in rankings. It cannot be identified by its number. An Append that has its key makes it active again, under its
+	// old number. An ended series that loses all samples is removed at once.
+	EndSeries(ctx context.Context, id shard.ID, e Ending) (ended int, err error)
+	// CountIdle returns how many series EndSeries would end without a limit; 0 if the shard is not open here.
+	CountIdle(id shard.ID, before metric.Timestamp) int
 
 	// A series has the same number on every replica, because it is numbered where it first appears in the log. So a number that one
 	// replica has learnt by applying the log may be used in any later proposal to any leader: every replica has applied the
 	// definition before it applies that proposal. If it has removed the series meanwhile, Append says so.
 
 	// SeriesEpoch returns, at once, an identifier of the storage that holds the shard's series on this node. Series
-	// numbers that were read in an epoch are valid as long as SeriesEpoch returns it. Removing series ends an epoch.
-	// Epochs are unique within a process. 0 means that the shard is not open here.
+	// numbers that were read in an epoch are valid as long as SeriesEpoch returns it. Removing or ending series ends an
+	// epoch. Epochs are unique within a process. 0 means that the shard is not open here.
 	SeriesEpoch(id shard.ID) uint32
 	// NumberSeries sets numbers[i] to the number of the series keys[i] plus one, or to 0 if the shard has not applied
-	// that series here yet. Both slices must have the same length. It returns the epoch in which the numbers are valid.
+	// that series here yet, or it has ended. Both slices must have the same length. It returns the epoch in which the
+	// numbers are valid.
 	NumberSeries(id shard.ID, keys []string, numbers []uint32) (epoch uint32)
-	// NewestSince returns, at once, the newest sample of each series of columns, where that is at or after a time. It is the same
-	// on every replica. Calls must be serial with Append.
-	NewestSince(id shard.ID, columns Columns, from metric.Timestamp) []SeriesSample
+	// NewestSince returns the newest sample of each series of columns, where that is at or after a time. It is the same
+	// on every replica. Calls must be serial with Append. An error means that the shard's storage is broken.
+	NewestSince(ctx context.Context, id shard.ID, columns Columns, from metric.Timestamp) ([]SeriesSample, error)
 	// CountSeries returns, at once, how many of its series a shard stores; zero if it is not open here.
 	CountSeries(id shard.ID) SeriesCount
-	// LargestMetric returns, at once, the metric with most series in a shard, and their number. It returns the zero value if
+	// LargestMetric returns, at once, the metric with most active series in a shard, and their number. It returns the zero value if
 	// there is none. Of several it may return another one than other replicas do.
 	LargestMetric(id shard.ID) (name metric.Metric, series int)
 	// MetricsAfter returns, at once, the metrics of which a series has its newest sample after a time; none if the shard is

@@ -101,6 +101,8 @@ func (s *script) flushAll() {
 func (s *script) step(o operation) {
 	s.Helper()
 	switch {
+	case o.end != nil:
+		s.end(0, *o.end, len(contentOf(s.log).idle(*o.end)))
 	case o.remove:
 		s.removeEmpty(0, contentOf(s.log).empty())
 	case o.delete != nil:

@@ -23,9 +23,9 @@ func testNumbers(t env) {
 			t.Fatalf("numbers %d of epoch %d (now %d), want %d", numbers, epoch, s.store.SeriesEpoch(0), want)
 		}
 		// Only b has a sample so late, and only once c is there.
-		newest := s.store.NewestSince(0, outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
-		if len(newest) != min(int(want[0]), 1) || len(newest) > 0 && (newest[0].Key != 1 || newest[0].Series.Key() != b.Key() || newest[0].At != 6 || newest[0].Value != 2) {
-			t.Fatalf("the newest samples from 6 on are %+v", newest)
+		newest, err := s.store.NewestSince(s.ctx, 0, outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
+		if err != nil || len(newest) != min(int(want[0]), 1) || len(newest) > 0 && (newest[0].Key != 1 || newest[0].Series.Key() != b.Key() || newest[0].At != 6 || newest[0].Value != 2) {
+			t.Fatalf("the newest samples from 6 on are %+v, %v", newest, err)
 		}
 		return epoch
 	}

@@ -37,6 +37,7 @@ func testDifferential(t env) {
 			"delete":   d.deleteSome,
 			"retain":   d.retainSome,
 			"remove":   d.removeSome,
+			"end":      d.endSome,
 			"cut":      d.cutOne,
 			"flush":    d.flushOne,
 			"restart":  d.restart,
@@ -198,6 +199,21 @@ func (d *differential) removeSome(r *rapid.T) {
 	m := &d.shards[id]
 	d.removeEmpty(shard.ID(id), m.content().empty())
 	m.note(operation{remove: true})
+}
+
+// endSome ends series of one shard, and may flush them at once.
+func (d *differential) endSome(r *rapid.T) {
+	id := anyShard.Draw(r, "shard")
+	m := &d.shards[id]
+	e := outbound.Ending{Before: metric.Timestamp(anyTime.Draw(r, "before")), Limit: rapid.SampledFrom([]int{100, 3}).Draw(r, "limit")}
+	d.end(shard.ID(id), e, len(m.content().idle(e)))
+	m.note(operation{end: &e})
+	if rapid.Bool().Draw(r, "flush") {
+		d.index++
+		m.durable, m.hasCut = mark{state: d.cut(shard.ID(id), d.index), length: len(m.log)}, false
+		d.flush(shard.ID(id), d.index)
+		d.evict(shard.ID(id))
+	}
 }
 
 func (d *differential) numberAll(r *rapid.T) {

@@ -17,6 +17,7 @@ type operation struct {
 	drop    bool // samples before a cut-off are dropped
 	delete  *outbound.Deletion
 	retain  *metric.Cutoffs
+	end     *outbound.Ending
 	remove  bool // series without samples are removed
 }
 
@@ -25,11 +26,12 @@ type content struct {
 	samples []sample
 	cutoffs []metric.Cutoffs  // all of the newest epoch
 	numbers map[string]uint32 // of the series, by key, as outbound.ShardWriter has them
+	ended   map[string]bool   // the keys of the ended ones among them
 	last    uint32            // the greatest number that was ever given
 }
 
 func contentOf(log []operation) *content {
-	c := &content{numbers: map[string]uint32{}}
+	c := &content{numbers: map[string]uint32{}, ended: map[string]bool{}}
 	for _, o := range log {
 		c.apply(o)
 	}
@@ -37,7 +39,12 @@ func contentOf(log []operation) *content {
 }
 
 func (c *content) apply(o operation) {
+	defer c.removeEmptyEnded()
 	switch {
+	case o.end != nil:
+		for _, key := range c.idle(*o.end) {
+			c.ended[key] = true
+		}
 	case o.remove:
 		maps.DeleteFunc(c.numbers, func(key string, _ uint32) bool { return !c.has(key) })
 	case o.delete != nil:
@@ -55,6 +62,7 @@ func (c *content) apply(o operation) {
 		c.samples = slices.DeleteFunc(c.samples, c.expired)
 	case !c.rejects(o):
 		for _, s := range o.samples {
+			delete(c.ended, s.series.Key())
 			if c.numbers[s.series.Key()] == 0 {
 				c.last++
 				c.numbers[s.series.Key()] = c.last
@@ -64,6 +72,37 @@ func (c *content) apply(o operation) {
 			}
 		}
 	}
+}
+
+// removeEmptyEnded removes the ended series without samples.
+func (c *content) removeEmptyEnded() {
+	for key := range c.ended {
+		if !c.has(key) {
+			delete(c.ended, key)
+			delete(c.numbers, key)
+		}
+	}
+}
+
+// idle returns the keys of the series that e ends.
+func (c *content) idle(e outbound.Ending) (keys []string) {
+	for key := range c.numbers {
+		if newest, ok := c.newest(key); ok && newest.at < int64(e.Before) && !c.ended[key] {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, func(a, b string) int { return cmp.Compare(c.numbers[a], c.numbers[b]) })
+	return keys[:max(0, min(len(keys), e.Limit-len(c.ended)))]
+}
+
+// newest returns the newest sample of a series, and whether there is one.
+func (c *content) newest(key string) (newest sample, ok bool) {
+	for _, s := range c.samples {
+		if s.series.Key() == key && (!ok || s.at >= newest.at) {
+			newest, ok = s, true
+		}
+	}
+	return newest, ok
 }
 
 // has reports whether a series has samples.

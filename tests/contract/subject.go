@@ -132,8 +132,11 @@ func (s *subject) checkSeries(id shard.ID, c *content) {
 	keys := slices.Sorted(maps.Keys(c.numbers))
 	want := make([]uint32, len(keys))
 	for i, key := range keys {
-		want[i] = c.numbers[key]
+		if !c.ended[key] {
+			want[i] = c.numbers[key]
+		}
 	}
+	active := len(keys) - len(c.ended)
 	got := make([]uint32, len(keys))
 	if s.store.NumberSeries(id, keys, got); !slices.Equal(got, want) {
 		s.Fatalf("shard %d: the series %q have the numbers %d, want %d", id, keys, got, want)
@@ -147,10 +150,10 @@ func (s *subject) checkSeries(id shard.ID, c *content) {
 	for _, item := range ranked {
 		total += metric.ParseRanked(item).Count
 	}
-	if err != nil || total != len(keys) {
-		s.Fatalf("shard %d: the metrics %q have %d series together, %v, want %d", id, ranked, total, err, len(keys))
+	if err != nil || total != active {
+		s.Fatalf("shard %d: the metrics %q have %d series together, %v, want %d", id, ranked, total, err, active)
 	}
-	if got, want := s.store.CountSeries(id), (outbound.SeriesCount{Stored: len(keys), Empty: c.empty()}); got != want {
+	if got, want := s.store.CountSeries(id), (outbound.SeriesCount{Stored: active, Empty: c.empty(), Ended: len(c.ended)}); got != want {
 		s.Fatalf("CountSeries(%d)=%+v, want %+v", id, got, want)
 	}
 }

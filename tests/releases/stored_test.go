@@ -188,7 +188,45 @@ func checkStored(t *testing.T, data string, recorded []exchange, monitored *moni
 	if monitored != nil {
 		monitored.checkNotified(t, hook)
 	}
+	checkEnded(t, data, recorded, monitored, hook)
 }
+
+// checkEnded ends the release's series by a write to full shards. All responses still hold when the series are on disk,
+// and when the repeated writes among the requests have made some of them return.
+func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monitoring, hook *webhook) {
+	t.Helper()
+	s := startOn(t, data, append(hook.environment(), "SERIES_PER_SHARD_MAX=1")...)
+	filler := "POST /write?precision=s"
+	for i := range 16 {
+		filler += fmt.Sprintf("\nfiller,n=%d value=1 1764237600", i)
+	}
+	for _, request := range []string{filler, "DELETE /metrics/filler"} { // Most or all of it is rejected.
+		_, err := s.exec(t.Context(), request)
+		must(t, err)
+	}
+	for range 2 {
+		if code, err := s.process.Stop(); err != nil || code != 0 {
+			t.Fatalf("stop: %d, %v; its log:\n%s", code, err, s.process.Log())
+		}
+		s = startOn(t, data, hook.environment()...)
+		if monitored != nil {
+			monitored.awaitResumed(t, s, hook)
+		}
+		now, err := s.execAll(t.Context(), recorded)
+		must(t, err)
+		for i, was := range recorded {
+			compare(was.response, now[i].response, func(place, difference string) { t.Errorf("ended: %s\n%s %s", was.request, place, difference) })
+		}
+		c := node.NewClient(s.url, 1)
+		own, err := c.Do(t.Context(), http.MethodGet, "/metrics", "")
+		c.Close()
+		if err != nil || !someEnded.MatchString(own.Body) {
+			t.Fatalf("no series has ended: %d, %v", own.Status, err)
+		}
+	}
+}
+
+var someEnded = regexp.MustCompile(`raftmetrics_shard_ended_series\{[^}]*\} [1-9]`)
 
 // store has -binary store a little of everything, and keeps what it leaves.
 func store(t *testing.T, folder string) {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Aged series are those of a metric whose samples lie some hours back. Operations change how long it is kept, to
@@ -90,7 +91,7 @@ func (op *operation) retainAll() {
 	}
 }
 
-// removeEmpty has the shards in turn remove their series without samples, while others write to them.
+// removeEmpty has the shards in turn remove their series without samples and end others, while others write to them.
 func (w *world) removeEmpty() {
 	round := int(w.now / directInterval)
 	n := w.nodes[round%len(w.nodes)]
@@ -98,7 +99,11 @@ func (w *world) removeEmpty() {
 		return
 	}
 	id := shard.ID(round / removeEvery % w.swarm.shards)
-	n.propose(id, command.EncodeRemoveEmpty(), func([]byte, error) {})
+	proposal := command.EncodeRemoveEmpty()
+	if turn := round / removeEvery / w.swarm.shards; turn%2 == 0 { // Even series in use end, so that they return at once.
+		proposal = command.EncodeEnd(outbound.Ending{Before: metric.TimestampMax, Limit: 1 + turn*turn})
+	}
+	n.propose(id, proposal, func([]byte, error) {})
 }
 
 // checkSeries compares the series of a shard's replicas, and their numbers.
@@ -115,7 +120,8 @@ func (w *world) checkSeries(a, b *replica) {
 		w.failf("shard %d: nodes %d and %d number the series %q %d and %d, of %+v and %+v", a.shard, a.node.id, b.node.id, keys,
 			own, other, a.store.CountSeries(a.shard), b.store.CountSeries(b.shard))
 	}
-	w.counts.Removed += int(slices.Max(append(own, 0))) - len(own)
+	w.counts.Removed += max(0, int(slices.Max(append(own, 0)))-len(own))
+	w.counts.Ended += a.store.CountSeries(a.shard).Ended
 }
 
 // cutoff returns the operation's cut-off for aged samples.

@@ -74,7 +74,7 @@ type Result struct {
 
 // Counts say how much a run exercised.
 type Counts struct {
-	Events, Applied, Acked, Rejected, Unknown, Reads, Crashes, Elections, Flushes, Snapshots, Wipes, Lost, Moves, Killed, Removed, Cut, Retired int
+	Events, Applied, Acked, Rejected, Unknown, Reads, Crashes, Elections, Flushes, Snapshots, Wipes, Lost, Moves, Killed, Removed, Ended, Cut, Retired int
 }
 
 // add sums two counts.
@@ -94,6 +94,7 @@ func (c *Counts) add(d Counts) {
 	c.Moves += d.Moves
 	c.Killed += d.Killed
 	c.Removed += d.Removed
+	c.Ended += d.Ended
 	c.Cut += d.Cut
 	c.Retired += d.Retired
 }

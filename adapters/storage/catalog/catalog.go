@@ -2,6 +2,7 @@
 //
 // The main type is Catalog. New series are added in two steps: Prepare looks keys up and checks the limits without
 // changing anything, Define adds them. Series without samples are removed in two steps, too: WithoutEmpty and Replace.
+// Ended series (ended.go) leave the catalog in the same way once a file has them, and Load brings them back.
 // Observe updates newest samples. Queries use Series, which returns an immutable List, and Index, which selects the
 // series of a metric by their tags.
 //
@@ -40,7 +41,7 @@ const (
 	// tagBytes covers the two string headers of a tag and its hash slot.
 	tagBytes = 56
 	// metricBytes is the size of a metric, excluding its series.
-	metricBytes = 120
+	metricBytes = 184
 )
 
 // Catalog is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
@@ -60,10 +61,12 @@ type Catalog struct {
 	scratch   struct {
 		run  []uint32
 		text []byte
+		key  keyMemo
 	}
 	newest         StableList[newest]
 	byMetric       StableList[metricEntry]
 	largest        largest
+	ended          endedSet
 	live           int // number of series with samples
 	removedSinceGC int // series removed since unused tags were last collected
 	bytes          int64
@@ -76,7 +79,7 @@ type tagKey struct {
 	values int // number of distinct values
 }
 
-// largest is the metric with most series.
+// largest is the metric with most active series.
 type largest struct {
 	metric MetricID
 	series int // 0: there is no metric
@@ -90,10 +93,20 @@ func (l *largest) offer(id MetricID, series int) {
 }
 
 type metricEntry struct {
-	series []SeriesID
-	index  *Index
-	live   int   // number of series with samples
-	cutoff int64 // samples before it are ignored
+	series  []SeriesID
+	index   *Index
+	live    int   // number of series with samples
+	ended   int   // number of ended series among series
+	cutoff  int64 // samples before it are ignored
+	evicted Evicted
+}
+
+func (m *metricEntry) active() int { return len(m.series) - m.ended }
+
+// findLargest finds the metric with most active series, after some have lost series.
+func (c *Catalog) findLargest() {
+	c.largest = largest{}
+	c.byMetric.Each(func(id uint32, m *metricEntry) { c.largest.offer(MetricID(id), m.active()) })
 }
 
 // newest is a series' newest sample. at is noSample if there is none.
@@ -111,15 +124,18 @@ func New(seriesMax int) *Catalog {
 	if seriesMax <= 0 {
 		seriesMax = metric.SeriesPerShardMax
 	}
-	return &Catalog{seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}}
+	return &Catalog{
+		seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}, ended: endedSet{activeFrom: math.MaxInt64},
+	}
 }
 
 // Plan is the result of Prepare. It references the keys' memory until Define is called.
 type Plan struct {
-	ids     []SeriesID
-	unknown []int // indexes in ids of new series
-	created []metric.Series
-	perName map[string]int // number of new series by metric, if that is limited
+	ids       []SeriesID
+	unknown   []int // indexes in ids of new series
+	returning []int // indexes in ids of ended series
+	created   []metric.Series
+	perName   map[string]int // number of new series by metric, if that is limited
 }
 
 var (
@@ -130,23 +146,24 @@ var (
 	errRemoved = fault.New(fault.Conflict, "series_removed", "a series was removed; name it by its key")
 )
 
-// Prepare finds or assigns the numbers of keys, without changing the catalog. keys has no duplicates; numbers, which
+// Prepare finds or assigns the numbers of keys, without changing the catalog. Evicted series must be loaded first.
+// keys has no duplicates; numbers, which
 // may be nil, are those of outbound.Columns. The catalog never refers to the memory of keys. scratch is a plan to
 // reuse, or nil.
 //
 // Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RejectedSeriesError if some new
-// series exceed a limit, Conflict (series_removed) for the number of a removed series, Corrupt for a number that no
+// series exceed a limit, Conflict (series_removed) for the number of a removed or ended series, Corrupt for a number that no
 // series ever had. A key that is not canonical is Invalid.
 func (c *Catalog) Prepare(keys []string, numbers []uint32, limits outbound.SeriesLimits, scratch *Plan) (*Plan, error) {
 	p := scratch
 	if p == nil {
 		p = &Plan{}
 	}
-	p.ids, p.unknown, p.created = p.ids[:0], p.unknown[:0], p.created[:0]
+	p.ids, p.unknown, p.returning, p.created = p.ids[:0], p.unknown[:0], p.returning[:0], p.created[:0]
 	for i, key := range keys {
 		if numbers != nil && numbers[i] > 0 {
 			id := SeriesID(numbers[i] - 1)
-			if !c.content.series.Has(uint32(id)) {
+			if !c.content.series.Has(uint32(id)) || c.IsEnded(id) {
 				return nil, c.missing(id)
 			}
 			p.ids = append(p.ids, id)
@@ -155,16 +172,18 @@ func (c *Catalog) Prepare(keys []string, numbers []uint32, limits outbound.Serie
 		id, ok := c.find(key)
 		if !ok {
 			p.unknown = append(p.unknown, i)
+		} else if c.IsEnded(id) {
+			p.returning = append(p.returning, i)
 		}
 		p.ids = append(p.ids, id)
 	}
-	if len(p.unknown) == 0 {
+	if len(p.unknown)+len(p.returning) == 0 {
 		return p, nil
 	}
 	return p, c.plan(p, keys, limits)
 }
 
-// missing returns the error for a number that no series has.
+// missing returns the error for a number that no active series has.
 func (c *Catalog) missing(id SeriesID) error {
 	if int64(id) < int64(c.Len()) {
 		return errRemoved
@@ -172,24 +191,34 @@ func (c *Catalog) missing(id SeriesID) error {
 	return errNumber
 }
 
-// plan numbers the new series of a plan.
+// plan checks the limits, first for the returning series, and numbers the new ones.
 func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) error {
 	if limits.Shard == 0 {
 		limits.Shard = c.seriesMax
 	}
 	var rejected []uint32
 	clear(p.perName)
+	room := limits.Shard - c.Active()
+	admit := func(i int, name metric.Metric) bool {
+		if room <= 0 || limits.Metric > 0 && !c.fits(p, name, limits.Metric) {
+			rejected = append(rejected, uint32(i))
+			return false
+		}
+		room--
+		return true
+	}
+	for _, i := range p.returning {
+		admit(i, c.content.name(c.metricOf(p.ids[i])))
+	}
 	for _, i := range p.unknown {
 		series, err := metric.ParseSeriesKey(keys[i])
 		if err != nil {
 			return err
 		}
-		if c.content.stored+len(p.created) >= limits.Shard || limits.Metric > 0 && !c.fits(p, series.Name(), limits.Metric) {
-			rejected = append(rejected, uint32(i))
-			continue
+		if admit(i, series.Name()) {
+			p.ids[i] = SeriesID(c.Len() + len(p.created))
+			p.created = append(p.created, series)
 		}
-		p.ids[i] = SeriesID(c.Len() + len(p.created))
-		p.created = append(p.created, series)
 	}
 	if int64(c.Len())+int64(len(p.created)) > math.MaxUint32 {
 		rejected = nil
@@ -198,6 +227,7 @@ func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) err
 		}
 	}
 	if len(rejected) > 0 {
+		slices.Sort(rejected)
 		return errLimit.WithCause(&outbound.RejectedSeriesError{Keys: rejected})
 	}
 	return nil
@@ -205,8 +235,11 @@ func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) err
 
 // fits counts another new series of a metric, and reports whether it is within the limit.
 func (c *Catalog) fits(p *Plan, name metric.Metric, limit int) bool {
-	_, known, _ := c.Metric(name)
-	if len(known)+p.perName[name.String()] >= limit {
+	active := 0
+	if id, known := c.findMetric(name.String()); known {
+		active = c.metric(id).active()
+	}
+	if active+p.perName[name.String()] >= limit {
 		return false
 	}
 	if p.perName == nil {
@@ -216,11 +249,14 @@ func (c *Catalog) fits(p *Plan, name metric.Metric, limit int) bool {
 	return true
 }
 
-// Number sets numbers[i] to the ID of the series with keys[i] plus one, or to 0 if there is no such series.
+// Find returns the series of the catalog with a key, active or ended.
+func (c *Catalog) Find(key string) (SeriesID, bool) { return c.find(key) }
+
+// Number sets numbers[i] to the ID of the active series with keys[i] plus one, or to 0 if there is no such series.
 func (c *Catalog) Number(keys []string, numbers []uint32) {
 	for i, key := range keys {
 		numbers[i] = 0
-		if id, ok := c.find(key); ok {
+		if id, ok := c.find(key); ok && !c.IsEnded(id) {
 			numbers[i] = uint32(id) + 1
 		}
 	}
@@ -229,10 +265,15 @@ func (c *Catalog) Number(keys []string, numbers []uint32) {
 // IDs returns the numbers of the keys, in the order given to Prepare.
 func (p *Plan) IDs() []SeriesID { return p.ids }
 
-// Define adds the plan's new series. The catalog must not have changed since Prepare.
-func (c *Catalog) Define(p *Plan) {
+// Define adds the plan's new series, and returns the ended ones, which it makes active again. The catalog must not have
+// changed since Prepare.
+func (c *Catalog) Define(p *Plan) (returned []SeriesID) {
+	for _, i := range p.returning {
+		c.activate(p.ids[i])
+		returned = append(returned, p.ids[i])
+	}
 	if len(p.created) == 0 {
-		return
+		return returned
 	}
 	for _, series := range p.created {
 		c.add(series)
@@ -240,6 +281,7 @@ func (c *Catalog) Define(p *Plan) {
 	clear(p.created)
 	clear(p.perName)
 	c.refreshList()
+	return returned
 }
 
 // refreshList makes Series return all current series.
@@ -262,6 +304,7 @@ func (c *Catalog) Observe(id SeriesID, at int64, value float64) {
 		}
 		m.live++
 		c.live++
+		c.ended.activeFrom = min(c.ended.activeFrom, at)
 	}
 	*n = newest{at: at, value: value}
 }
@@ -346,7 +389,7 @@ func (c *Catalog) WantedIndexes() (names []metric.Metric) {
 	return names
 }
 
-// LargestMetric returns the metric with most series, and their number.
+// LargestMetric returns the metric with most active series, and their number.
 func (c *Catalog) LargestMetric() (name metric.Metric, series int) {
 	if c.largest.series == 0 {
 		return metric.Metric{}, 0
@@ -354,11 +397,13 @@ func (c *Catalog) LargestMetric() (name metric.Metric, series int) {
 	return c.content.name(c.largest.metric), c.largest.series
 }
 
-// RankMetrics returns every metric with its number of series.
+// RankMetrics returns every metric that has active series, with their number.
 func (c *Catalog) RankMetrics() []metric.Ranked {
 	all := make([]metric.Ranked, 0, c.byMetric.Len())
 	c.byMetric.Each(func(i uint32, m *metricEntry) {
-		all = append(all, metric.Ranked{Name: c.content.name(MetricID(i)).String(), Count: len(m.series)})
+		if m.active() > 0 {
+			all = append(all, metric.Ranked{Name: c.content.name(MetricID(i)).String(), Count: m.active()})
+		}
 	})
 	return all
 }
@@ -385,6 +430,12 @@ func (c *Catalog) EachLive(use func(id MetricID, series []SeriesID)) {
 // MetricsAfter returns the names of the metrics with a series whose newest sample is after a time.
 func (c *Catalog) MetricsAfter(at int64) (names []metric.Metric) {
 	found := make([]bool, c.byMetric.Len())
+	c.EachEvicted(func(id MetricID, e Evicted) {
+		if e.Newest > at {
+			found[id] = true
+			names = append(names, c.content.name(id))
+		}
+	})
 	c.newest.Each(func(i uint32, n *newest) {
 		if n.at <= at {
 			return
@@ -397,10 +448,10 @@ func (c *Catalog) MetricsAfter(at int64) (names []metric.Metric) {
 	return names
 }
 
-// Live returns the number of a metric's series with samples.
-func (c *Catalog) Live(id MetricID) int { return c.metric(id).live }
+// Live returns the number of a metric's series with samples, including evicted ones.
+func (c *Catalog) Live(id MetricID) int { return c.metric(id).live + c.metric(id).evicted.Count }
 
-// LiveSeries returns the number of all series with samples.
+// LiveSeries returns the number of the catalog's series with samples.
 func (c *Catalog) LiveSeries() int { return c.live }
 
 // Newest returns the newest sample of id, and whether there is one. The series may have been removed. Of several with one timestamp it is the last in the
@@ -425,11 +476,11 @@ func (c *Catalog) Bytes() int64 { return c.bytes }
 // Metric returns a metric's number and its series, ascending, including those without samples. Callers must not change
 // them. ok is false if the metric never had a series.
 func (c *Catalog) Metric(name metric.Metric) (id MetricID, series []SeriesID, ok bool) {
-	n, ok := c.metrics.find(maphash.String(c.seed, name.String()), func(n uint32) bool { return *c.content.names.At(n) == name })
+	id, ok = c.findMetric(name.String())
 	if !ok {
 		return 0, nil, false
 	}
-	return MetricID(n), c.metric(MetricID(n)).series, true
+	return id, c.metric(id).series, true
 }
 
 // Series returns the list of all series so far.

@@ -28,6 +28,18 @@ const (
 type Index struct {
 	builtIndex atomic.Pointer[builtIndex]
 	wanted     atomic.Bool // a query found the index stale
+	inserted   []SeriesID  // ascending; series that came back under old IDs, which builtIndex may lack
+}
+
+// with returns the index that replaces x when series come back under old IDs, ascending.
+func (x *Index) with(ids []SeriesID) *Index {
+	b, next := x.builtIndex.Load(), &Index{}
+	next.wanted.Store(x.wanted.Load())
+	if b != nil {
+		next.builtIndex.Store(b)
+		next.inserted = slices.DeleteFunc(Union(x.inserted, ids), b.has)
+	}
+	return next
 }
 
 // builtIndex is an immutable index over some of a metric's series.
@@ -52,34 +64,52 @@ func (x *Index) Select(ctx context.Context, list List, ids []SeriesID, matchers 
 	rest := ids
 	if len(ids) >= indexedMin {
 		b := x.builtIndex.Load()
-		if b.isStale(ids) {
+		if x.isStale(b, ids) {
 			x.wanted.Store(true)
 		}
 		if b != nil {
 			if matched, err = b.selectFrom(ctx, list, matchers); err != nil {
 				return nil, err
 			}
-			rest = b.unindexed(ids)
+			rest = x.unindexed(b, ids)
 		}
 	}
-	return list.AppendMatching(ctx, matched, rest, matchers)
+	matched, err = list.AppendMatching(ctx, matched, rest, matchers)
+	if len(x.inserted) > 0 {
+		slices.Sort(matched)
+	}
+	return matched, err
 }
 
-// unindexed returns the ids that are newer than the index.
-func (b *builtIndex) unindexed(ids []SeriesID) []SeriesID {
+func (b *builtIndex) has(id SeriesID) bool {
+	_, found := slices.BinarySearch(b.ids, id)
+	return found
+}
+
+// unindexed returns the ids that b lacks, ascending.
+func (x *Index) unindexed(b *builtIndex, ids []SeriesID) []SeriesID {
 	after, _ := slices.BinarySearch(ids, b.ids[len(b.ids)-1]+1)
-	return ids[after:]
+	var older []SeriesID
+	for _, id := range x.inserted {
+		if _, listed := slices.BinarySearch(ids[:after], id); listed && !b.has(id) {
+			older = append(older, id)
+		}
+	}
+	if older == nil {
+		return ids[after:]
+	}
+	return append(older, ids[after:]...)
 }
 
 // isStale reports whether it is worth building a new index for ids. b is the current index and may be nil.
-func (b *builtIndex) isStale(ids []SeriesID) bool {
+func (x *Index) isStale(b *builtIndex, ids []SeriesID) bool {
 	if len(ids) < indexedMin {
 		return false
 	}
 	if b == nil {
 		return true
 	}
-	added := len(b.unindexed(ids))
+	added := len(x.unindexed(b, ids))
 	removed := len(b.ids) + added - len(ids)
 	return max(added, removed) > max(staleMin, len(b.ids)/staleDivisor)
 }
@@ -90,7 +120,7 @@ func (x *Index) Wanted() bool { return x.wanted.Load() }
 // Build builds an index of ids, which are all series of the metric in list.
 func (x *Index) Build(list List, ids []SeriesID) {
 	x.wanted.Store(false)
-	if x.builtIndex.Load().isStale(ids) {
+	if x.isStale(x.builtIndex.Load(), ids) {
 		x.builtIndex.Store(build(list, ids))
 	}
 }
@@ -277,7 +307,7 @@ func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Mat
 // the series of each value.
 func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most int, live func(SeriesID) bool) (found []string, rest []SeriesID) {
 	b := x.builtIndex.Load()
-	if b.isStale(ids) {
+	if x.isStale(b, ids) {
 		x.wanted.Store(true)
 	}
 	if b == nil {
@@ -290,5 +320,5 @@ func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most i
 			most--
 		}
 	}
-	return values, b.unindexed(ids)
+	return values, x.unindexed(b, ids)
 }

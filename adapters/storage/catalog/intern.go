@@ -16,16 +16,26 @@ func (c *Catalog) find(key string) (SeriesID, bool) {
 
 // add adds a new series. It copies its strings.
 func (c *Catalog) add(series metric.Series) {
+	c.addEntry(entry{metric: c.internMetric(series.Name()), set: c.internSet(series.Tags())}, maphash.String(c.seed, series.Key()))
+}
+
+// addEntry adds a new series whose key has the given hash.
+func (c *Catalog) addEntry(e entry, hash uint64) {
 	id := SeriesID(c.Len())
-	m := c.internMetric(series.Name())
-	c.content.series.Add(entry{metric: m, set: c.internSet(series.Tags())})
-	c.ids.add(maphash.String(c.seed, series.Key()), uint32(id))
+	c.content.series.Add(e)
+	c.ids.add(hash, uint32(id))
 	c.newest.Add(newest{at: noSample})
 	c.content.stored++
-	entry := c.metric(m)
-	entry.series = append(entry.series, id)
-	c.largest.offer(m, len(entry.series))
-	c.bytes += int64(seriesBytes + seriesTagBytes*series.Tags().Len())
+	m := c.metric(e.metric)
+	m.series = append(m.series, id)
+	c.largest.offer(e.metric, m.active())
+	c.bytes += int64(seriesBytes + seriesTagBytes*len(c.content.set(e.set)))
+}
+
+// findMetric returns the ID of the metric with a name.
+func (c *Catalog) findMetric(name string) (MetricID, bool) {
+	n, ok := c.metrics.find(maphash.String(c.seed, name), func(n uint32) bool { return c.content.names.At(n).String() == name })
+	return MetricID(n), ok
 }
 
 // internMetric returns the ID of a metric, adding the metric if it is new.
@@ -43,18 +53,27 @@ func (c *Catalog) internMetric(name metric.Metric) MetricID {
 
 // internSet returns the offset of a tag set in content.sets, adding the set if it is new.
 func (c *Catalog) internSet(tags metric.Tags) uint32 {
-	run, text := append(c.scratch.run[:0], uint32(tags.Len())), c.scratch.text[:0]
+	run := append(c.scratch.run[:0], uint32(tags.Len()))
 	for i := range tags.Len() {
-		n := c.internTag(tags.Checked(i))
-		run, text = append(run, n), binary.LittleEndian.AppendUint32(text, n)
+		run = append(run, c.internTag(tags.Checked(i)))
 	}
-	c.scratch.run, c.scratch.text = run, text
+	c.scratch.run = run
+	return c.internRun(run)
+}
+
+// internRun is internSet for a set in the form of content.sets.
+func (c *Catalog) internRun(run []uint32) uint32 {
+	text := c.scratch.text[:0]
+	for _, n := range run[1:] {
+		text = binary.LittleEndian.AppendUint32(text, n)
+	}
+	c.scratch.text = text
 	hash := maphash.Bytes(c.seed, text)
 	at, ok := c.sets.find(hash, func(at uint32) bool { return slices.Equal(c.content.set(at), run[1:]) })
 	if !ok {
 		at = c.content.sets.addSlice(run)
 		c.sets.add(hash, at)
-		c.bytes += int64(setBytes + setTagBytes*tags.Len())
+		c.bytes += int64(setBytes + setTagBytes*(len(run)-1))
 	}
 	return at
 }

@@ -11,7 +11,10 @@ import (
 //
 // At allocates a new metric.Series. To visit very many series use MetricOf, Name, Tags, AppendKey and CompareKeys,
 // which do not allocate.
-type List struct{ content *content }
+type List struct {
+	content  *content
+	selected *Selected // see With
+}
 
 // Parts is scratch memory for the tags of one series. The zero value is ready to use, by one goroutine.
 type Parts struct{ tags []metric.CheckedTag }
@@ -63,10 +66,13 @@ func (l List) Next() (SeriesID, MetricID) {
 }
 
 // At returns a series of the list, and the number of its metric.
-func (l List) At(id SeriesID) (metric.Series, MetricID) {
-	e := l.content.series.At(uint32(id))
-	tags := make([]metric.CheckedTag, 0, len(l.content.set(e.set)))
-	return metric.UncheckedSeries(l.Name(e.metric), metric.UncheckedTags(l.content.appendTags(tags, e.set))), e.metric
+func (l List) At(id SeriesID) (metric.Series, MetricID) { return l.Series(id), l.MetricOf(id) }
+
+// Series returns a series of the list.
+func (l List) Series(id SeriesID) metric.Series {
+	c, e := l.locate(id)
+	tags := make([]metric.CheckedTag, 0, len(c.set(e.set)))
+	return metric.UncheckedSeries(c.name(e.metric), metric.UncheckedTags(c.appendTags(tags, e.set)))
 }
 
 // MetricOf returns the number of a series' metric.
@@ -77,7 +83,8 @@ func (l List) Name(id MetricID) metric.Metric { return l.content.name(id) }
 
 // Tags returns a series' tags. They are valid until the next use of parts; their strings stay valid.
 func (l List) Tags(id SeriesID, parts *Parts) metric.Tags {
-	parts.tags = l.content.appendTags(parts.tags[:0], l.content.series.At(uint32(id)).set)
+	c, e := l.locate(id)
+	parts.tags = c.appendTags(parts.tags[:0], e.set)
 	return metric.UncheckedTags(parts.tags)
 }
 

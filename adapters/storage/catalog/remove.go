@@ -4,9 +4,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Removal is a planned removal of all empty series.
+// Removal is a planned removal of series: empty ones, which are gone for good, or ended ones, which are evicted.
 type Removal struct {
-	removed  int
+	gone     []goneSeries
 	series   StableList[entry]
 	newest   StableList[newest]
 	ids      idTable
@@ -14,9 +14,15 @@ type Removal struct {
 	changed  []changedMetric
 	names    StableList[metric.Metric]
 	metrics  idTable
-	largest  largest
 	bytes    int64
 	tags     *liveTags // nil if tags are collected later
+}
+
+// goneSeries is a series that leaves the catalog.
+type goneSeries struct {
+	id     SeriesID
+	metric MetricID
+	newest newest
 }
 
 // changedMetric holds the series that remain in a metric.
@@ -26,7 +32,16 @@ type changedMetric struct {
 }
 
 // Removed returns the number of series that are removed.
-func (r *Removal) Removed() int { return r.removed }
+func (r *Removal) Removed() int { return len(r.gone) }
+
+// Evicted calls use for each series that is evicted.
+func (r *Removal) Evicted(use func(id SeriesID)) {
+	for i := range r.gone {
+		if r.gone[i].newest.isSet() {
+			use(r.gone[i].id)
+		}
+	}
+}
 
 // WithoutEmpty plans to remove the series without samples, and the metrics that have no others. It changes nothing, and
 // needs no lock if nothing else changes the catalog until Replace. It returns nil if there are none.
@@ -36,19 +51,51 @@ func (c *Catalog) WithoutEmpty() *Removal {
 	if c.live == c.content.stored {
 		return nil
 	}
-	r := &Removal{removed: c.content.stored - c.live, bytes: c.bytes}
-	live := func(id uint32) bool { return c.newest.Has(id) && c.newest.At(id).isSet() }
+	return c.without(func(_ SeriesID, n *newest) bool { return n.isSet() })
+}
+
+// WithoutEmptyEnded is WithoutEmpty for the ended series only. It also removes metrics that have lost their last
+// evicted series.
+func (c *Catalog) WithoutEmptyEnded() *Removal {
+	some := false
+	for id := range c.ended.resident {
+		some = some || !c.newest.At(uint32(id)).isSet()
+	}
+	c.byMetric.All(func(m *metricEntry) { some = some || len(m.series) == 0 && m.evicted.Count == 0 })
+	if !some {
+		return nil
+	}
+	return c.without(func(id SeriesID, n *newest) bool { return n.isSet() || !c.IsEnded(id) })
+}
+
+// WithoutDurable is WithoutEmpty for the ended series that have not changed after a generation. They are evicted.
+func (c *Catalog) WithoutDurable(generation uint64) *Removal {
+	some := false
+	for _, changed := range c.ended.resident {
+		some = some || changed <= generation
+	}
+	if !some {
+		return nil
+	}
+	return c.without(func(id SeriesID, _ *newest) bool { return !c.IsEnded(id) || c.ended.resident[id] > generation })
+}
+
+func (c *Catalog) without(keep func(SeriesID, *newest) bool) *Removal {
+	r := &Removal{bytes: c.bytes}
 	r.series = c.content.series.without(func(id uint32, e *entry) bool {
-		if live(id) {
+		n := c.newest.At(id)
+		if keep(SeriesID(id), n) {
 			return true
 		}
+		r.gone = append(r.gone, goneSeries{id: SeriesID(id), metric: e.metric, newest: *n})
 		r.bytes -= int64(seriesBytes + seriesTagBytes*len(c.content.set(e.set)))
 		return false
 	}, func(*entry) {})
-	r.newest = c.newest.without(func(_ uint32, n *newest) bool { return n.isSet() }, func(*newest) {})
-	r.ids = c.ids.without(c.live, live)
-	c.removeMetrics(r, live)
-	if c.removedSinceGC+r.removed > c.live/tagGCDivisor {
+	left := c.content.stored - len(r.gone)
+	r.newest = c.newest.without(func(id uint32, _ *newest) bool { return r.series.Has(id) }, func(*newest) {})
+	r.ids = c.ids.without(left, r.series.Has)
+	c.removeMetrics(r)
+	if c.removedSinceGC+len(r.gone) > left/tagGCDivisor {
 		r.tags = c.collectTags(r)
 	}
 	return r
@@ -59,27 +106,32 @@ func (c *Catalog) WithoutEmpty() *Removal {
 const tagGCDivisor = 8
 
 // removeMetrics plans the lists of metrics.
-func (c *Catalog) removeMetrics(r *Removal, live func(uint32) bool) {
-	left := func(id uint32) bool { return c.byMetric.At(id).live > 0 }
+func (c *Catalog) removeMetrics(r *Removal) {
+	lost := map[uint32]int{}
+	for i := range r.gone {
+		lost[uint32(r.gone[i].metric)]++
+	}
+	left := func(id uint32) bool {
+		return c.Live(MetricID(id)) > 0 || len(c.byMetric.At(id).series) > lost[id]
+	}
 	count := 0
-	r.byMetric = c.byMetric.without(func(id uint32, m *metricEntry) bool {
-		if m.live > 0 {
+	r.byMetric = c.byMetric.without(func(id uint32, _ *metricEntry) bool {
+		if left(id) {
 			count++
 			return true
 		}
 		r.bytes -= int64(metricBytes + len(c.content.name(MetricID(id)).String()))
 		return false
 	}, func(*metricEntry) {})
-	r.names = c.content.names.without(func(id uint32, _ *metric.Metric) bool { return left(id) }, func(*metric.Metric) {})
-	r.metrics = c.metrics.without(count, left)
+	r.names = c.content.names.without(func(id uint32, _ *metric.Metric) bool { return r.byMetric.Has(id) }, func(*metric.Metric) {})
+	r.metrics = c.metrics.without(count, r.byMetric.Has)
 	r.byMetric.Each(func(id uint32, m *metricEntry) {
-		r.largest.offer(MetricID(id), m.live)
-		if m.live == len(m.series) {
+		if lost[id] == 0 {
 			return
 		}
-		series := make([]SeriesID, 0, m.live)
+		series := make([]SeriesID, 0, len(m.series)-lost[id])
 		for _, id := range m.series {
-			if live(uint32(id)) {
+			if r.series.Has(uint32(id)) {
 				series = append(series, id)
 			}
 		}
@@ -150,19 +202,44 @@ func (c *Catalog) collectTags(r *Removal) *liveTags {
 	return s
 }
 
-// Replace removes what r has planned. The catalog must not have changed since WithoutEmpty.
+// Replace removes what r has planned. The catalog must not have changed since then.
 func (c *Catalog) Replace(r *Removal) {
 	c.content.series, c.newest, c.ids = r.series, r.newest, r.ids
-	c.byMetric, c.content.names, c.metrics, c.largest = r.byMetric, r.names, r.metrics, r.largest
+	c.byMetric, c.content.names, c.metrics = r.byMetric, r.names, r.metrics
 	for _, m := range r.changed {
 		c.byMetric.At(m.id).series = m.series
 	}
-	c.content.stored -= r.removed
-	c.removedSinceGC += r.removed
+	for _, g := range r.gone {
+		c.countGone(g)
+	}
+	if len(c.ended.resident) == 0 {
+		c.ended.resident = nil // A map does not shrink.
+	}
+	c.findLargest()
+	c.content.stored -= len(r.gone)
+	c.removedSinceGC += len(r.gone)
+	c.scratch.key.numbers = nil
 	c.bytes = r.bytes
 	if t := r.tags; t != nil {
 		c.content.tags, c.content.sets, c.tags, c.sets = t.tags, t.sets, t.tagNumbers, t.setNumbers
 		c.tagKeys, c.arena, c.removedSinceGC = t.keys, t.stringArena, 0
 	}
 	c.refreshList()
+}
+
+// countGone updates the counts for a series that has left the catalog.
+func (c *Catalog) countGone(g goneSeries) {
+	_, ended := c.ended.resident[g.id]
+	delete(c.ended.resident, g.id)
+	if !ended || !c.byMetric.Has(uint32(g.metric)) {
+		return
+	}
+	m := c.metric(g.metric)
+	m.ended--
+	if g.newest.isSet() {
+		m.live--
+		c.live--
+		m.evicted.add(g.newest.at)
+		c.ended.evicted++
+	}
 }

@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"fmt"
+	"hash/maphash"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -19,15 +21,46 @@ func (c *Catalog) RestoreMetric(id MetricID, name metric.Metric) error {
 // RestoreSeries defines a stored series under its number, which must be greater than all before. Limits do not apply.
 // Call Restored after the last one.
 func (c *Catalog) RestoreSeries(id SeriesID, key string) error {
-	series, err := metric.ParseSeriesKey(key)
+	hash := maphash.String(c.seed, key)
+	_, known := c.ids.find(hash, func(n uint32) bool { return c.content.hasKey(SeriesID(n), key) })
+	if known || int64(id) < int64(c.Len()) {
+		return fmt.Errorf("series %d is defined twice", id)
+	}
+	e, err := c.internKey(key)
 	if err != nil {
 		return fmt.Errorf("series %d: %w", id, err)
 	}
-	if _, known := c.find(key); known || int64(id) < int64(c.Len()) {
-		return fmt.Errorf("series %d is defined twice", id)
-	}
 	c.skipSeries(id)
-	c.add(series)
+	c.addEntry(e, hash)
+	return nil
+}
+
+// RestoreRows is RestoreSeries for the rows of a file, of restored metrics. It returns those with a number below that of
+// an earlier one, appended to late: pass them to Insert at the end.
+func (c *Catalog) RestoreRows(rows, late []Row) ([]Row, error) {
+	for _, row := range rows {
+		if int64(row.ID) < int64(c.Len()) {
+			row.Key = strings.Clone(row.Key)
+			late = append(late, row)
+			continue
+		}
+		if err := c.RestoreSeries(row.ID, row.Key); err != nil {
+			return nil, err
+		}
+		if c.metricOf(row.ID) != row.Metric {
+			return nil, fmt.Errorf("series %d has metric %d", row.ID, row.Metric)
+		}
+	}
+	return late, nil
+}
+
+// RestoreEvicted sets the summary of a restored metric's evicted series.
+func (c *Catalog) RestoreEvicted(id MetricID, e Evicted) error {
+	if !c.byMetric.Has(uint32(id)) || c.metric(id).evicted.Count > 0 {
+		return fmt.Errorf("metric %d of ended series is unknown or listed twice", id)
+	}
+	c.metric(id).evicted = e
+	c.ended.evicted += e.Count
 	return nil
 }
 
@@ -35,6 +68,7 @@ func (c *Catalog) RestoreSeries(id SeriesID, key string) error {
 func (c *Catalog) Restored(series SeriesID, metrics MetricID) {
 	c.skipSeries(series)
 	c.skipMetrics(metrics)
+	c.findLargest()
 	c.refreshList()
 }
 

@@ -1,6 +1,9 @@
 package catalog
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // pageLen is the number of items per page. With items of one cache line a page takes 32 KiB, the smallest size that
 // Go's allocator does not round up for items with pointers.
@@ -18,8 +21,10 @@ type StableList[T any] struct {
 // page holds the items of pageLen consecutive numbers.
 type page[T any] struct {
 	dense  *[pageLen]T    // nil if the page is compacted
-	sparse *sparsePage[T] // nil if no item was removed
+	sparse *sparsePage[T] // nil if no item was removed, or all were
 }
+
+func (p *page[T]) isEmpty() bool { return p.dense == nil && p.sparse == nil }
 
 // sparsePage records which items of a page remain. It is immutable, except while a list is being restored.
 type sparsePage[T any] struct {
@@ -43,8 +48,11 @@ func (l *StableList[T]) Has(i uint32) bool {
 	if int64(i) >= int64(l.len) {
 		return false
 	}
-	s := l.pages[i/pageLen].sparse
-	return s == nil || s.has(i%pageLen)
+	p := &l.pages[i/pageLen]
+	if p.sparse == nil {
+		return p.dense != nil
+	}
+	return p.sparse.has(i % pageLen)
 }
 
 // At returns the address of item i, which must exist. It does not change until items are removed.
@@ -95,11 +103,17 @@ func (l *StableList[T]) All(use func(*T)) {
 }
 
 // Each calls use with the number and address of every item, in order.
-func (l *StableList[T]) Each(use func(i uint32, item *T)) {
-	for n := range l.pages {
+func (l *StableList[T]) Each(use func(i uint32, item *T)) { l.eachFrom(0, use) }
+
+// eachFrom is Each for the items from a number on.
+func (l *StableList[T]) eachFrom(from uint32, use func(i uint32, item *T)) {
+	for n := int(from / pageLen); n < len(l.pages); n++ {
 		p, first := &l.pages[n], n*pageLen
+		if p.isEmpty() {
+			continue
+		}
 		for i := range uint32(min(pageLen, l.len-first)) {
-			if p.sparse == nil || p.sparse.has(i) {
+			if uint32(first)+i >= from && (p.sparse == nil || p.sparse.has(i)) {
 				use(uint32(first)+i, l.At(uint32(first)+i))
 			}
 		}
@@ -113,6 +127,9 @@ func (l *StableList[T]) without(keep func(i uint32, item *T) bool, moved func(*T
 	for n := range l.pages {
 		first := uint32(n * pageLen)
 		p := l.pages[n]
+		if p.isEmpty() {
+			continue
+		}
 		next, removed := &sparsePage[T]{}, false
 		for i := range uint32(pageLen) {
 			switch {
@@ -130,7 +147,7 @@ func (l *StableList[T]) without(keep func(i uint32, item *T) bool, moved func(*T
 			p.sparse = next
 		case removed || p.sparse != nil && p.dense != nil && !last:
 			p = next.compact(&p)
-			for i := range p.sparse.items {
+			for i := 0; !p.isEmpty() && i < len(p.sparse.items); i++ {
 				moved(&p.sparse.items[i])
 			}
 		}
@@ -139,12 +156,47 @@ func (l *StableList[T]) without(keep func(i uint32, item *T) bool, moved func(*T
 	return kept
 }
 
+// with returns the list with items under numbers that were removed, ascending. It copies their pages, so that copies of
+// the list do not change.
+func (l *StableList[T]) with(numbers []uint32, item func(i int) T) StableList[T] {
+	grown := StableList[T]{pages: slices.Clone(l.pages), len: l.len}
+	var dense *[pageLen]T
+	for i := 0; i < len(numbers); {
+		n := numbers[i] / pageLen
+		if dense == nil {
+			dense = new([pageLen]T)
+		}
+		p := page[T]{dense: dense, sparse: &sparsePage[T]{}}
+		for k := range uint32(pageLen) {
+			number := n*pageLen + k
+			switch {
+			case i < len(numbers) && numbers[i] == number:
+				dense[k] = item(i)
+				i++
+			case l.Has(number):
+				dense[k] = *l.At(number)
+			case int64(number) < int64(l.len):
+				continue
+			}
+			p.sparse.left[k/64] |= 1 << (k % 64) // Future items are reserved too.
+		}
+		if int(n+1)*pageLen <= l.len {
+			p = p.sparse.compact(&p)
+		}
+		grown.pages[n] = p // A page that stays dense is the last one, so dense is not used again.
+	}
+	return grown
+}
+
 // compact returns a page with only the remaining items of from.
 func (s *sparsePage[T]) compact(from *page[T]) page[T] {
 	count := 0
 	for w, word := range s.left {
 		s.before[w] = uint16(count)
 		count += bits.OnesCount64(word)
+	}
+	if count == 0 {
+		return page[T]{}
 	}
 	s.items = make([]T, 0, count)
 	for i := range uint32(pageLen) {
@@ -165,7 +217,7 @@ func (l *StableList[T]) skip(next int) {
 	for l.len < next {
 		if l.len%pageLen == 0 {
 			if next-l.len >= pageLen {
-				l.pages = append(l.pages, page[T]{sparse: &sparsePage[T]{}})
+				l.pages = append(l.pages, page[T]{})
 				l.len += pageLen
 				continue
 			}

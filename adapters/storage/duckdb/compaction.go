@@ -47,7 +47,7 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 		return false, nil
 	}
 	err = s.with(running, forCompactions, func(ctx context.Context, c *engine.Conn) error {
-		err := s.prepareWrite(ctx, c, r)
+		err := s.prepareWrite(ctx, c, r, shardfile.FormatPlain)
 		if err == nil && plan.rewrite {
 			return s.rewriteFile(ctx, c, r, plan)
 		}

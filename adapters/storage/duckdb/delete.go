@@ -34,8 +34,10 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 
 // planRemoval prepares a deletion. For a series that loses its newest sample, the next older one is read from the file.
 func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion) (plan *memtable.Removal, err error) {
-	err = r.readUnchanged(func() error {
-		plan = r.table.PlanRemoval(d)
+	err = r.readUnchanged(func() (err error) {
+		if plan, err = r.table.PlanRemoval(ctx, d); err != nil {
+			return err
+		}
 		return s.lookUpRemaining(ctx, r, plan)
 	})
 	return plan, err
@@ -66,12 +68,14 @@ func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.
 }
 
 // Retain implements outbound.ShardWriter. Compaction removes the rows from the file once whole windows have expired.
-func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
+func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
 	}
-	r.table.Retain(cutoffs)
+	if err := retryReplaced(func() error { return r.table.Retain(ctx, cutoffs) }); err != nil {
+		return fmt.Errorf("set the cut-offs of shard %d: %w", id, err)
+	}
 	s.account(r)
 	return nil
 }

@@ -126,3 +126,12 @@ func (r *replica) decodeAll(ctx context.Context, c *engine.Conn) error {
 	}))
 	return errors.Join(err, a.Close(ctx, err == nil))
 }
+
+// SeriesInMemory returns the number of series in the catalog of an open shard.
+func (s *Store) SeriesInMemory(id shard.ID) int {
+	table, err := s.table(id)
+	if err != nil {
+		panic(err)
+	}
+	return table.Series().Stored()
+}

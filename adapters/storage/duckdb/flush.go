@@ -35,7 +35,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	for attempt := 1; ; attempt++ {
 		err = s.with(running, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-			err := s.prepareWrite(ctx, c, r)
+			err := s.prepareWrite(ctx, c, r, formatFor(frozen))
 			if err == nil {
 				err = r.write(ctx, c, *cut, frozen)
 			}
@@ -63,12 +63,12 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 }
 
 // prepareWrite prepares the file of r for a write, and upgrades it to the newest format that all cluster members can
-// read.
-func (s *Store) prepareWrite(ctx context.Context, c *engine.Conn, r *replica) error {
+// read, and at least to the one that the write needs.
+func (s *Store) prepareWrite(ctx context.Context, c *engine.Conn, r *replica, needed shardfile.Format) error {
 	if err := s.reclaimBlocks(ctx, c, r); err != nil {
 		return err
 	}
-	to := max(r.fileFormat(), s.options.format())
+	to := max(r.fileFormat(), s.options.format(), needed)
 	if err := shardfile.Upgrade(ctx, c, r.catalog, r.fileFormat(), to); err != nil {
 		r.hasLeakedBlocks = true // The format is read again.
 		return err

@@ -27,6 +27,7 @@ const (
 	goldenFormatOldest = 3
 	goldenFormatPlain  = 4
 	goldenFormat       = 6
+	goldenFormatEnded  = 7
 )
 
 // TestGoldenFile opens stored files, reads them and continues to write: data directories of these formats must stay
@@ -88,7 +89,12 @@ func rewriteGoldenFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, n)
-	content, err := os.ReadFile(shardFile(n, 0, "1.duckdb"))
+	storeGoldenFile(t, goldenFormat, shardFile(n, 0, "1.duckdb"))
+}
+
+func storeGoldenFile(t *testing.T, format int, path string) {
+	t.Helper()
+	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +106,7 @@ func rewriteGoldenFile(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(goldenFile(goldenFormat), compressed.Bytes(), 0o600); err != nil {
+	if err := os.WriteFile(goldenFile(format), compressed.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

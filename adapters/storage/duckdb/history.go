@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -13,7 +14,7 @@ import (
 type history struct{ *Store }
 
 // BegunBefore implements memtable.History.
-func (h history) BegunBefore(ctx context.Context, id shard.ID, list catalog.List, ids []catalog.SeriesID, before int64,
+func (h history) BegunBefore(ctx context.Context, id shard.ID, series []memtable.SeriesRef, before int64,
 ) (begun []catalog.SeriesID, err error) {
 	running, end, err := h.begin(ctx)
 	if err != nil {
@@ -24,9 +25,9 @@ func (h history) BegunBefore(ctx context.Context, id shard.ID, list catalog.List
 	if err != nil {
 		return nil, err
 	}
-	places := make([]shardfile.Place, len(ids))
-	for i, id := range ids {
-		places[i] = shardfile.PlaceOf(list.MetricOf(id), id)
+	places := make([]shardfile.Place, len(series))
+	for i, s := range series {
+		places[i] = shardfile.PlaceOf(s.Metric, s.Series)
 	}
 	var found []shardfile.Place
 	err = r.readUnchanged(func() (err error) {

@@ -200,9 +200,9 @@ func TestNewestNaNsKeepTheirBits(t *testing.T) {
 				stop(t, n)
 				s = start(t, n)
 				open(t, s, 0)
-				newest := s.NewestSince(0, c, 0)
-				if len(newest) != series {
-					t.Fatalf("%d newest samples, want %d", len(newest), series)
+				newest, err := s.NewestSince(t.Context(), 0, c, 0)
+				if err != nil || len(newest) != series {
+					t.Fatalf("%d newest samples, %v, want %d", len(newest), err, series)
 				}
 				for i, got := range newest {
 					if math.Float64bits(got.Value) != math.Float64bits(c.Values[i]) {

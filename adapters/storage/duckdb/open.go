@@ -215,6 +215,12 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	if err := shardfile.LoadSeries(ctx, c, r.catalog, state, r.table); err != nil {
 		return none, err
 	}
+	if format >= shardfile.FormatEnded {
+		if err := shardfile.LoadEvicted(ctx, c, r.catalog, r.table); err != nil {
+			return none, err
+		}
+	}
+	r.table.UseIndex(endedIndex{store: s, replica: r})
 	series := r.table.Series()
 	r.series.Store(&series)
 	r.table.RestoreRetention(retention)

@@ -42,7 +42,7 @@ func (s *Store) ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byt
 
 func (s *Store) readPage(ctx context.Context, r *replica, number uint64) ([]byte, error) {
 	var rows shardfile.PageRows
-	err := s.readFile(ctx, forPages, r, shardfile.SelectPage(r.catalog), []any{int64(number)}, rows.Add)
+	err := s.readFile(ctx, forWrites, r, shardfile.SelectPage(r.catalog), []any{int64(number)}, rows.Add)
 	if err != nil {
 		return nil, err
 	}

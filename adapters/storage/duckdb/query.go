@@ -95,13 +95,22 @@ func (s *Store) CacheUse() (hits, misses uint64, bytes int64) {
 }
 
 // Latest implements outbound.ShardReader. The newest samples are in memory, except of series that have ended.
-func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
-	return memtable.LatestOf(ctx, shards, s.usableTable, s, name, matchers)
+func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
+) (sample metric.Sample, found bool, err error) {
+	err = retryReplaced(func() (err error) {
+		sample, found, err = memtable.LatestOf(ctx, shards, s.usableTable, s, name, matchers)
+		return err
+	})
+	return sample, found, err
 }
 
-// ListSeries implements outbound.ShardReader. The series are in memory; only Before may need the files.
-func (s *Store) ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error) {
-	return memtable.ListOf(ctx, shards, s.usableTable, history{s}, l)
+// ListSeries implements outbound.ShardReader. It needs the files only for evicted series and for Before.
+func (s *Store) ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) (items []string, err error) {
+	err = retryReplaced(func() (err error) {
+		items, err = memtable.ListOf(ctx, shards, s.usableTable, history{s}, l)
+		return err
+	})
+	return items, err
 }
 
 // usableTable returns the memtable of an open shard that is not known to be corrupt.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -32,6 +33,7 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 		store: s, replica: r, pinned: r.table.Pin(), points: memtable.NewPointsDigest(),
 		sums: map[catalog.SeriesID][sha256.Size]byte{}, visit: b.add,
 	}
+	b.digester = d
 	if err := d.run(running); err != nil {
 		return fmt.Errorf("read shard %d: %w", id, classify(running, err))
 	}
@@ -40,17 +42,22 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 
 // readBatch collects samples into columns.
 type readBatch struct {
-	use     func(outbound.Columns) error
-	series  catalog.List
-	columns outbound.Columns
-	last    catalog.SeriesID // the last series in columns, if there is one
-	key     []byte
+	use      func(outbound.Columns) error
+	series   catalog.List
+	digester *digester // has the keys of evicted series
+	columns  outbound.Columns
+	last     catalog.SeriesID // the last series in columns, if there is one
+	key      []byte
 }
 
 func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
 	c := &b.columns
 	if len(c.Keys) == 0 || id != b.last {
-		b.key, b.last = b.series.AppendKey(b.key[:0], id), id
+		if id != b.last || len(b.key) == 0 {
+			if err := b.setKey(id); err != nil {
+				return err
+			}
+		}
 		c.Keys = append(c.Keys, string(b.key))
 	}
 	for _, p := range points {
@@ -61,6 +68,20 @@ func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
 		return nil
 	}
 	return b.emit()
+}
+
+// setKey sets key and last.
+func (b *readBatch) setKey(id catalog.SeriesID) error {
+	key, evicted := b.digester.evicted[id]
+	switch b.last = id; {
+	case b.series.Has(id):
+		b.key = b.series.AppendKey(b.key[:0], id)
+	case evicted:
+		b.key = append(b.key[:0], key...)
+	default:
+		return fmt.Errorf("series %d has samples and no key: %w", id, shardfile.ErrContent)
+	}
+	return nil
 }
 
 // emit passes the collected samples to use.

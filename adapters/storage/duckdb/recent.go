@@ -14,7 +14,8 @@ import (
 const (
 	// The newest chunks of the files get 1/recentDivisor of the cache's memory.
 	recentDivisor = 4
-	// If the budget allows, the chunks of the last recentSpan are loaded, and older ones up to recentBytesMin per file.
+	// If the budget allows, the chunks of the last recentSpan are loaded, and older ones up to recentBytesMin per file,
+	// but none from the time of evicted series.
 	recentSpan     = 2 * shardfile.HourMicros
 	recentBytesMin = 8 << 20
 	// shardsExpected is the number of shards for which budget is reserved while shards are being opened.
@@ -69,7 +70,8 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 		kept = with(*old)
 	}
 	if kept == nil && budget > 0 {
-		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, r.startOfLast(min(recentBytesMin, budget/2)))
+		older := max(r.startOfLast(min(recentBytesMin, budget/2)), r.table.NewestEvicted()+1)
+		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, older)
 		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: from})
 	}
 	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 { // Short chunks take more than estimated.

@@ -25,7 +25,7 @@ type session struct {
 	queries     *pool
 	flushes     *pool
 	compactions *pool
-	pages       *pool
+	writes      *pool           // for reads that the writes of a shard wait for
 	ended       context.Context //nolint:containedctx // canceled before the session closes, to stop its statements
 	end         context.CancelCauseFunc
 }
@@ -48,7 +48,7 @@ func newSession(o Options) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start duckdb: %w", err)
 	}
-	e := &session{instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax), compactions: newPool(instance, 1), pages: newPool(instance, 1)}
+	e := &session{instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax), compactions: newPool(instance, 1), writes: newPool(instance, 1)}
 	e.ended, e.end = context.WithCancelCause(context.Background())
 	return e, nil
 }
@@ -59,14 +59,14 @@ func (e *session) close() {
 	e.queries.close()
 	e.flushes.close()
 	e.compactions.close()
-	e.pages.close()
+	e.writes.close()
 	e.instance.Close()
 }
 
 func forQueries(e *session) *pool     { return e.queries }
 func forFlushes(e *session) *pool     { return e.flushes }
 func forCompactions(e *session) *pool { return e.compactions }
-func forPages(e *session) *pool       { return e.pages }
+func forWrites(e *session) *pool      { return e.writes }
 
 // run calls use with a connection from p. It returns DuckDB's error both raw and classified.
 func (e *session) run(ctx context.Context, p *pool, use func(context.Context, *engine.Conn) error) (raw, err error) {

@@ -11,14 +11,14 @@ import (
 
 // Query implements read.Files.
 func (s *Store) Query(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
-	return s.run(ctx, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
+	return s.run(ctx, forQueries, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
 		return c.Query(ctx, text, args, add)
 	})
 }
 
 // Stream implements read.Files.
 func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
-	return s.run(ctx, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
+	return s.run(ctx, forQueries, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
 		return c.Stream(ctx, text, args, add)
 	})
 }
@@ -26,7 +26,7 @@ func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (st
 // run uses call to run a statement on the files of shards. If a file has to be reattached, it returns errReplaced,
 // since some rows may already have been consumed.
 func (s *Store) run(
-	ctx context.Context, shards []read.Shard, text func() (string, []any),
+	ctx context.Context, connections func(*session) *pool, shards []read.Shard, text func() (string, []any),
 	call func(ctx context.Context, c *engine.Conn, text string, args []any) error,
 ) error {
 	replicas := make([]*replica, len(shards))
@@ -35,7 +35,7 @@ func (s *Store) run(
 	}
 	ctx, stop := untilEnded(ctx, replicas)
 	defer stop()
-	err := s.with(ctx, forQueries, func(ctx context.Context, c *engine.Conn) error {
+	err := s.with(ctx, connections, func(ctx context.Context, c *engine.Conn) error {
 		err := runOn(replicas, func() error {
 			text, args := text()
 			err := call(ctx, c, text, args)

@@ -8,6 +8,7 @@
 //
 //	store.go, replica.go, open.go       the store, an open shard, opening its file
 //	admission.go, flush.go, delete.go   the write path: admission control, flushes, deletions
+//	ended.go                            the index of ended series
 //	query.go, statement.go              the read path: retries and SQL statements; package read has the rest
 //	compaction*.go, readguard.go        compaction, and how readers detect removed rows
 //	snapshot_*.go, digest.go            snapshots for other nodes, content checksums
@@ -94,7 +95,7 @@ type Options struct {
 	// nil.
 	Shrunk func()
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard rejects everything
-	// except Append and Cut as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks held, so
+	// except Cut and most Appends as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks held, so
 	// it must return immediately and must not call the store. It may be nil.
 	OnCorrupt func(id shard.ID, err error)
 
@@ -263,12 +264,17 @@ func (s *Store) begin(ctx context.Context) (running context.Context, end func(),
 }
 
 // Append implements outbound.ShardWriter.
-func (s *Store) Append(_ context.Context, id shard.ID, columns outbound.Columns) error {
+func (s *Store) Append(ctx context.Context, id shard.ID, columns outbound.Columns) error {
 	r, err := s.replica(id)
 	if err != nil {
 		return err
 	}
-	if err := r.table.Append(columns); err != nil {
+	err = retryReplaced(func() error { return r.table.Load(ctx, columns) })
+	s.checkCorrupt(r, err)
+	if err == nil {
+		err = r.table.Append(columns)
+	}
+	if err != nil {
 		return fmt.Errorf("append to shard %d: %w", id, err)
 	}
 	s.account(r)

@@ -9,24 +9,26 @@ import (
 )
 
 // Delete implements outbound.ShardWriter. All samples are in memory, so there is nothing to look up.
-func (s *Store) Delete(_ context.Context, id shard.ID, d outbound.Deletion) (existed bool, err error) {
+func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (existed bool, err error) {
 	table, err := s.table(id)
 	if err != nil {
 		return false, err
 	}
-	removal := table.PlanRemoval(d)
+	removal, err := table.PlanRemoval(ctx, d)
+	if err != nil {
+		return false, err
+	}
 	table.Remove(removal)
 	return removal.Existed(), nil
 }
 
 // Retain implements outbound.ShardWriter.
-func (s *Store) Retain(_ context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
+func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
 	table, err := s.table(id)
 	if err != nil {
 		return err
 	}
-	table.Retain(cutoffs)
-	return nil
+	return table.Retain(ctx, cutoffs)
 }
 
 // NeedsCompaction implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found stale

@@ -34,6 +34,7 @@ type received struct {
 type image struct {
 	state       outbound.AppliedState
 	series      catalog.List
+	ended       []catalog.SeriesID // ascending
 	retention   memtable.Retention
 	generations []*memtable.Generation // without deleted samples
 }

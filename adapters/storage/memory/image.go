@@ -24,14 +24,16 @@ import (
 //	from version 4 on: next series, next metric  4 bytes each
 //	  number of metrics  4 bytes, then each: number  4 bytes, 4 bytes of length, the name
 //	number of series  4 bytes, then in the order of their ids: id  4 bytes from version 4 on, 4 bytes of length, the key
+//	from version 5 on: number of ended series  4 bytes, then each id  4 bytes
 //	then every series that has samples: id  4 bytes, samples  4 bytes, then by time, ties in the
 //	  order of the log, each: timestamp, value  8 bytes each
 //
 // All numbers are big-endian; memtable.Retention encodes the cut-offs. The manifest has the length of the data and
 // its checksum.
 const (
-	imageVersionDense = 3
-	imageVersion      = 4
+	imageVersionDense  = 3
+	imageVersionSparse = 4
+	imageVersion       = 5 // written only with ended series
 )
 
 const pointBytes = 16
@@ -68,11 +70,14 @@ func (i image) samples() (n int64) {
 }
 
 func (i image) encodeHead() []byte {
-	sparse := int(i.nextSeries()) > i.series.Stored()
 	b := []byte{imageVersionDense}
-	if sparse {
+	switch {
+	case len(i.ended) > 0:
 		b[0] = imageVersion
+	case int(i.nextSeries()) > i.series.Stored():
+		b[0] = imageVersionSparse
 	}
+	sparse := b[0] >= imageVersionSparse
 	for _, n := range []uint64{i.state.Index, i.state.Term, uint64(i.state.LogTime)} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
@@ -98,6 +103,12 @@ func (i image) encodeHead() []byte {
 		b = i.series.AppendKey(append(b, 0, 0, 0, 0), id)
 		binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
 	})
+	if len(i.ended) > 0 {
+		b = binary.BigEndian.AppendUint32(b, uint32(len(i.ended)))
+		for _, id := range i.ended {
+			b = binary.BigEndian.AppendUint32(b, uint32(id))
+		}
+	}
 	return b
 }
 
@@ -177,13 +188,18 @@ func decodeImage(b []byte, seriesMax int) (image, error) {
 	if err := d.catalog(version, table); err != nil {
 		return image{}, err
 	}
+	if version > imageVersionSparse {
+		for n := d.uint32(); n > 0 && !d.short; n-- {
+			i.ended = append(i.ended, catalog.SeriesID(d.uint32()))
+		}
+	}
 	table.RestoreRetention(i.retention)
 	for len(d.rest) > 0 && !d.short {
 		if err := d.series(table); err != nil {
 			return image{}, err
 		}
 	}
-	if d.short {
+	if d.short || !table.RestoreEnded(i.ended) {
 		return image{}, errImage
 	}
 	table.Freeze()

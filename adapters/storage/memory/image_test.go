@@ -35,7 +35,9 @@ func smallImage(t *testing.T) image {
 		t.Fatal(err)
 	}
 	table.Restored(0, 0)
-	table.Retain(metric.Cutoffs{Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "b", Before: -7}}})
+	if err := table.Retain(t.Context(), metric.Cutoffs{Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "b", Before: -7}}}); err != nil {
+		t.Fatal(err)
+	}
 	if err := table.Append(outbound.Columns{
 		Keys: []string{"c", "a"}, Series: []uint32{1, 0, 1}, Timestamps: []int64{5, 1, -5}, Values: []float64{2, 3, 1},
 	}); err != nil {

@@ -143,10 +143,14 @@ func restore(i image, seriesMax int) (*memtable.Table, error) {
 	for _, g := range i.generations {
 		table.Keep(g)
 	}
-	return table, memtable.EachSeries(i.generations, func(id catalog.SeriesID, points []memtable.Point) error {
+	_ = memtable.EachSeries(i.generations, func(id catalog.SeriesID, points []memtable.Point) error {
 		table.Observe(id, points[len(points)-1])
 		return nil
 	})
+	if !table.RestoreEnded(i.ended) {
+		return nil, errImage
+	}
+	return table, nil
 }
 
 func restoreSeries(table *memtable.Table, list catalog.List) (err error) {
@@ -230,10 +234,10 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 			return durable, fmt.Errorf("flush shard %d: %w", id, errPage(p.Number))
 		}
 	}
-	image := image{state: *state, generations: r.flush.kept, series: before.series, retention: before.retention}
+	image := image{state: *state, generations: r.flush.kept, series: before.series, ended: before.ended, retention: before.retention}
 	if len(frozen) > 0 {
 		newest := frozen[len(frozen)-1]
-		image.series, image.retention = newest.Series(), newest.Retention()
+		image.series, image.ended, image.retention = newest.Series(), endedOf(newest), newest.Retention()
 		image.generations = r.merge(frozen, !image.retention.Equal(before.retention))
 	}
 	s.options.Disk.store(id, image)
@@ -243,6 +247,15 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	r.markDurable(state)
 	return state.Index, nil
+}
+
+// endedOf returns the ended series of a frozen generation, ascending.
+func endedOf(g *memtable.Generation) (ids []catalog.SeriesID) {
+	for _, e := range g.Ended() {
+		ids = append(ids, e.ID)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // errPage means that a cut refers to a page whose data was never passed.

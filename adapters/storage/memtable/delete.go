@@ -2,6 +2,7 @@ package memtable
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 
@@ -79,6 +80,7 @@ type Removal struct {
 	durable    uint64
 	tombstones []Tombstone
 	affected   []affectedSeries // ascending by series
+	emptied    int              // evicted series that lose all samples
 }
 
 // affectedSeries is a series that loses its newest sample.
@@ -88,8 +90,19 @@ type affectedSeries struct {
 	hasLeft bool  // a sample remains
 }
 
-// PlanRemoval prepares d without changing anything.
-func (t *Table) PlanRemoval(d outbound.Deletion) *Removal {
+// PlanRemoval prepares d without changing what the table holds. Only an EndedIndex can fail.
+func (t *Table) PlanRemoval(ctx context.Context, d outbound.Deletion) (*Removal, error) {
+	emptied, err := t.loadDeleted(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	r := t.planRemoval(d)
+	r.emptied = emptied
+	return r, nil
+}
+
+// planRemoval plans d for the series of the catalog.
+func (t *Table) planRemoval(d outbound.Deletion) *Removal {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	id, series, known := t.mu.catalog.Metric(d.Metric)
@@ -181,12 +194,18 @@ func (t *Table) Remove(r *Removal) {
 	if !r.existed {
 		return
 	}
+	defer t.removeEmptyEnded()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.mu.catalog.DeleteEvicted(r.metric, r.from, r.to, r.emptied)
 	for _, l := range r.affected {
 		t.mu.catalog.Forget(l.series)
 		if l.hasLeft {
 			t.mu.catalog.Observe(l.series, l.left.At, l.left.Value)
+		}
+		if t.mu.catalog.IsEnded(l.series) {
+			t.mu.catalog.MarkEnded(l.series, t.mu.active.last)
+			t.mu.active.reopened = append(t.mu.active.reopened, l.series)
 		}
 	}
 	t.deleteLocked(deletion{Tombstone: Tombstone{Metric: r.metric, From: r.from, To: r.to}})
@@ -250,19 +269,28 @@ func Erasures(generations []*Generation) (all []Erasure) {
 }
 
 // Retain sets cut-offs as outbound.ShardWriter describes. Samples before them are no longer read. If a cut-off is
-// lowered, a deletion keeps the samples before the old one hidden.
-func (t *Table) Retain(cutoffs metric.Cutoffs) {
+// lowered, a deletion keeps the samples before the old one hidden. Only an EndedIndex can fail; then nothing has changed.
+func (t *Table) Retain(ctx context.Context, cutoffs metric.Cutoffs) error {
+	next := t.mu.retention.With(cutoffs) // without the lock, as in Append
+	if next.Equal(t.mu.retention) {
+		return nil
+	}
+	expired, err := t.countExpired(ctx, next)
+	if err != nil {
+		return err
+	}
+	defer t.removeEmptyEnded()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	next := t.mu.retention.With(cutoffs)
-	if next.Equal(t.mu.retention) {
-		return
+	for id, x := range expired {
+		t.mu.catalog.DeleteEvicted(id, math.MinInt64+1, x.cutoff-1, x.series)
 	}
 	lowered := t.setRetentionLocked(next)
 	if lowered != nil {
 		t.deleteLocked(deletion{before: lowered})
 	}
 	t.mu.changed = true
+	return nil
 }
 
 // RestoreRetention sets the stored cut-offs when a shard is opened, in addition to Define and Observe.

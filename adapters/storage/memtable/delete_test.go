@@ -86,7 +86,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	}
 	mustAppend(t, table, one(`m{h="a"}`, memtable.Point{At: 8, Value: 80}))
 	name := mustName(t, "m")
-	first := table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, 10, 100)})
+	first := planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 10, 100)})
 	from, to := first.Span()
 	if got := first.Unsettled(); !slices.Equal(got, []catalog.SeriesID{0, 1}) || !first.Existed() ||
 		to != 9 || from != int64(metric.TimestampMin) || first.Durable() != 7 || len(first.Tombstones()) != 0 {
@@ -108,13 +108,13 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 		}
 	}
 	latest(`m{h="b"}9 90`)
-	second := table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, 9, 9)})
+	second := planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 9, 9)})
 	if got := second.Unsettled(); !slices.Equal(got, []catalog.SeriesID{1}) || len(second.Tombstones()) != 1 {
 		t.Fatalf("unsettled %v next to %v", got, second.Tombstones())
 	}
 	table.Remove(second)
 	latest(`m{h="a"}8 80`)
-	all := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	all := planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 	if all.Unsettled() != nil || !all.Existed() {
 		t.Errorf("after a deletion of everything nothing is left to be looked up: %v", all.Unsettled())
 	}
@@ -125,7 +125,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	if _, known := v.Metric(); known || len(v.Tombstones()) != 3 {
 		t.Errorf("after all known=%v with %v", known, v.Tombstones())
 	}
-	if again := table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); again.Existed() {
+	if again := planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); again.Existed() {
 		t.Error("a metric without samples existed")
 	}
 	mustAppend(t, table, one(`m{h="c"}`, memtable.Point{At: 3, Value: 30}))
@@ -138,7 +138,7 @@ func TestDeletionsFollowTheCut(t *testing.T) {
 	name := mustName(t, "m")
 	q := mustQuery(t, aggregate.QuerySpec{Metric: name})
 	remove := func(from, to metric.Timestamp) {
-		table.Remove(table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, from, to)}))
+		table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, from, to)}))
 	}
 	mustAppend(t, table, one("m", memtable.Point{At: 1, Value: 1}, memtable.Point{At: 2, Value: 2}))
 	remove(1, 1)
@@ -185,7 +185,7 @@ func TestCutoffsFreezeAndPersist(t *testing.T) {
 	mustAppend(t, table, one("m", memtable.Point{At: 1, Value: 1}, memtable.Point{At: 9, Value: 2}))
 	mustAppend(t, table, one("old", memtable.Point{At: 1, Value: 1}))
 	table.Freeze()
-	table.Retain(metric.Cutoffs{Default: 5})
+	retain(t, table, metric.Cutoffs{Default: 5})
 	if before := table.Frozen()[0].Retention(); !before.IsZero() {
 		t.Errorf("a cut has the cut-offs %v of later", before)
 	}
@@ -210,7 +210,7 @@ func TestCutoffsFreezeAndPersist(t *testing.T) {
 	}
 	table.Freeze()
 	table.Drop(8)
-	table.Retain(metric.Cutoffs{Default: 5})
+	retain(t, table, metric.Cutoffs{Default: 5})
 	table.Freeze()
 	frozen := table.Frozen()
 	got := frozen[len(frozen)-1].Retention()
@@ -245,14 +245,14 @@ func TestLoweredCutoffs(t *testing.T) {
 		mustAppend(t, table, one(key, memtable.Point{At: 1, Value: 1}, memtable.Point{At: 9, Value: 2}))
 	}
 	rules := []metric.CutoffRule{{Pattern: "c", Before: 4}, {Pattern: "d", Before: metric.TimestampMin}}
-	table.Retain(metric.Cutoffs{Epoch: 1, Default: 5, Rules: rules})
+	retain(t, table, metric.Cutoffs{Epoch: 1, Default: 5, Rules: rules})
 	table.Freeze()
 	if memtable.CutoffsLowered(table.Frozen()) {
 		t.Error("cut-offs fell that rose")
 	}
 	table.Drop(8)
-	table.Retain(metric.Cutoffs{Epoch: 2, Default: 2, Rules: rules})
-	table.Retain(metric.Cutoffs{Epoch: 3, Default: metric.TimestampMin})
+	retain(t, table, metric.Cutoffs{Epoch: 2, Default: 2, Rules: rules})
+	retain(t, table, metric.Cutoffs{Epoch: 3, Default: metric.TimestampMin})
 	mustAppend(t, table, one("a", memtable.Point{At: 1, Value: 3}))
 	table.Freeze()
 	want := fmt.Sprint([]memtable.Erasure{
@@ -282,7 +282,7 @@ func TestKeepForgets(t *testing.T) {
 	if count, sum := counts(t, viewOf(t, table, q), q); count != 2 || sum != 4 {
 		t.Errorf("next to the first generation count=%d sum=%v, want 2 and 4", count, sum)
 	}
-	table.Remove(table.PlanRemoval(outbound.Deletion{Metric: name, Range: mustRange(t, 1, 1)}))
+	table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 1, 1)}))
 	table.Freeze()
 	if count, sum := counts(t, viewOf(t, table, q), q); count != 1 || sum != 3 || len(viewOf(t, table, q).Tombstones()) != 1 {
 		t.Errorf("after a deletion count=%d sum=%v, want 1 and 3", count, sum)
@@ -302,4 +302,20 @@ func restore(t *testing.T, table *memtable.Table, keys ...string) {
 		}
 	}
 	table.Restored(0, 0)
+}
+
+func planRemoval(tb testing.TB, table *memtable.Table, d outbound.Deletion) *memtable.Removal {
+	tb.Helper()
+	plan, err := table.PlanRemoval(tb.Context(), d)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return plan
+}
+
+func retain(tb testing.TB, table *memtable.Table, cutoffs metric.Cutoffs) {
+	tb.Helper()
+	if err := table.Retain(tb.Context(), cutoffs); err != nil {
+		tb.Fatal(err)
+	}
 }

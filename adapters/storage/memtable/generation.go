@@ -17,9 +17,11 @@ type Generation struct {
 	columns     catalog.StableList[column] // in order of first touch
 	samples     int
 	bytes       int64
-	series      catalog.List // all series as of the freeze
-	retention   Retention    // as of the freeze
-	deleted     *deletion    // the deletion that ended it, or nil
+	series      catalog.List       // all series as of the freeze
+	retention   Retention          // as of the freeze
+	ended       []catalog.Ended    // the ended series among series; only if Freeze has frozen it
+	reopened    []catalog.SeriesID // ended series that returned or lost their newest sample in it
+	deleted     *deletion          // the deletion that ended it, or nil
 }
 
 // firstGeneration is the number of a shard's first generation. There is nothing before it.
@@ -41,6 +43,20 @@ func (g *Generation) Samples() int { return g.samples }
 // Series returns all series of the shard as of the freeze, including those without samples here. It may lack series that
 // have samples here, if they were removed since.
 func (g *Generation) Series() catalog.List { return g.series }
+
+// Ended returns the ended series among Series, in no particular order, of the last generation that a Freeze has frozen.
+// Callers must not change them.
+func (g *Generation) Ended() []catalog.Ended { return g.ended }
+
+// Reopened returns the series that had ended, and then returned or lost their newest sample during generations. The rows
+// that an EndedIndex has of them are outdated. They are ascending.
+func Reopened(generations []*Generation) (ids []catalog.SeriesID) {
+	for _, g := range generations {
+		ids = append(ids, g.reopened...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
 
 // Retention returns the shard's cut-offs as of the freeze.
 func (g *Generation) Retention() Retention { return g.retention }

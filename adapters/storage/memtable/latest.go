@@ -32,11 +32,75 @@ const beforeAll = metric.TimestampMin - 1
 
 // newest returns the newest finite sample among the newest ones of the metric's selected series. Freeze and Drop do not
 // change it.
-func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.Matchers) (n newestFound, err error) {
-	s, err := t.selectSeries(ctx, name, matchers)
+func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.Matchers) (newestFound, error) {
+	var read *evictedState // from which evicted was found
+	var evicted newestFound
+	for range evictedAttemptsMax {
+		s, err := t.selectSeries(ctx, name, matchers)
+		if err != nil {
+			return newestFound{}, err
+		}
+		state := t.evictedStateOfLocked(&s)
+		n, err := t.newestSelected(s)
+		switch {
+		case err != nil || !s.evicted.Reaches(n.least()):
+			return n, err
+		case read.isOf(&s):
+			n.add(evicted)
+			return n, nil
+		}
+		read = state
+		if evicted, err = t.newestEvicted(ctx, state, matchers, n.least()); err != nil {
+			return newestFound{}, err
+		}
+	}
+	return newestFound{}, errEvicting
+}
+
+// least returns the time before which no sample can be the newest.
+func (n *newestFound) least() int64 {
+	if !n.found {
+		return int64(metric.TimestampMin)
+	}
+	return int64(n.sample.Timestamp())
+}
+
+// add takes in what was found among other series.
+func (n *newestFound) add(other newestFound) {
+	n.ended = max(n.ended, other.ended)
+	if other.found && (!n.found || other.sample.NewerThan(n.sample)) {
+		n.sample, n.found = other.sample, true
+	}
+}
+
+// newestEvicted is newest for the evicted series whose newest sample is at or after a time.
+func (t *Table) newestEvicted(ctx context.Context, state *evictedState, matchers metric.Matchers, from int64) (newestFound, error) {
+	n := newestFound{ended: beforeAll}
+	var best catalog.Row
+	filter := state.filter()
+	filter.LastFrom = from
+	err := t.scanMatching(ctx, state, filter, matchers, func(row catalog.Row, _ []metric.Tag) error {
+		switch {
+		case !metric.IsFinite(row.Value):
+			n.ended = max(n.ended, metric.Timestamp(row.Last))
+		case !n.found || row.Last > best.Last || row.Last == best.Last && row.Key > best.Key:
+			best, n.found = row, true
+		}
+		return nil
+	})
+	if err != nil || !n.found {
+		return n, err
+	}
+	series, err := metric.ParseSeriesKey(best.Key)
 	if err != nil {
 		return n, err
 	}
+	n.sample, err = metric.NewSample(series, metric.Timestamp(best.Last), best.Value)
+	return n, err
+}
+
+// newestSelected is newest for series of the catalog. It releases the read lock.
+func (t *Table) newestSelected(s selection) (n newestFound, err error) {
 	at, ties, ended := t.newestLocked(s.ids)
 	t.mu.RUnlock()
 	if n.ended = ended; len(ties) == 0 {
@@ -88,9 +152,7 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 		if err != nil {
 			return metric.Sample{}, false, fmt.Errorf("read shard %d: %w", id, err)
 		}
-		if all.ended = max(all.ended, n.ended); n.found && (!all.found || n.sample.NewerThan(all.sample)) {
-			all.sample, all.found = n.sample, true
-		}
+		all.add(n)
 	}
 	if all.ended == beforeAll || all.found && all.sample.Timestamp() > all.ended {
 		return all.sample, all.found, nil
@@ -102,7 +164,7 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 const endedSpan = metric.Timestamp(time.Hour / time.Microsecond)
 
 // searchBack returns the newest finite sample when some series end with a non-finite value.
-func (n newestFound) searchBack(ctx context.Context, shards []shard.ID, samples outbound.ShardReader, spec aggregate.QuerySpec) (metric.Sample, bool, error) {
+func (n *newestFound) searchBack(ctx context.Context, shards []shard.ID, samples outbound.ShardReader, spec aggregate.QuerySpec) (metric.Sample, bool, error) {
 	first := metric.TimestampMin
 	if n.found {
 		first = n.sample.Timestamp()

@@ -42,11 +42,11 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 		inside := *v
 		past = &inside
 	case v.query.NeedsLead():
-		if missing = t.notBefore(v.ids, int64(v.query.Range().From())); len(missing) == 0 {
+		if missing = t.notBefore(v, int64(v.query.Range().From())); len(missing) == 0 {
 			return nil
 		}
 		v.leads = make(map[catalog.SeriesID]Point, len(missing))
-		if past, err = t.View(ctx, v.query.Earlier()); err != nil {
+		if past, err = t.viewBefore(ctx, v); err != nil {
 			return err
 		}
 	default:
@@ -78,6 +78,19 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 	return nil
 }
 
+// viewBefore returns a view of the time before the range of v. Of the evicted series it selects only those of v.
+func (t *Table) viewBefore(ctx context.Context, v *View) (*View, error) {
+	s, err := t.selectSeries(ctx, v.query.Metric(), v.query.Matchers())
+	if err != nil {
+		return nil, err
+	}
+	defer t.mu.RUnlock()
+	if s.evicted.Count > 0 {
+		s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
+	}
+	return t.viewLocked(v.query.Earlier(), s), nil
+}
+
 // withoutLead returns those of ids, which it does not change, whose lead is not known.
 func (v *View) withoutLead(ids []catalog.SeriesID) (missing []catalog.SeriesID) {
 	for _, id := range ids {
@@ -94,8 +107,10 @@ func (t *Table) takeKnownLeads(v *View) (missing []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range v.ids {
-		at, value, ok := t.mu.catalog.Newest(id)
+		at, value, ok := t.newestOfLocked(&v.selection, id)
 		switch {
+		case !ok && !t.mu.catalog.Series().Has(id): // It may have been evicted after the view was taken.
+			missing = append(missing, id)
 		case !ok || at < v.from:
 		case at <= v.to && v.counts(value):
 			v.leads[id] = Point{At: at, Value: value}
@@ -133,12 +148,12 @@ func (v *View) counts(value float64) bool {
 	return metric.IsFinite(value) && v.query.Where().Passes(value)
 }
 
-// notBefore returns those of ids whose newest sample is at or after a time.
-func (t *Table) notBefore(ids []catalog.SeriesID, at int64) (newer []catalog.SeriesID) {
+// notBefore returns the series of v whose newest sample may be at or after a time.
+func (t *Table) notBefore(v *View, at int64) (newer []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, id := range ids {
-		if newest, _, ok := t.mu.catalog.Newest(id); ok && newest >= at {
+	for _, id := range v.ids {
+		if newest, _, ok := t.newestOfLocked(&v.selection, id); ok && newest >= at || !ok && !t.mu.catalog.Series().Has(id) {
 			newer = append(newer, id)
 		}
 	}

@@ -23,12 +23,7 @@ func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table,
 		if err != nil {
 			return nil, err
 		}
-		lister := lister{table: table, listing: l, items: items}
-		err = lister.list(ctx)
-		if err == nil {
-			err = lister.addUndecided(ctx, id, history)
-		}
-		if err != nil {
+		if err := table.list(ctx, lister{table: table, shard: id, history: history, listing: l, items: items}); err != nil {
 			return nil, fmt.Errorf("list shard %d: %w", id, err)
 		}
 	}
@@ -63,11 +58,33 @@ const (
 	metricsPerLock = 1024
 	// If more than 1/taggedDivisor of the series have the requested tags, all series are checked one by one.
 	taggedDivisor = 16
-	// The tag index has a slot for every series that ever existed. Once those exceed removedFactor times the remaining
-	// series, it costs more memory than it saves time.
-	removedFactor = 8
 )
 
+// list adds the items of the evicted series and then those of the catalog, so that a series that returns meanwhile is
+// seen. It starts over if series were evicted meanwhile. blank is an unused lister.
+func (t *Table) list(ctx context.Context, blank lister) error {
+	evictions := func() uint64 {
+		t.mu.RLock()
+		defer t.mu.RUnlock()
+		return t.mu.evictions
+	}
+	for range evictedAttemptsMax {
+		r, before := blank, evictions()
+		err := r.addEvicted(ctx)
+		if err == nil {
+			err = r.list(ctx)
+		}
+		if err == nil {
+			err = r.addUndecided(ctx)
+		}
+		if err != nil || evictions() == before {
+			return err
+		}
+	}
+	return errEvicting
+}
+
+// list adds the items of the catalog's series.
 func (r *lister) list(ctx context.Context) error {
 	t, l := r.table, r.listing
 	switch {
@@ -77,6 +94,8 @@ func (r *lister) list(ctx context.Context) error {
 		if done, err := r.addTagged(ctx); done || err != nil {
 			return err
 		}
+	case l.Metric().IsZero() && (l.Kind() == metric.ListTagKeys || l.Kind() == metric.ListTagValues):
+		return r.addTags(ctx)
 	}
 	matching := catalog.NewMatchingTags(l.Matchers())
 	var few []catalog.SeriesID // of metrics with few series, which are checked together
@@ -116,6 +135,8 @@ const fewSeries = 63
 // lister collects the items of a listing from series with samples.
 type lister struct {
 	table     *Table
+	shard     shard.ID
+	history   History // or nil
 	listing   metric.Listing
 	items     *items
 	visited   catalog.VisitedTags // for listings of tags
@@ -170,17 +191,10 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	t, l := r.table, r.listing
 	t.mu.RLock()
 	tags, known, all := t.mu.catalog.TagNumbers(l.Matchers())
-	list, epoch := t.mu.catalog.Series(), t.epoch.Load()
+	list, index := t.mu.catalog.Series(), t.tagIndexLocked()
 	t.mu.RUnlock()
 	if !known || len(tags) == 0 {
 		return !known, nil
-	}
-	if list.Len() > removedFactor*list.Stored() {
-		return false, nil
-	}
-	index := t.tagIndex(epoch)
-	if index == nil {
-		return false, nil
 	}
 	ids, ok := index.Select(list, tags, max(seriesPerLock, list.Stored()/taggedDivisor))
 	if !ok {
@@ -191,16 +205,8 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 			return false, fmt.Errorf("list series: %w", err)
 		}
 	}
-	covered := map[catalog.MetricID]bool{}
-	ids = slices.DeleteFunc(ids, func(id catalog.SeriesID) bool {
-		m := list.MetricOf(id)
-		is, checked := covered[m]
-		if !checked {
-			is = l.Covers(list.Name(m))
-			covered[m] = is
-		}
-		return !is
-	})
+	covers := r.coverage(list)
+	ids = slices.DeleteFunc(ids, func(id catalog.SeriesID) bool { return !covers(id) })
 	for part := range slices.Chunk(ids, seriesPerLock) {
 		if ctx.Err() != nil {
 			return false, fmt.Errorf("list series: %w", context.Cause(ctx))
@@ -210,15 +216,44 @@ func (r *lister) addTagged(ctx context.Context) (done bool, err error) {
 	return true, nil
 }
 
-// tagIndex returns the tag index of all series for an epoch, or nil if the epoch has ended.
-func (t *Table) tagIndex(epoch uint32) *catalog.TagIndex {
+// coverage returns a function that reports whether the listing covers the metric of a series of list.
+func (r *lister) coverage(list catalog.List) func(catalog.SeriesID) bool {
+	covered := map[catalog.MetricID]bool{}
+	return func(id catalog.SeriesID) bool {
+		m := list.MetricOf(id)
+		is, checked := covered[m]
+		if !checked {
+			is = r.listing.Covers(list.Name(m))
+			covered[m] = is
+		}
+		return is
+	}
+}
+
+// addTags adds the tag keys or values of all metrics, from the tag index.
+func (r *lister) addTags(ctx context.Context) error {
+	t := r.table
+	t.mu.RLock()
+	list, index := t.mu.catalog.Series(), t.tagIndexLocked()
+	t.mu.RUnlock()
+	covers := r.coverage(list)
+	counts := func(id catalog.SeriesID) bool {
+		if !covers(id) {
+			return false
+		}
+		t.mu.RLock()
+		defer t.mu.RUnlock()
+		return r.isListedLocked(id)
+	}
+	return index.List(ctx, list, catalog.TagListing{Key: r.listing.Key(), Wanted: r.items.needs, Counts: counts, Add: r.items.addDeduplicated})
+}
+
+// tagIndexLocked returns the tag index for the present list of series.
+func (t *Table) tagIndexLocked() *catalog.TagIndex {
 	t.tagged.Lock()
 	defer t.tagged.Unlock()
-	if t.tagged.index == nil || t.tagged.epoch < epoch {
-		t.tagged.index, t.tagged.epoch = &catalog.TagIndex{}, epoch
-	}
-	if t.tagged.epoch > epoch {
-		return nil
+	if t.tagged.index == nil {
+		t.tagged.index = &catalog.TagIndex{}
 	}
 	return t.tagged.index
 }
@@ -366,14 +401,19 @@ func (i *items) addOf(list catalog.List, id catalog.SeriesID, l metric.Listing) 
 
 // addDeduplicated is add for strings that many series share.
 func (i *items) addDeduplicated(text string) {
+	if i.needs(text) {
+		i.seen[text] = struct{}{}
+		i.add(text)
+	}
+}
+
+// needs reports whether addDeduplicated would keep a string.
+func (i *items) needs(text string) bool {
 	if i.full && text >= i.bound {
-		return // the common case with many strings; avoids the map
+		return false // the common case with many strings; avoids the map
 	}
-	if _, again := i.seen[text]; again {
-		return
-	}
-	i.seen[text] = struct{}{}
-	i.add(text)
+	_, again := i.seen[text]
+	return !again
 }
 
 func (i *items) add(text string) {

@@ -11,10 +11,15 @@ import (
 
 // History gives access to the samples that have been flushed out of the memtables.
 type History interface {
-	// BegunBefore returns those of ids, which are ascending series of list, that have a stored sample before a time.
+	// BegunBefore returns those of series, which are distinct, that have a stored sample before a time.
 	// It sees all that was flushed before the call, and may count samples that were deleted or have expired.
-	BegunBefore(ctx context.Context, id shard.ID, list catalog.List, ids []catalog.SeriesID, before int64,
-	) ([]catalog.SeriesID, error)
+	BegunBefore(ctx context.Context, id shard.ID, series []SeriesRef, before int64) ([]catalog.SeriesID, error)
+}
+
+// SeriesRef identifies the samples of a series in a file.
+type SeriesRef struct {
+	Metric catalog.MetricID
+	Series catalog.SeriesID
 }
 
 // isListedLocked reports whether a series has samples in the listing's time range. If only the history can show that
@@ -40,16 +45,20 @@ func (r *lister) isListedLocked(id catalog.SeriesID) bool {
 }
 
 // addUndecided adds the series recorded by isListedLocked that began before the end of the listing's range.
-func (r *lister) addUndecided(ctx context.Context, id shard.ID, history History) error {
-	if history == nil || len(r.undecided) == 0 {
+func (r *lister) addUndecided(ctx context.Context) error {
+	if r.history == nil || len(r.undecided) == 0 {
 		return nil
 	}
 	list := r.table.Series()
+	covers := r.coverage(list)
 	slices.Sort(r.undecided)
-	ids := slices.DeleteFunc(slices.Compact(r.undecided), func(id catalog.SeriesID) bool {
-		return !list.Has(id) || !r.listing.Covers(list.Name(list.MetricOf(id)))
-	})
-	begun, err := history.BegunBefore(ctx, id, list, ids, int64(r.listing.Before()))
+	var series []SeriesRef
+	for _, id := range slices.Compact(r.undecided) {
+		if list.Has(id) && covers(id) {
+			series = append(series, SeriesRef{Metric: list.MetricOf(id), Series: id})
+		}
+	}
+	begun, err := r.history.BegunBefore(ctx, r.shard, series, int64(r.listing.Before()))
 	if err != nil {
 		return err
 	}

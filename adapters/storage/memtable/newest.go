@@ -14,7 +14,7 @@ import (
 // whose newest sample is before the range has none. rest are the others, ascending: those with later samples, and those that
 // end with a payload, which is several samples.
 func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdata.Series, rest []catalog.SeriesID, err error) {
-	s, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
+	s, err := t.selectAll(ctx, q, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -24,7 +24,7 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 	}
 	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64, 0, len(s.ids))
 	for _, id := range s.ids {
-		at, value, ok := t.mu.catalog.Newest(id)
+		at, value, ok := t.newestOfLocked(&s, id)
 		part, _ := metric.IsPayload(value)
 		switch {
 		case !ok || at < from:
@@ -38,30 +38,31 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 	found, columns := make([]rawdata.Series, len(ids)), make([]rawdata.Column, len(ids))
 	for i, id := range ids {
 		columns[i] = rawdata.NewRegularColumn(times[i], 1, values[i:i+1:i+1])
-		found[i].Series, _ = s.list.At(id)
+		found[i].Series = s.list.Series(id)
 		found[i].Columns = columns[i : i+1 : i+1]
 	}
 	return found, rest, nil
 }
 
 // NewestSince implements outbound.ShardWriter for one shard.
-func (t *Table) NewestSince(columns outbound.Columns, from metric.Timestamp) (found []outbound.SeriesSample) {
+func (t *Table) NewestSince(ctx context.Context, columns outbound.Columns, from metric.Timestamp,
+) (found []outbound.SeriesSample, err error) {
+	if err := t.loadSince(ctx, columns, int64(from)); err != nil {
+		return nil, err
+	}
 	c := t.mu.catalog // without the lock, as in Append
-	for i := range columns.Keys {
-		var number [1]uint32
-		if columns.Numbers != nil {
-			number[0] = columns.Numbers[i]
+	for i, key := range columns.Keys {
+		var id catalog.SeriesID
+		var known bool
+		if columns.Numbers != nil && columns.Numbers[i] > 0 {
+			id = catalog.SeriesID(columns.Numbers[i] - 1)
+			known = c.Series().Has(id) && !c.IsEnded(id)
+		} else {
+			id, known = c.Find(key)
 		}
-		if number[0] == 0 {
-			if c.Number(columns.Keys[i:i+1], number[:]); number[0] == 0 {
-				continue
-			}
-		}
-		id := catalog.SeriesID(number[0] - 1)
-		if at, value, ok := c.Newest(id); ok && at >= int64(from) {
-			series, _ := c.Series().At(id)
-			found = append(found, outbound.SeriesSample{Key: uint32(i), Series: series, At: metric.Timestamp(at), Value: value})
+		if at, value, ok := c.Newest(id); known && ok && at >= int64(from) {
+			found = append(found, outbound.SeriesSample{Key: uint32(i), Series: c.Series().Series(id), At: metric.Timestamp(at), Value: value})
 		}
 	}
-	return found
+	return found, nil
 }

@@ -3,6 +3,7 @@ package memtable
 import (
 	"sync/atomic"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -13,7 +14,7 @@ var epochs atomic.Uint32
 // Epoch returns the epoch of the series' numbers, unique in this process, for outbound.ShardWriter.
 func (t *Table) Epoch() uint32 { return t.epoch.Load() }
 
-// Number sets numbers[i] to one more than the number of the series with keys[i], or to 0 if there is none. It returns
+// Number sets numbers[i] to one more than the number of the active series with keys[i], or to 0 if there is none. It returns
 // the epoch in which they are valid.
 func (t *Table) Number(keys []string, numbers []uint32) (epoch uint32) {
 	t.mu.RLock()
@@ -31,22 +32,33 @@ func (t *Table) RemoveEmpty() int {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalog.Replace(removal)
+	t.replaceCatalogLocked(removal)
 	t.epoch.Store(epochs.Add(1))
 	t.mu.changed = true
+	return removal.Removed()
+}
+
+// replaceCatalogLocked removes series from the catalog.
+func (t *Table) replaceCatalogLocked(removal *catalog.Removal) {
+	t.mu.catalog.Replace(removal)
+	t.relaidLocked()
+}
+
+// relaidLocked records that series have left the catalog or come back to it.
+func (t *Table) relaidLocked() {
+	t.mu.layout++
 	t.catalogBytes.Store(t.mu.catalog.Bytes())
 	t.tagged.Lock()
-	t.tagged.index = nil // it belongs to the previous epoch
-	t.tagged.Unlock()
-	return removal.Removed()
+	defer t.tagged.Unlock()
+	t.tagged.index = nil
 }
 
 // CountSeries returns the number of series, for outbound.ShardWriter.
 func (t *Table) CountSeries() outbound.SeriesCount {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	stored := t.mu.catalog.Stored()
-	return outbound.SeriesCount{Stored: stored, Empty: stored - t.mu.catalog.LiveSeries()}
+	c := t.mu.catalog
+	return outbound.SeriesCount{Stored: c.Active(), Empty: c.Stored() - c.LiveSeries(), Ended: c.CountEnded()}
 }
 
 // LargestMetric implements outbound.ShardWriter for one shard.

@@ -40,13 +40,32 @@ func (open Numbering) RemoveEmptySeries(_ context.Context, id shard.ID) (int, er
 	return t.RemoveEmpty(), nil
 }
 
-// NewestSince implements outbound.ShardWriter.
-func (open Numbering) NewestSince(id shard.ID, columns outbound.Columns, from metric.Timestamp) []outbound.SeriesSample {
+// EndSeries implements outbound.ShardWriter.
+func (open Numbering) EndSeries(_ context.Context, id shard.ID, e outbound.Ending) (int, error) {
 	t, err := open(id)
 	if err != nil {
-		return nil // Append reports the error
+		return 0, err
 	}
-	return t.NewestSince(columns, from)
+	return t.End(e), nil
+}
+
+// CountIdle implements outbound.ShardWriter.
+func (open Numbering) CountIdle(id shard.ID, before metric.Timestamp) int {
+	t, err := open(id)
+	if err != nil {
+		return 0
+	}
+	return t.CountIdle(before)
+}
+
+// NewestSince implements outbound.ShardWriter.
+func (open Numbering) NewestSince(ctx context.Context, id shard.ID, columns outbound.Columns, from metric.Timestamp,
+) ([]outbound.SeriesSample, error) {
+	t, err := open(id)
+	if err != nil {
+		return nil, err
+	}
+	return t.NewestSince(ctx, columns, from)
 }
 
 // CountSeries implements outbound.ShardWriter.

@@ -46,8 +46,7 @@ func (v *View) Samples(ctx context.Context, budget *rawdata.Budget) ([]rawdata.S
 		if len(points) == 0 {
 			continue
 		}
-		series, _ := v.list.At(parts[0].series)
-		found := rawdata.Series{Series: series, Columns: []rawdata.Column{NewSamples(points)}}
+		found := rawdata.Series{Series: v.list.Series(parts[0].series), Columns: []rawdata.Column{NewSamples(points)}}
 		if err := budget.Admit(&found); err != nil {
 			return nil, err
 		}

@@ -90,7 +90,7 @@ func TestValuesFromTheIndex(t *testing.T) {
 		}
 	}
 	add(100, 200)
-	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagValues, Key: "host", Limit: 2})
+	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagValues, Metric: mustName(t, "cpu"), Key: "host", Limit: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestValuesFromTheIndex(t *testing.T) {
 	want("100", "101", "102")
 	add(7, 8)
 	want("007", "100", "101")
-	table.Retain(metric.Cutoffs{Epoch: 1, Default: 102})
+	retain(t, table, metric.Cutoffs{Epoch: 1, Default: 102})
 	want("102", "103", "104")
 	table.RemoveEmpty()
 	want("102", "103", "104")
@@ -129,7 +129,7 @@ func TestValuesOfSharedTags(t *testing.T) {
 				mustAppend(t, table, one(fmt.Sprintf(`%s{host="%d",name="%d"}`, name, host, host), memtable.Point{At: at, Value: 1}))
 			}
 		}
-		table.Retain(metric.Cutoffs{Epoch: 1, Default: 5})
+		retain(t, table, metric.Cutoffs{Epoch: 1, Default: 5})
 		open := func(shard.ID) (*memtable.Table, error) { return table, nil }
 		for _, c := range []struct {
 			spec metric.ListingSpec
@@ -163,7 +163,7 @@ func TestSeriesRemovedWhileMatching(t *testing.T) {
 	q, removed := mustQuery(t, aggregate.QuerySpec{Metric: name, Matchers: matchers}), 0
 	v, err := table.View(watched{Context: t.Context(), look: func() {
 		if removed == 0 {
-			table.Remove(table.PlanRemoval(outbound.Deletion{Metric: name, Range: aggregate.AllTime()}))
+			table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}))
 			removed = table.RemoveEmpty()
 			mustAppend(t, table, one(`cpu{host="2"}`, memtable.Point{At: 1, Value: 1}))
 		}

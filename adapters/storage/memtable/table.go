@@ -19,8 +19,8 @@ import (
 )
 
 // Table is one shard's memtable and catalog. Generations have ascending numbers. Those up to the durable one are
-// stored by the adapter (or kept, see Keep), later ones are frozen, the last one is active. Append, Observe, Freeze
-// and RemoveEmpty are for one goroutine at a time, and so are the methods of restore.go. Everything else may run concurrently with them and with each other.
+// stored by the adapter (or kept, see Keep), later ones are frozen, the last one is active. Append, Load, Freeze, End,
+// Retain, RemoveEmpty and deletions are for one goroutine at a time, and so are the methods of restore.go. Everything else may run concurrently with them and with each other.
 type Table struct {
 	scratch struct { // only used by the appending goroutine
 		plan   *catalog.Plan
@@ -39,9 +39,12 @@ type Table struct {
 	catalogBytes  atomic.Int64
 	epoch         atomic.Uint32 // see Epoch
 	indexWanted   atomic.Bool   // see WantsIndex
-	tagged        struct {      // see tagIndex
+	evictionDue   atomic.Bool   // see evict
+	ended         EndedIndex    // nil: no series is evicted
+	keys          *keyFilter    // only used by the appending goroutine: of the evicted series; nil until it is needed
+	loaded        int           // only used by the appending goroutine: series loaded since the last eviction
+	tagged        struct {      // see tagIndexLocked
 		sync.Mutex
-		epoch uint32
 		index *catalog.TagIndex
 	}
 
@@ -56,8 +59,11 @@ type Table struct {
 		deletions []deletion // not durable yet, ascending; never changed in place
 		retention Retention
 
+		layout    uint64 // counts the changes of the catalog other than new series
+		evictions uint64 // counts evictions
+
 		seriesFrozen int  // number of the next series at the last Freeze or Restored
-		changed      bool // cut-offs have changed, or series were removed, since the last Freeze
+		changed      bool // cut-offs have changed, or series have ended, returned or were removed, since the last Freeze
 	}
 }
 
@@ -73,7 +79,7 @@ func New(durable uint64, seriesMax int) *Table {
 }
 
 // Append adds columns, all or nothing. Every later View sees them. Errors are those of outbound.ShardWriter; then
-// nothing has changed.
+// nothing has changed. If the table has an EndedIndex, call Load first.
 func (t *Table) Append(columns outbound.Columns) error {
 	// Only this goroutine changes the catalog, so it may read it without the lock.
 	plan, err := t.mu.catalog.Prepare(columns.Keys, columns.Numbers, columns.Limits, t.scratch.plan)
@@ -86,7 +92,9 @@ func (t *Table) Append(columns outbound.Columns) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.catalog.Define(plan)
+	if returned := t.mu.catalog.Define(plan); len(returned) > 0 {
+		t.mu.active.reopened, t.mu.changed = append(t.mu.active.reopened, returned...), true
+	}
 	t.appendLocked(plan.IDs(), columns)
 	t.observeLocked(plan.IDs())
 	t.storeActiveBytesLocked()
@@ -104,11 +112,9 @@ func (t *Table) observeLocked(ids []catalog.SeriesID) {
 	}
 }
 
-// Observe sets the newest stored sample of a series when a shard is opened. Of several calls for one series
-// catalog.Observe picks the newest sample.
+// Observe sets the newest stored sample of a series when a shard is opened, before the table is shared. Of several calls
+// for one series catalog.Observe picks the newest sample.
 func (t *Table) Observe(id catalog.SeriesID, p Point) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.mu.catalog.Observe(id, p.At, p.Value)
 }
 
@@ -122,6 +128,7 @@ func (t *Table) Freeze() bool {
 		return false
 	}
 	t.sealLocked()
+	g.ended = t.mu.catalog.EndedSeries()
 	t.mu.cut = g.last
 	t.mu.seriesFrozen = g.series.Len()
 	t.mu.changed = false
@@ -176,6 +183,7 @@ func (t *Table) Drop(upTo uint64) {
 	t.mu.sealed = kept
 	t.mu.durable = max(t.mu.durable, upTo)
 	t.dropDeletionsLocked(upTo)
+	t.evictionDue.Store(true)
 }
 
 // dropDeletionsLocked drops the deletions in generations up to upTo.

@@ -39,9 +39,12 @@ type selection struct {
 	metric catalog.MetricID
 	known  bool
 	ids    []catalog.SeriesID
-	all    []catalog.SeriesID // of the metric
+	all    []catalog.SeriesID // of the metric, except evicted ones that are not selected
 	list   catalog.List
-	epoch  uint32 // see Table.Epoch
+	layout uint64 // of the table
+
+	evicted  catalog.Evicted   // of the metric
+	selected *catalog.Selected // the evicted series among ids, or nil
 }
 
 // View returns the view for q. If ctx is canceled, it returns the cause.
@@ -51,19 +54,21 @@ func (t *Table) View(ctx context.Context, q aggregate.Query) (*View, error) {
 
 // ViewOf is View for only those selected series that have one of keys, unless keys is empty.
 func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*View, error) {
-	selected, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
+	selected, err := t.selectAll(ctx, q, keys)
 	if err != nil {
 		return nil, err
 	}
 	defer t.mu.RUnlock()
-	if len(keys) > 0 {
-		selected.ids = t.withKeys(selected.ids, keys)
-	}
+	return t.viewLocked(q, selected), nil
+}
+
+// viewLocked returns the view of series that were selected under the same lock.
+func (t *Table) viewLocked(q aggregate.Query, selected selection) *View {
 	v := &View{query: q, selection: selected}
 	v.durable = t.mu.durable
 	v.from, v.to = int64(q.Range().From()), int64(q.Range().To())
 	if !v.known {
-		return v, nil
+		return v
 	}
 	v.live = t.mu.catalog.Live(v.metric) > 0
 	v.from = max(v.from, t.mu.catalog.Cutoff(v.metric))
@@ -83,20 +88,19 @@ func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*
 			v.parts = append(v.parts, part{series: id, column: &copies[len(copies)-1], last: active.last})
 		}
 	}
-	return v, nil
+	return v
 }
 
 // withKeys returns those of ids that have one of keys. Both lists of series are ascending. The caller holds the lock.
 func (t *Table) withKeys(ids []catalog.SeriesID, keys []string) (found []catalog.SeriesID) {
-	numbers := make([]uint32, len(keys))
-	t.mu.catalog.Number(keys, numbers)
-	slices.Sort(numbers)
-	for _, number := range slices.Compact(numbers) {
-		if i, selected := slices.BinarySearch(ids, catalog.SeriesID(number-1)); selected && number > 0 {
-			found = append(found, ids[i])
+	for _, key := range keys {
+		id, known := t.mu.catalog.Find(key)
+		if _, selected := slices.BinarySearch(ids, id); known && selected {
+			found = append(found, id)
 		}
 	}
-	return found
+	slices.Sort(found)
+	return slices.Compact(found)
 }
 
 // withSamples returns generations without the empty ones, which deletions create.
@@ -119,7 +123,7 @@ func (v *View) partsMax(generations []*Generation) (n int) {
 // needs reports whether c, which may be nil, may have samples in the view's span.
 func (v *View) needs(c *column) bool { return c != nil && c.overlaps(v.from, v.to) }
 
-// selectSeries returns the selected series with the read lock held, so that the caller reads the same state of the
+// selectSeries returns the selected series of the catalog with the read lock held, so that the caller reads the same state of the
 // table. On error the lock is not held. Matching may take long, so it runs without the lock, and is repeated for series
 // that were added meanwhile.
 func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers metric.Matchers) (selection, error) {
@@ -138,20 +142,21 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 	if index.Wanted() {
 		t.indexWanted.Store(true)
 	}
+	first := s.layout
 	for err == nil {
 		before := s
 		t.mu.RLock()
 		s = t.selectionOf(name)
 		added := s.since(before)
 		if len(added) == 0 {
-			if s.epoch != before.epoch {
-				matched = slices.DeleteFunc(matched, func(id catalog.SeriesID) bool { return !s.list.Has(id) })
+			if s.layout != first {
+				slices.Sort(matched)
+				matched = slices.DeleteFunc(slices.Compact(matched), func(id catalog.SeriesID) bool { return !s.list.Has(id) })
 			}
 			s.ids = matched
 			return s, nil
 		}
 		t.mu.RUnlock()
-		s.epoch = before.epoch // Some of matched may be removed.
 		matched, err = s.list.AppendMatching(ctx, matched, added, matchers)
 	}
 	return selection{}, fmt.Errorf("select series: %w", err)
@@ -159,11 +164,18 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 
 func (t *Table) selectionOf(name metric.Metric) selection {
 	id, series, known := t.mu.catalog.Metric(name)
-	return selection{metric: id, known: known, ids: series, all: series, list: t.mu.catalog.Series(), epoch: t.epoch.Load()}
+	s := selection{metric: id, known: known, ids: series, all: series, list: t.mu.catalog.Series(), layout: t.mu.layout}
+	if known {
+		s.evicted = t.mu.catalog.Evicted(id)
+	}
+	return s
 }
 
-// since returns the series that are newer than those of before.
+// since returns the series that the catalog did not have at the time of before.
 func (s selection) since(before selection) []catalog.SeriesID {
+	if s.layout != before.layout {
+		return slices.DeleteFunc(slices.Clone(s.ids), before.list.Has)
+	}
 	next, _ := before.list.Next()
 	first, _ := slices.BinarySearch(s.ids, next)
 	return s.ids[first:]
@@ -188,10 +200,14 @@ func (v *View) Metric() (id catalog.MetricID, known bool) { return v.metric, v.l
 // them.
 func (v *View) Selected() []catalog.SeriesID { return v.ids }
 
-// OfMetric returns all series of the metric, selected or not, ascending. Callers must not change them.
+// OfMetric returns the series of the metric, ascending: all of the catalog, and the evicted ones that are selected. Callers
+// must not change them.
 func (v *View) OfMetric() []catalog.SeriesID { return v.all }
 
-// Series returns all series of the shard as of the view.
+// HasAllSince reports whether OfMetric certainly has every series with samples from a time on.
+func (v *View) HasAllSince(from int64) bool { return !v.evicted.Reaches(from) }
+
+// Series returns the catalog's series as of the view. Its methods Series and Tags know all selected ones.
 func (v *View) Series() catalog.List { return v.list }
 
 // Fold returns a fold for one of Series in b, a builder for the same query. parts is scratch memory for its tags, and
@@ -207,8 +223,7 @@ func (v *View) Fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 func (v *View) fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Parts) (*aggregate.Fold, error) {
 	switch {
 	case v.query.NeedsSeries():
-		series, _ := v.list.At(id)
-		return b.Fold(series)
+		return b.Fold(v.list.Series(id))
 	case len(v.query.GroupBy()) == 0:
 		return b.FoldTags(metric.Tags{})
 	}

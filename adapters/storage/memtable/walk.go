@@ -19,6 +19,7 @@ type Pinned struct {
 	durable   uint64
 	cutoffs   []int64 // by metric
 	deletions []deletion
+	evicted   bool
 	sorted    bool // columns are by series id
 	work      seriesBuffer
 }
@@ -31,13 +32,16 @@ type pinnedColumn struct {
 // Durable returns the number of the newest durable generation, as View.Durable does.
 func (p *Pinned) Durable() uint64 { return p.durable }
 
-// Series returns all series of the shard as of the pin.
+// HasEvicted reports whether the shard had further series, in its EndedIndex.
+func (p *Pinned) HasEvicted() bool { return p.evicted }
+
+// Series returns the catalog's series as of the pin.
 func (p *Pinned) Series() catalog.List { return p.list }
 
 // Hides reports whether a row of the file, of a generation up to Durable, must be ignored because it lies before the
 // metric's cut-off or in the range of a deletion that is not yet applied to the file.
 func (p *Pinned) Hides(id catalog.MetricID, at int64) bool {
-	if at < p.cutoffs[id] {
+	if int(id) >= len(p.cutoffs) || at < p.cutoffs[id] {
 		return true
 	}
 	for i := range p.deletions {
@@ -122,6 +126,7 @@ func (t *Table) Pin() *Pinned {
 	defer t.mu.RUnlock()
 	p := &Pinned{
 		list: t.mu.catalog.Series(), durable: t.mu.durable, deletions: t.mu.deletions, cutoffs: t.mu.catalog.Cutoffs(),
+		evicted: t.mu.catalog.CountEvicted() > 0,
 	}
 	for _, g := range append(slices.Clip(t.mu.sealed), t.mu.active) {
 		g.columns.All(func(c *column) {

@@ -6255,6 +6255,44 @@ func (c *MockShardWriterAppendCall) DoAndReturn(f func(context.Context, shard.ID
 	return c
 }
 
+// CountIdle mocks base method.
+func (m *MockShardWriter) CountIdle(id shard.ID, before metric.Timestamp) int {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "CountIdle", id, before)
+	ret0, _ := ret[0].(int)
+	return ret0
+}
+
+// CountIdle indicates an expected call of CountIdle.
+func (mr *MockShardWriterMockRecorder) CountIdle(id, before any) *MockShardWriterCountIdleCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "CountIdle", reflect.TypeOf((*MockShardWriter)(nil).CountIdle), id, before)
+	return &MockShardWriterCountIdleCall{Call: call}
+}
+
+// MockShardWriterCountIdleCall wrap *gomock.Call
+type MockShardWriterCountIdleCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterCountIdleCall) Return(arg0 int) *MockShardWriterCountIdleCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterCountIdleCall) Do(f func(shard.ID, metric.Timestamp) int) *MockShardWriterCountIdleCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterCountIdleCall) DoAndReturn(f func(shard.ID, metric.Timestamp) int) *MockShardWriterCountIdleCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // CountSeries mocks base method.
 func (m *MockShardWriter) CountSeries(id shard.ID) outbound.SeriesCount {
 	m.ctrl.T.Helper()
@@ -6328,6 +6366,45 @@ func (c *MockShardWriterDeleteCall) Do(f func(context.Context, shard.ID, outboun
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardWriterDeleteCall) DoAndReturn(f func(context.Context, shard.ID, outbound.Deletion) (bool, error)) *MockShardWriterDeleteCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// EndSeries mocks base method.
+func (m *MockShardWriter) EndSeries(ctx context.Context, id shard.ID, e outbound.Ending) (int, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "EndSeries", ctx, id, e)
+	ret0, _ := ret[0].(int)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// EndSeries indicates an expected call of EndSeries.
+func (mr *MockShardWriterMockRecorder) EndSeries(ctx, id, e any) *MockShardWriterEndSeriesCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "EndSeries", reflect.TypeOf((*MockShardWriter)(nil).EndSeries), ctx, id, e)
+	return &MockShardWriterEndSeriesCall{Call: call}
+}
+
+// MockShardWriterEndSeriesCall wrap *gomock.Call
+type MockShardWriterEndSeriesCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterEndSeriesCall) Return(ended int, err error) *MockShardWriterEndSeriesCall {
+	c.Call = c.Call.Return(ended, err)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterEndSeriesCall) Do(f func(context.Context, shard.ID, outbound.Ending) (int, error)) *MockShardWriterEndSeriesCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterEndSeriesCall) DoAndReturn(f func(context.Context, shard.ID, outbound.Ending) (int, error)) *MockShardWriterEndSeriesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -6410,17 +6487,18 @@ func (c *MockShardWriterMetricsAfterCall) DoAndReturn(f func(shard.ID, metric.Ti
 }
 
 // NewestSince mocks base method.
-func (m *MockShardWriter) NewestSince(id shard.ID, columns outbound.Columns, from metric.Timestamp) []outbound.SeriesSample {
+func (m *MockShardWriter) NewestSince(ctx context.Context, id shard.ID, columns outbound.Columns, from metric.Timestamp) ([]outbound.SeriesSample, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "NewestSince", id, columns, from)
+	ret := m.ctrl.Call(m, "NewestSince", ctx, id, columns, from)
 	ret0, _ := ret[0].([]outbound.SeriesSample)
-	return ret0
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
 }
 
 // NewestSince indicates an expected call of NewestSince.
-func (mr *MockShardWriterMockRecorder) NewestSince(id, columns, from any) *MockShardWriterNewestSinceCall {
+func (mr *MockShardWriterMockRecorder) NewestSince(ctx, id, columns, from any) *MockShardWriterNewestSinceCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NewestSince", reflect.TypeOf((*MockShardWriter)(nil).NewestSince), id, columns, from)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NewestSince", reflect.TypeOf((*MockShardWriter)(nil).NewestSince), ctx, id, columns, from)
 	return &MockShardWriterNewestSinceCall{Call: call}
 }
 
@@ -6430,19 +6508,19 @@ type MockShardWriterNewestSinceCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardWriterNewestSinceCall) Return(arg0 []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
-	c.Call = c.Call.Return(arg0)
+func (c *MockShardWriterNewestSinceCall) Return(arg0 []outbound.SeriesSample, arg1 error) *MockShardWriterNewestSinceCall {
+	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardWriterNewestSinceCall) Do(f func(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
+func (c *MockShardWriterNewestSinceCall) Do(f func(context.Context, shard.ID, outbound.Columns, metric.Timestamp) ([]outbound.SeriesSample, error)) *MockShardWriterNewestSinceCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardWriterNewestSinceCall) DoAndReturn(f func(shard.ID, outbound.Columns, metric.Timestamp) []outbound.SeriesSample) *MockShardWriterNewestSinceCall {
+func (c *MockShardWriterNewestSinceCall) DoAndReturn(f func(context.Context, shard.ID, outbound.Columns, metric.Timestamp) ([]outbound.SeriesSample, error)) *MockShardWriterNewestSinceCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

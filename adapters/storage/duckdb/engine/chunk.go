@@ -42,6 +42,9 @@ func (b *Blob) Bytes() []byte {
 	return unsafe.Slice(*(**byte)(unsafe.Pointer(&b.inline[4])), b.length) //nolint:gosec // see Blob
 }
 
+// Text returns the bytes as a string in DuckDB's memory, which is valid only as long as the chunk.
+func (b *Blob) Text() string { return unsafe.String(unsafe.SliceData(b.Bytes()), b.length) } //nolint:gosec // as Bytes
+
 // data returns a column's values in DuckDB's memory, without copying. The driver would box every value.
 func data[T any](chunk mapping.DataChunk, column, rows int) []T {
 	vector := mapping.DataChunkGetVector(chunk, mapping.IdxT(column))

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -25,6 +26,7 @@ type Distributor struct {
 	placement shard.Map
 	target    *duckdb.Store
 	parts     []outbound.Columns // by shard of the target
+	ended     int                // series of the sources so far
 }
 
 // NewDistributor creates the shards of placement in a new data directory, as options say. The samples come from shards of
@@ -65,6 +67,7 @@ func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err
 	if _, err := source.Open(ctx, id); err != nil {
 		return err
 	}
+	d.ended += source.CountSeries(id).Ended
 	return source.ReadShard(ctx, id, func(c outbound.Columns) error { return d.distribute(ctx, c) })
 }
 
@@ -109,7 +112,14 @@ func (d *Distributor) append(ctx context.Context, id shard.ID, c outbound.Column
 	return nil
 }
 
+// endAfter is how old the newest sample of a series must be for it to end in the target.
+const endAfter = 6 * time.Hour
+
+// flush ends old series too if the sources had ended ones, which may be more than fit into memory.
 func (d *Distributor) flush(ctx context.Context, id shard.ID) error {
+	if _, err := d.target.EndSeries(ctx, id, outbound.EndingPolicy{After: endAfter, Limit: d.ended}.At(time.Now())); err != nil {
+		return err
+	}
 	d.target.Cut(id, initialState)
 	_, err := d.target.Flush(ctx, id)
 	return err

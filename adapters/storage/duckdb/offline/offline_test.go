@@ -45,7 +45,7 @@ func opened(t *testing.T, directory, cluster string, use func(*duckdb.Store, out
 }
 
 // written returns the data directory of a node of cluster "old". Its shard 0 has 3 samples of 4 series each, of which one
-// has expired, and one was deleted. Its policy has epoch 9.
+// has expired, and one was deleted. Two series have ended. Its policy has epoch 9.
 func written(t *testing.T) string {
 	t.Helper()
 	directory := t.TempDir()
@@ -60,8 +60,10 @@ func written(t *testing.T) string {
 		}
 		must(t, s.Append(t.Context(), 0, c))
 		must(t, s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 9, Default: 2 * hour}))
+		_, err := s.EndSeries(t.Context(), 0, outbound.Ending{Before: 6 * hour, Limit: 2})
+		must(t, err)
 		s.Cut(0, outbound.AppliedState{Index: 7, Term: 3, Membership: []byte("replicas"), Machine: []byte("machine")})
-		_, err := s.Flush(t.Context(), 0)
+		_, err = s.Flush(t.Context(), 0)
 		must(t, err)
 	})
 	return directory
@@ -156,7 +158,7 @@ func TestSamplesAreRedistributed(t *testing.T) {
 
 	store, err := duckdb.New(options(to, "new"))
 	must(t, err)
-	all, used := map[string]string{}, 0
+	all, used, ended := map[string]string{}, 0, 0
 	for _, id := range placement.All() {
 		if state, err := store.Open(t.Context(), id); err != nil || state.Index < 2 {
 			t.Fatalf("shard %v at %d, %v; want a position behind the first entry", id, state.Index, err)
@@ -171,10 +173,11 @@ func TestSamplesAreRedistributed(t *testing.T) {
 			}
 		}
 		used += min(len(part), 1)
+		ended += store.CountSeries(id).Ended
 		maps.Copy(all, part)
 	}
 	must(t, store.Close())
-	if !maps.Equal(all, want) || used < 2 {
-		t.Errorf("%d shards have %v; want %v", used, all, want)
+	if !maps.Equal(all, want) || used < 2 || ended < 2 {
+		t.Errorf("%d shards have %v, of which %d have ended; want %v", used, all, ended, want)
 	}
 }

@@ -62,7 +62,7 @@ type fewRead struct {
 func estimateSamples(selections []selection) (n int64) {
 	for i := range selections {
 		p := &selections[i]
-		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, p.view.Series().Len())))
+		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, len(p.ids), p.view.Series().Stored())))
 	}
 	return n
 }

@@ -188,7 +188,7 @@ func byWindow[T cache.Content](p *selection, windows []shardfile.Window) [][]T {
 func blocksOf[T cache.Content](p *selection, windows []shardfile.Window, items [][]T) []*cache.Block[T] {
 	blocks := make([]*cache.Block[T], len(windows))
 	for w := range windows {
-		blocks[w] = cache.NewBlock(versionIn[T](&p.source, windows[w]), p.ids, items[w], p.all())
+		blocks[w] = cache.NewBlock(versionIn[T](&p.source, windows[w]), p.ids, items[w], p.all() && p.view.HasAllSince(windows[w].Span().From))
 	}
 	return blocks
 }

@@ -49,7 +49,7 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 	var group []samplesPart // Their views are taken first, so that they are almost simultaneous.
 	series := 0
 	for i, selector := range q.Selectors() {
-		part, err := watched.part(ctx, selector)
+		part, err := watched.part(ctx, selector, q.MemoryBudget())
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (a *resultReceiver) newest(selector int, found []rawdata.Series) error {
 }
 
 func (a *resultReceiver) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
-	found.Series, _ = p.view.Series().At(id)
+	found.Series = p.view.Series().Series(id)
 	err := a.budget.admit(&found)
 	a.result[selector] = append(a.result[selector], found)
 	return err
@@ -211,11 +211,12 @@ func (p *samplesPart) seriesCount() int {
 }
 
 // part returns what a selector selects in the shards.
-func (all watchedShards) part(ctx context.Context, selector rawdata.Selector) (p samplesPart, err error) {
+func (all watchedShards) part(ctx context.Context, selector rawdata.Selector, memory aggregate.MemoryBudget) (p samplesPart, err error) {
 	q, err := selector.Query()
 	if err != nil {
 		return p, err
 	}
+	q = q.WithMemoryBudget(memory)
 	if !selector.Newest {
 		p.others = make([]selection, 0, len(all))
 	}

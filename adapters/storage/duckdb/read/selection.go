@@ -50,7 +50,7 @@ const (
 // fewMax bounds the series of filterFew, and the metrics of a selection.
 const fewMax = 64
 
-// all reports whether the selection has every series of the metric.
+// all reports whether the selection has every series of the metric, except perhaps evicted ones.
 func (p *selection) all() bool {
 	if len(p.metrics.ids) > 0 {
 		return p.metrics.all

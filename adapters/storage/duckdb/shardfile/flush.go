@@ -73,13 +73,21 @@ func (e *eraser) writeNewest(all []newest) error {
 // writeGenerations writes generations, and reports whether it removed rows of the file. It updates the next numbers of
 // state.
 func writeGenerations(ctx context.Context, c *engine.Conn, database string, state *State, generations []*memtable.Generation) (erased bool, err error) {
-	last := generations[len(generations)-1]
-	list := last.Series()
-	before, err := countRows(ctx, c, database)
+	list := activeOf(generations[len(generations)-1])
+	e, err := newEraser(ctx, c, database)
 	if err != nil {
 		return false, err
 	}
-	e, err := newEraser(ctx, c, database)
+	ended := endedWriter{eraser: e, generations: generations, active: list, before: state.Generation}
+	if e.format >= FormatEnded {
+		if err := ended.reopen(); err != nil {
+			return false, err
+		}
+		if err := ended.dropEmptied(); err != nil {
+			return false, err
+		}
+	}
+	before, err := countRows(ctx, c, database)
 	if err != nil {
 		return false, err
 	}
@@ -98,8 +106,12 @@ func writeGenerations(ctx context.Context, c *engine.Conn, database string, stat
 	if err := writeSeries(ctx, c, database, list, before, state); err != nil {
 		return false, fmt.Errorf("series: %w", err)
 	}
+	if err := ended.finish(); err != nil {
+		return false, err
+	}
+	observed = slices.DeleteFunc(observed, func(n newest) bool { return !list.has(n.series) })
 	err = e.writeNewest(observed)
-	if err == nil && before.newest+len(observed) > newestRowsPerSeries*max(list.Stored(), engine.RowsMax()) {
+	if err == nil && before.newest+len(observed) > newestRowsPerSeries*max(list.count(), engine.RowsMax()) {
 		err = compactNewest(ctx, c, database)
 	}
 	if err != nil {

@@ -11,36 +11,34 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// LoadSeries restores the stored series and metrics into table, under their IDs. It works in batches, since the keys of
+// LoadSeries restores the active series and all metrics into table, under their IDs. It works in batches, since the keys of
 // a million series take several times the memory of the series.
 func LoadSeries(ctx context.Context, c *engine.Conn, database string, state State, table *memtable.Table) error {
 	if err := loadMetrics(ctx, c, database, table); err != nil {
 		return err
 	}
 	next := int64(0)
-	var ids []catalog.SeriesID
-	var keys []string
-	var metrics []int64
-	err := c.Query(ctx, "SELECT id, metric_id, key FROM "+database+".series ORDER BY id", nil, func(chunk engine.DataChunk) error {
-		ids, keys = ids[:0], keys[:0]
+	var rows, late []catalog.Row // The rows are in the order of their IDs, except for series that have returned.
+	err := c.Stream(ctx, "SELECT id, metric_id, key FROM "+database+".series", nil, func(chunk engine.DataChunk) (err error) {
+		rows = rows[:0]
+		metrics, keys := chunk.Int64s(1), chunk.Blobs(2)
 		for row, id := range chunk.Int64s(0) {
-			ids, keys = append(ids, catalog.SeriesID(id)), append(keys, chunk.StringAt(2, row))
-			next = id + 1
-		}
-		metrics = chunk.Int64s(1)
-		if err := table.RestoreSeries(ids, keys); err != nil {
-			return fmt.Errorf("%w: %w", ErrContent, err)
-		}
-		list := table.Restored(0, 0)
-		for row, want := range metrics {
-			if got := list.MetricOf(ids[row]); int64(got) != want {
-				return fmt.Errorf("series %d has metric %d: %w", ids[row], want, ErrContent)
+			if id < 0 || id >= math.MaxUint32 {
+				return fmt.Errorf("series %d: %w", id, ErrContent)
 			}
+			rows = append(rows, catalog.Row{ID: catalog.SeriesID(id), Metric: catalog.MetricID(metrics[row]), Key: keys[row].Text()})
+			next = max(next, id+1)
+		}
+		if late, err = table.RestoreRows(rows, late); err != nil {
+			return fmt.Errorf("%w: %w", ErrContent, err)
 		}
 		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("read series: %w", err)
+	}
+	if err := table.RestoreLate(late); err != nil {
+		return fmt.Errorf("%w: %w", ErrContent, err)
 	}
 	list := table.Restored(catalog.SeriesID(state.NextSeries), catalog.MetricID(state.NextMetric))
 	if state.NextSeries == 0 && int64(list.Stored()) != next || state.NextSeries > 0 && next > int64(state.NextSeries) {
@@ -74,7 +72,7 @@ func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *me
 // LoadNewest restores the newest sample of every series. Each flush has written one for each of its series.
 func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
 	series := table.Series()
-	err := c.Query(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil, func(chunk engine.DataChunk) error {
+	err := c.Stream(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil, func(chunk engine.DataChunk) error {
 		ids, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Float64s(2)
 		for row, id := range ids {
 			if id < 0 || id > math.MaxUint32 || !series.Has(catalog.SeriesID(id)) {

@@ -31,6 +31,9 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 	err := c.Stream(ctx, text, []any{missing[len(missing)-1].Gen, missing[0].Gen}, func(chunk engine.DataChunk) error {
 		gens, since, metrics := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 		for row, gen := range gens {
+			if row > 0 && metrics[row] == metrics[row-1] && gen == gens[row-1] && since[row] == since[row-1] {
+				continue
+			}
 			if r := of[runKey{gen, since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {
 				if i, has := slices.BinarySearch(r.Metrics, metrics[row]); !has {
 					r.Metrics = slices.Insert(r.Metrics, i, metrics[row])

@@ -31,6 +31,8 @@ const (
 	FormatPlain Format = 4
 	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote format 5.
 	FormatChunks Format = 6
+	// FormatEnded has the index of ended series. A file gets it with its first ended series.
+	FormatEnded Format = 7
 )
 
 // form returns the form in which new runs are written.
@@ -75,6 +77,9 @@ var tables = []struct{ name, columns string }{
 	{"metrics", "id BIGINT NOT NULL, name VARCHAR NOT NULL"},
 	{"series", "id BIGINT NOT NULL, metric_id BIGINT NOT NULL, key " + similar},
 	{"newest", "series_id BIGINT NOT NULL, ts BIGINT NOT NULL, value DOUBLE NOT NULL, gen BIGINT NOT NULL"},
+	{"ended", "series_id " + near + ", metric_id " + near + ", hash " + near + ", first_at " + near + ", last_at " + near +
+		", value BIGINT NOT NULL, key " + similar},
+	{"ended_metrics", "metric_id BIGINT NOT NULL, series BIGINT NOT NULL, oldest BIGINT NOT NULL, newest BIGINT NOT NULL"},
 	{"points", "metric_id " + repeated + ", series_id " + repeated + ", t " + near + ", value DOUBLE NOT NULL, " +
 		"gen " + repeated + ", since " + repeated + ", until " + repeated + ", unit " + repeated + ", shift " + repeated},
 	{"packs", "metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated + ", until " + repeated +
@@ -142,9 +147,9 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 	switch {
 	case err != nil:
 		return 0, err
-	case format != formatWithoutPages && format != FormatPlain && format != FormatChunks:
-		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d, %d and %d; use the version that wrote it",
-			id, format, formatWithoutPages, FormatPlain, FormatChunks)
+	case format != formatWithoutPages && format != FormatPlain && format != FormatChunks && format != FormatEnded:
+		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d, %d, %d and %d; use the version that wrote it",
+			id, format, formatWithoutPages, FormatPlain, FormatChunks, FormatEnded)
 	case of != cluster || number != int64(id):
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
 			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster", id, number, of)
@@ -216,7 +221,9 @@ func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Form
 }
 
 // addedIn maps tables to the format that introduced them.
-var addedIn = map[string]Format{"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks}
+var addedIn = map[string]Format{
+	"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks, "ended": FormatEnded, "ended_metrics": FormatEnded,
+}
 
 // hasTable reports whether files of a format have a table.
 func hasTable(format Format, table string) bool {

@@ -6,10 +6,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // writeSeries makes the file's series and metrics those of list. before has the file's rows, state its next numbers.
-func writeSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List, before rowCounts, state *State) error {
+func writeSeries(ctx context.Context, c *engine.Conn, database string, list activeSet, before rowCounts, state *State) error {
 	firstSeries, firstMetric := catalog.SeriesID(before.series), catalog.MetricID(before.metrics)
 	if state.NextSeries > 0 {
 		firstSeries, firstMetric = catalog.SeriesID(state.NextSeries), catalog.MetricID(state.NextMetric)
@@ -17,11 +18,11 @@ func writeSeries(ctx context.Context, c *engine.Conn, database string, list cata
 	nextSeries, nextMetric := list.Next()
 	var added []catalog.SeriesID
 	for id := firstSeries; id < nextSeries; id++ {
-		if list.Has(id) {
+		if list.has(id) {
 			added = append(added, id)
 		}
 	}
-	if err := addSeries(ctx, c, database, list, added); err != nil {
+	if err := addSeries(ctx, c, database, list.List, added); err != nil {
 		return err
 	}
 	var names []catalog.MetricID
@@ -30,13 +31,16 @@ func writeSeries(ctx context.Context, c *engine.Conn, database string, list cata
 			names = append(names, id)
 		}
 	}
-	if err := addMetrics(ctx, c, database, list, names); err != nil {
+	if err := addMetrics(ctx, c, database, list.List, names); err != nil {
 		return err
 	}
-	if list.Stored() < int(nextSeries) {
+	if state.NextSeries > 0 || list.count() < int(nextSeries) {
 		state.NextSeries, state.NextMetric = uint64(nextSeries), uint64(nextMetric)
 	}
-	if before.series+len(added) > list.Stored() {
+	if err := removeMetrics(ctx, c, database, list.List, before.metrics+len(names)); err != nil {
+		return err
+	}
+	if before.series+len(added) > list.count() {
 		return removeSeries(ctx, c, database, list)
 	}
 	return nil
@@ -64,13 +68,25 @@ func addMetrics(ctx context.Context, c *engine.Conn, database string, list catal
 	})
 }
 
-// removeSeries deletes the series that list lacks, with their newest samples, and metrics that have no others. Their
-// samples are deleted or expired already.
-func removeSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List) error {
+// removeMetrics deletes the metrics that list lacks. rows is the number of those in the file.
+func removeMetrics(ctx context.Context, c *engine.Conn, database string, list catalog.List, rows int) error {
+	var kept []int64
+	list.EachMetric(func(id catalog.MetricID, _ metric.Metric) { kept = append(kept, int64(id)) })
+	if rows == len(kept) {
+		return nil
+	}
+	if err := c.Query(ctx, "DELETE FROM "+database+".metrics WHERE id NOT IN (SELECT unnest($1::BIGINT[]))", []any{append(kept, -1)}, nil); err != nil {
+		return fmt.Errorf("remove metrics: %w", err)
+	}
+	return nil
+}
+
+// removeSeries deletes the series that were removed or have ended, with their newest samples.
+func removeSeries(ctx context.Context, c *engine.Conn, database string, list activeSet) error {
 	var gone []int64
 	err := c.Query(ctx, "SELECT id FROM "+database+".series", nil, func(chunk engine.DataChunk) error {
 		for _, id := range chunk.Int64s(0) {
-			if !list.Has(catalog.SeriesID(id)) {
+			if !list.has(catalog.SeriesID(id)) {
 				gone = append(gone, id)
 			}
 		}
@@ -82,13 +98,8 @@ func removeSeries(ctx context.Context, c *engine.Conn, database string, list cat
 	if err := c.Query(ctx, "DELETE FROM "+database+".series WHERE id IN (SELECT unnest($1::BIGINT[]))", []any{gone}, nil); err != nil {
 		return fmt.Errorf("remove series: %w", err)
 	}
-	for _, text := range []string{
-		"DELETE FROM " + database + ".newest WHERE series_id NOT IN (SELECT id FROM " + database + ".series)",
-		"DELETE FROM " + database + ".metrics WHERE id NOT IN (SELECT metric_id FROM " + database + ".series)",
-	} {
-		if err := c.Exec(ctx, text); err != nil {
-			return fmt.Errorf("remove rows of removed series: %w", err)
-		}
+	if err := c.Exec(ctx, "DELETE FROM "+database+".newest WHERE series_id NOT IN (SELECT id FROM "+database+".series)"); err != nil {
+		return fmt.Errorf("remove the newest samples of removed series: %w", err)
 	}
 	return nil
 }

@@ -28,6 +28,9 @@ func PlaceOf(metric catalog.MetricID, series catalog.SeriesID) Place {
 // SeriesAt returns the series of a place.
 func SeriesAt(p Place) catalog.SeriesID { return catalog.SeriesID(uint32(p)) }
 
+// MetricAt returns the metric of a place.
+func MetricAt(p Place) catalog.MetricID { return catalog.MetricID(metricAt(p)) }
+
 func metricAt(p Place) int64 { return p >> 32 }
 
 // Source reads samples from some runs of one file. Chunk.Of is the Place of the series.

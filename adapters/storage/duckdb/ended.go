@@ -1,0 +1,83 @@
+package duckdb
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// endedIndex implements memtable.EndedIndex with the file of a replica. It returns errReplaced if the file is attached
+// again meanwhile; see retryReplaced.
+type endedIndex struct {
+	store   *Store
+	replica *replica
+}
+
+// Scan implements memtable.EndedIndex.
+func (x endedIndex) Scan(ctx context.Context, filter memtable.EndedFilter, use func(catalog.Row) error) error {
+	connections := forQueries
+	if filter.ForWrite {
+		connections = forWrites
+	}
+	return x.store.endedTable(x.replica, connections).Scan(ctx, filter, use)
+}
+
+// Hashes implements memtable.EndedIndex.
+func (x endedIndex) Hashes(ctx context.Context, use func(uint32)) error {
+	return x.store.endedTable(x.replica, forWrites).Hashes(ctx, use)
+}
+
+// endedTable returns the ended series in the file of r.
+func (s *Store) endedTable(r *replica, connections func(*session) *pool) shardfile.EndedTable {
+	stream := func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
+		if damage := r.corruption.Load(); damage != nil {
+			return damage
+		}
+		running, end, err := s.begin(ctx)
+		if err != nil {
+			return err
+		}
+		defer end()
+		return s.run(running, connections, []read.Shard{r}, func() (string, []any) { return text, args },
+			func(ctx context.Context, c *engine.Conn, text string, args []any) error {
+				return c.Stream(ctx, text, args, use)
+			})
+	}
+	return shardfile.EndedTable{Catalog: r.catalog, Stream: stream}
+}
+
+// retryReplaced calls attempt, which reads ended series, again if a file was replaced or attached again meanwhile.
+func retryReplaced(attempt func() error) error {
+	for n := 1; ; n++ {
+		if err := attempt(); !errors.Is(err, errReplaced) || n == attemptsMax {
+			return err
+		}
+	}
+}
+
+// NewestSince implements outbound.ShardWriter.
+func (s *Store) NewestSince(ctx context.Context, id shard.ID, columns outbound.Columns, from metric.Timestamp,
+) (found []outbound.SeriesSample, err error) {
+	err = retryReplaced(func() (err error) {
+		found, err = s.Numbering.NewestSince(ctx, id, columns, from)
+		return err
+	})
+	return found, err
+}
+
+// formatFor returns the oldest format that can store frozen generations. Series end only at a format level that has
+// the format, even if this node has not heard of that level yet.
+func formatFor(frozen []*memtable.Generation) shardfile.Format {
+	if len(frozen) > 0 && len(frozen[len(frozen)-1].Ended()) > 0 {
+		return shardfile.FormatEnded
+	}
+	return shardfile.FormatPlain
+}

@@ -1,0 +1,193 @@
+package memtable
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// Whether a series has ended depends only on the log. Whether it is evicted depends on this replica's flushes, and must
+// never decide anything: every write first loads the evicted series that it concerns, or counts them.
+
+// End implements outbound.ShardWriter.EndSeries for one shard.
+func (t *Table) End(e outbound.Ending) int {
+	t.evict()
+	c := t.mu.catalog // without the lock, as in Append
+	ending := c.PlanEnding(int64(e.Before), e.Limit-c.CountEnded())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.End(ending, t.mu.active.last)
+	if len(ending.IDs) > 0 {
+		t.epoch.Store(epochs.Add(1))
+		t.mu.changed = true
+	}
+	return len(ending.IDs)
+}
+
+// CountIdle implements outbound.ShardWriter for one shard.
+func (t *Table) CountIdle(before metric.Timestamp) int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.mu.catalog.PlanEnding(int64(before), math.MaxInt).IDs)
+}
+
+// NewestEvicted returns a time after which no evicted series has a sample.
+func (t *Table) NewestEvicted() int64 {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	newest := int64(math.MinInt64)
+	t.mu.catalog.EachEvicted(func(_ catalog.MetricID, e catalog.Evicted) { newest = max(newest, e.Newest) })
+	return newest
+}
+
+// loadedMax bounds the series that rejected writes load before they are evicted again.
+const loadedMax = 1 << 16
+
+// evict drops the ended series that the index has as they are. Only the appending goroutine may change the catalog, so a
+// flush leaves that to the next write.
+func (t *Table) evict() {
+	if t.ended == nil || !t.evictionDue.Load() && t.loaded < loadedMax {
+		return
+	}
+	t.evictionDue.Store(false)
+	t.loaded = 0
+	removal := t.mu.catalog.WithoutDurable(t.Durable())
+	if removal == nil {
+		return
+	}
+	if t.keys != nil {
+		var key []byte
+		list := t.mu.catalog.Series()
+		removal.Evicted(func(id catalog.SeriesID) {
+			key = list.AppendKey(key[:0], id)
+			t.keys.add(KeyHash(string(key)))
+		})
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.replaceCatalogLocked(removal)
+	t.mu.evictions++
+}
+
+// removeEmptyEnded removes the ended series that have just lost all samples, as if they had been evicted.
+func (t *Table) removeEmptyEnded() {
+	removal := t.mu.catalog.WithoutEmptyEnded()
+	if removal == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.replaceCatalogLocked(removal)
+}
+
+// Load brings the evicted series that columns name by their keys back into the catalog, for Append. They stay ended.
+func (t *Table) Load(ctx context.Context, columns outbound.Columns) error {
+	t.evict()
+	return t.loadSince(ctx, columns, math.MinInt64)
+}
+
+// loadSince is Load, but may omit series whose newest sample is before a time.
+func (t *Table) loadSince(ctx context.Context, columns outbound.Columns, from int64) error {
+	c := t.mu.catalog // without the lock, as in Append
+	if c.CountEvicted() == 0 {
+		return nil
+	}
+	var keys []string
+	for i, key := range columns.Keys {
+		if columns.Numbers != nil && columns.Numbers[i] > 0 {
+			continue
+		}
+		if _, known := c.Find(key); !known && c.MayHaveEvicted(key, from) {
+			keys = append(keys, key)
+		}
+	}
+	keys, err := t.filterKeys(ctx, keys)
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	filter := allEnded()
+	filter.Keys = keys
+	return t.load(ctx, filter)
+}
+
+// load loads the evicted series that filter selects.
+func (t *Table) load(ctx context.Context, filter EndedFilter) error {
+	var rows []catalog.Row
+	filter.ForWrite, filter.WithKeys = true, true
+	err := t.scan(ctx, t.evictedState(), filter, func(row catalog.Row) error {
+		rows = append(rows, row)
+		return nil
+	})
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.mu.catalog.Load(rows); err != nil {
+		return errIndex(err)
+	}
+	t.loaded += len(rows)
+	t.relaidLocked()
+	return nil
+}
+
+// errIndex is the error for rows of the EndedIndex that cannot be right.
+func errIndex(cause error) error {
+	return fault.Wrap(cause, fault.Corrupt, "shard_corrupt", "the shard's index of ended series is corrupt")
+}
+
+// loadDeleted loads the evicted series that lose their newest sample by d and may keep an older one. It returns the
+// number of those that lose all samples.
+func (t *Table) loadDeleted(ctx context.Context, d outbound.Deletion) (emptied int, err error) {
+	s := t.selectionOf(d.Metric) // without the lock, as in Append
+	from, to := int64(d.Range.From()), int64(d.Range.To())
+	if !s.evicted.Reaches(from) || s.evicted.Oldest > to {
+		return 0, nil
+	}
+	filter := allEnded()
+	filter.OneMetric, filter.Metric, filter.LastFrom, filter.LastTo, filter.ForWrite = true, s.metric, from, to, true
+	if from > t.mu.catalog.Cutoff(s.metric) {
+		older := filter
+		older.FirstTo = from - 1
+		if err := t.load(ctx, older); err != nil {
+			return 0, fmt.Errorf("load ended series: %w", err)
+		}
+	}
+	err = t.scan(ctx, t.evictedState(), filter, func(catalog.Row) error {
+		emptied++
+		return nil
+	})
+	return emptied, err
+}
+
+// expiry is the new cut-off of a metric, and the number of evicted series that it empties.
+type expiry struct {
+	cutoff int64
+	series int
+}
+
+// countExpired returns the effect of new cut-offs on the metrics that may lose evicted series.
+func (t *Table) countExpired(ctx context.Context, next Retention) (map[catalog.MetricID]*expiry, error) {
+	expired, state := map[catalog.MetricID]*expiry{}, t.evictedState()
+	filter := allEnded()
+	filter.LastTo, filter.ForWrite = math.MinInt64, true
+	t.mu.catalog.EachEvicted(func(id catalog.MetricID, e catalog.Evicted) {
+		if cutoff := int64(next.Of(state.list.Name(id))); cutoff > e.Oldest {
+			expired[id], filter.LastTo = &expiry{cutoff: cutoff}, max(filter.LastTo, cutoff-1)
+		}
+	})
+	if len(expired) == 0 {
+		return expired, nil
+	}
+	return expired, t.scan(ctx, state, filter, func(row catalog.Row) error {
+		if x := expired[row.Metric]; x != nil && row.Last < x.cutoff {
+			x.series++
+		}
+		return nil
+	})
+}
