@@ -26,9 +26,11 @@ type Dispatcher interface {
 	// Put adds or replaces alerts. An alert fires until it is put as resolved. A notification that passes
 	// RoutingTerm.Sync afterwards reflects all of them. Put must not run concurrently with itself or Stop.
 	Put(alerts []routing.Alert)
-	// Failures returns, at once, the integrations whose last attempt failed. No error contains the path of a URL.
+	// Failures returns, at once, the integrations whose last attempt for some group failed or is overdue.
+	// No error contains the path of a URL.
 	Failures() []notification.Response
-	// Stop gives deliveries in progress two seconds, cancels the rest, and returns once the successful ones are recorded.
+	// Stop gives deliveries in progress two seconds, or 15 while this node is the owner, cancels the rest,
+	// and returns once the successful ones are recorded.
 	Stop()
 }
 
@@ -42,6 +44,7 @@ type RoutingTerm interface {
 	// LastSent returns the newest log entry that any node has recorded under a key, or the zero entry. It retries until
 	// ctx ends.
 	LastSent(ctx context.Context, key string) (routing.LogEntry, error)
-	// Record stores a log entry. If that fails before ctx ends, LastSent still returns it, and it is stored later.
+	// Record stores a log entry, unless one with a later SentAt is known. If that fails before ctx ends, LastSent still
+	// returns it, and it is stored later. It may be called after the term has ended.
 	Record(ctx context.Context, key string, entry routing.LogEntry)
 }

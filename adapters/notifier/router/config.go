@@ -24,7 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 )
 
-// loadedConfig is an alertmanager.yml that is ready for use. It is immutable.
+// loadedConfig is an alertmanager.yml that is ready for use. It is immutable, except for abandoned.
 type loadedConfig struct {
 	file         *config.Config
 	route        *dispatch.Route
@@ -33,6 +33,7 @@ type loadedConfig struct {
 	integrations map[string][]notify.Integration // by receiver; only those that a route uses
 	public       routing.Config
 	digest       string
+	abandoned    sync.Map // an *atomic.Int64 for each integration, by its description
 }
 
 // useDefaultMatcherSyntax selects what Alertmanager accepts without feature flags. The setting is global.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/alertmanager/alert"
@@ -25,7 +26,10 @@ import (
 const (
 	// stopGrace is how long Stop lets deliveries finish. A cancelled one may have arrived, and would be repeated.
 	stopGrace = 2 * time.Second
-	// failureExpiry is how long a failure counts if the integration gets nothing more to send.
+	// reloadGrace is how long it waits for attempts while this node stays the router, and no other one is about to start.
+	reloadGrace      = 15 * time.Second
+	stopPollInterval = 100 * time.Millisecond
+	// failureExpiry is how long a failure counts if its group is not flushed again.
 	failureExpiry = time.Hour
 )
 
@@ -38,12 +42,13 @@ type dispatcher struct {
 	started   time.Time // the UpdatedAt of the initial alerts
 	// deliveries counts the flushes that have begun to send, until they are recorded.
 	deliveries sync.WaitGroup
+	attempts   atomic.Int64 // that wait for a response
 	putting    sync.RWMutex // held by Put, so that no flush sees a part of its alerts; taken before mu
 	mu         struct {
 		sync.Mutex
 		stopping bool
 		groups   map[groupID]map[model.Fingerprint]member
-		failures map[string]failure // by integration
+		failures map[groupID]map[string]failure // by integration
 	}
 }
 
@@ -66,7 +71,7 @@ type failure struct {
 func (r *Router) Start(term outbound.RoutingTerm, alerts []routing.Alert) outbound.Dispatcher {
 	c := r.Source.config()
 	d := &dispatcher{Router: r, term: term, receivers: notify.RoutingStage{}, started: time.Now()}
-	d.mu.groups, d.mu.failures = map[groupID]map[model.Fingerprint]member{}, map[string]failure{}
+	d.mu.groups, d.mu.failures = map[groupID]map[model.Fingerprint]member{}, map[groupID]map[string]failure{}
 	d.engine = newEngine(c, d.index(c, alerts, d.started), r.Logger)
 	metrics := notify.NewMetrics(prometheus.NewRegistry(), featurecontrol.NoopFlags{})
 	silenced := notify.MuteFunc(func(_ context.Context, labels labelset.LabelSet) bool {
@@ -154,6 +159,7 @@ func (d *dispatcher) flush(
 		return ctx, nil, err
 	}
 	d.forgetResolved(id, members, captured)
+	d.forgetFailures(id)
 	return ctx, alerts, nil
 }
 
@@ -204,24 +210,40 @@ func (d *dispatcher) maySend() bool {
 	return !stopping && d.term.IsOwner()
 }
 
-func (d *dispatcher) setFailure(integration string, err error) {
+func (d *dispatcher) setFailure(group groupID, integration string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
-		delete(d.mu.failures, integration)
+		delete(d.mu.failures[group], integration)
 		return
 	}
-	d.mu.failures[integration] = failure{err, time.Now()}
+	if d.mu.failures[group] == nil {
+		d.mu.failures[group] = map[string]failure{}
+	}
+	d.mu.failures[group][integration] = failure{err, time.Now()}
 }
 
-// Failures implements outbound.Dispatcher.
+// forgetFailures ends the failures of a group that has nothing left to send.
+func (d *dispatcher) forgetFailures(group groupID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.mu.failures, group)
+}
+
+// Failures implements outbound.Dispatcher. It returns the newest failure of each integration.
 func (d *dispatcher) Failures() (failures []notification.Response) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for integration, f := range d.mu.failures {
-		if time.Since(f.at) < failureExpiry {
-			failures = append(failures, notification.Response{Receiver: integration, Err: f.err})
+	newest := map[string]failure{}
+	for _, group := range d.mu.failures {
+		for integration, f := range group {
+			if time.Since(f.at) < failureExpiry && f.at.After(newest[integration].at) {
+				newest[integration] = f
+			}
 		}
+	}
+	for integration, f := range newest {
+		failures = append(failures, notification.Response{Receiver: integration, Err: f.err})
 	}
 	slices.SortFunc(failures, func(a, b notification.Response) int { return cmp.Compare(a.Receiver, b.Receiver) })
 	return failures
@@ -237,10 +259,22 @@ func (d *dispatcher) Stop() {
 		d.deliveries.Wait()
 		close(finished)
 	}()
-	select {
-	case <-finished:
-	case <-time.After(stopGrace):
-	}
+	d.awaitDeliveries(finished)
 	d.engine.stop()
 	<-finished
+}
+
+// awaitDeliveries returns when finished is closed or the grace period is over.
+func (d *dispatcher) awaitDeliveries(finished <-chan struct{}) {
+	deadline := time.Now().Add(reloadGrace)
+	for wait := stopGrace; ; wait = stopPollInterval {
+		select {
+		case <-finished:
+			return
+		case <-time.After(wait):
+		}
+		if d.attempts.Load() == 0 || !d.term.IsOwner() || !time.Now().Before(deadline) {
+			return
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"time"
 
@@ -23,8 +22,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 const (
@@ -69,20 +66,32 @@ func (s *integrationStage) Exec(
 		return ctx, nil, ctx.Err()
 	}
 	defer s.deliveries.Done()
-	guarded := &guardedNotifier{stage: s, key: key, last: last.SentAt}
-	sender := notify.NewIntegration(guarded, s.integration, s.integration.Name(), s.integration.Index(), s.receiver)
 	sentAt := s.Clock.Now()
-	ctx, alerts, err = notify.MultiStage{
-		notify.NewRetryStage(sender, s.receiver, s.metrics, eventrecorder.NopRecorder()),
-		notify.NewSetNotifiesStage(log, to, featurecontrol.NoopFlags{}),
-	}.Exec(ctx, logger, alerts...)
-	if err != nil {
-		return ctx, nil, err
-	}
 	if !sentAt.After(last.SentAt) { // the clock was set back
 		sentAt = last.SentAt.Add(time.Microsecond)
 	}
-	return ctx, alerts, s.record(ctx, key, log, alerts, sentAt)
+	record := func() error {
+		setNotifies := notify.NewSetNotifiesStage(log, to, featurecontrol.NoopFlags{})
+		if _, _, err := setNotifies.Exec(context.WithoutCancel(ctx), logger, alerts...); err != nil {
+			return err
+		}
+		return s.record(ctx, key, log, alerts, sentAt)
+	}
+	guarded := &guardedNotifier{stage: s, group: groupID{s.receiver, group}, key: key, last: last.SentAt}
+	guarded.onLateSuccess = func() {
+		if s.Clock.Now().Sub(sentAt) >= resolvedKept { // a newer entry may have come and expired
+			return
+		}
+		if err := record(); err != nil {
+			logger.Warn("a late delivery cannot be recorded", "err", err)
+		}
+	}
+	sender := notify.NewIntegration(guarded, s.integration, s.integration.Name(), s.integration.Index(), s.receiver)
+	retry := notify.NewRetryStage(sender, s.receiver, s.metrics, eventrecorder.NopRecorder())
+	if _, _, err := retry.Exec(ctx, logger, alerts...); err != nil {
+		return ctx, nil, err
+	}
+	return ctx, alerts, record()
 }
 
 // dropRepeatedEnds drops the alerts that resolved before this dispatcher started, unless the integration believes that
@@ -169,10 +178,12 @@ func (l *entryLog) Log(
 
 // guardedNotifier lets an integration send only while this node is the router, and notes the outcome of each attempt.
 type guardedNotifier struct {
-	stage   *integrationStage
-	key     string
-	last    time.Time // SentAt of the entry against which the flush was deduplicated
-	retries bool
+	stage         *integrationStage
+	group         groupID
+	key           string
+	last          time.Time // SentAt of the entry against which the flush was deduplicated
+	retries       bool
+	onLateSuccess func()
 }
 
 // Notify implements notify.Notifier.
@@ -188,58 +199,17 @@ func (g *guardedNotifier) Notify(ctx context.Context, alerts ...*alert.Alert) no
 		}
 	}
 	g.retries = true
+	s.attempts.Add(1)
+	defer s.attempts.Add(-1)
 	if !s.maySend() {
 		return notify.Retry(0, errNotOwner, notify.DefaultReason)
 	}
-	verdict := attempt(ctx, s.integration, alerts)
+	a := s.engine.config.newAttempt(s.receiver, s.integration)
+	report := func(verdict notify.NotifyVerdict) { s.setFailure(g.group, a.name, deliveryError(a.name, verdict)) }
+	a.onOverdue, a.onLateSuccess = report, g.onLateSuccess
+	verdict := a.run(ctx, alerts...)
 	if !errors.Is(ctx.Err(), context.Canceled) {
-		name := describe(s.receiver, s.integration)
-		s.setFailure(name, deliveryError(name, verdict))
+		report(verdict)
 	}
 	return verdict
-}
-
-// attempt sends once, and returns an error without secrets. It returns when ctx ends, which the e-mail integration does
-// not once it is connected, and survives a panic of the integration.
-func attempt(ctx context.Context, integration *notify.Integration, alerts []*alert.Alert) notify.NotifyVerdict {
-	done := make(chan notify.NotifyVerdict, 1)
-	go func() {
-		defer func() {
-			if cause := recover(); cause != nil {
-				done <- notify.Unrecoverable(fmt.Errorf("the integration panicked: %v", cause), notify.DefaultReason)
-			}
-		}()
-		done <- integration.Notify(ctx, alerts...)
-	}()
-	var verdict notify.NotifyVerdict
-	select {
-	case verdict = <-done:
-	case <-ctx.Done():
-		return notify.Retry(0, fmt.Errorf("no response: %w", ctx.Err()), notify.DefaultReason)
-	}
-	switch {
-	case verdict.Err() == nil:
-		return verdict
-	case verdict.ShouldRetry():
-		return notify.Retry(verdict.Delay(), errors.New(redact(verdict.Err())), verdict.Reason())
-	}
-	return notify.Unrecoverable(errors.New(redact(verdict.Err())), verdict.Reason())
-}
-
-func describe(receiver string, integration *notify.Integration) string {
-	return fmt.Sprintf("%s of the receiver %q", integration, receiver)
-}
-
-func deliveryError(integration string, verdict notify.NotifyVerdict) error {
-	if verdict.Err() == nil {
-		return nil
-	}
-	return fault.Newf(fault.Unavailable, "receiver_fails", "%s failed: %v", integration, verdict.Err())
-}
-
-// urlPath matches a URL with its path, which is the secret of most chat services.
-var urlPath = regexp.MustCompile(`(://[^/\s"]*)/[^\s"]+`)
-
-func redact(err error) string {
-	return urlPath.ReplaceAllString(target.ErrorText(err.Error()), "$1/…")
 }

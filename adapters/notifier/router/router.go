@@ -131,7 +131,7 @@ func (r *Router) Try(ctx context.Context, a routing.Alert) []notification.Respon
 			response := &notification.Response{Receiver: describe(name, &integration)}
 			responses = append(responses, response)
 			attempts.Go(func() {
-				verdict := attempt(notify.WithNflogStore(ctx, nflog.NewStore(nil)), &integration, []*alert.Alert{test})
+				verdict := c.newAttempt(name, &integration).run(notify.WithNflogStore(ctx, nflog.NewStore(nil)), test)
 				response.Err = deliveryError(response.Receiver, verdict)
 			})
 		}

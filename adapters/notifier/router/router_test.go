@@ -281,3 +281,25 @@ receivers: [{name: a}]`)
 		t.Errorf("got %+v, want Slow muted, and inhibited by Down", groups)
 	}
 }
+
+func TestFailureBelongsToItsGroup(t *testing.T) {
+	r, down := newRig(t, strings.Replace(hookConfig, "group_interval: 10ms", "group_interval: 200ms", 1)), firing("Down", 1)
+	r.respond.Store(new(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if request.ContentLength > 10_000 {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		}
+	})))
+	down[0].Annotations = map[string]string{"text": strings.Repeat("x", 10_000)}
+	d := r.start(down...)
+	r.await("a failure", func() bool { return len(d.Failures()) == 1 })
+	d.Put(firing("Other", 1))
+	r.await("the other group's delivery", func() (recorded bool) {
+		r.log.Range(func(_, _ any) bool { recorded = true; return false })
+		return recorded
+	})
+	if got := d.Failures(); len(got) != 1 {
+		t.Errorf("the failures are %v after another group's success, want one", got)
+	}
+	d.Put(resolve(down...))
+	r.await("the end of the failure", func() bool { return len(d.Failures()) == 0 })
+}
