@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -17,8 +18,6 @@ import (
 const (
 	// logKind is the kind of the log's records in the store.
 	logKind = "routing/log"
-	// entryBytesMax is the size of an entry that fits into a record even if it does not compress.
-	entryBytesMax = 250 << 10
 	// renewAfter is the age at which a record is written again, so that retention does not delete it.
 	renewAfter = 20 * time.Minute
 )
@@ -94,12 +93,14 @@ func (l *notificationLog) get(ctx context.Context, key string) (routing.LogEntry
 	return routing.LogEntry{}, nil
 }
 
-// put replaces an entry, and tries once to store it.
+// put replaces an entry unless that was sent later, and tries once to store it.
 func (l *notificationLog) put(ctx context.Context, key string, entry routing.LogEntry) {
 	l.mu.Lock()
 	s := l.mu.slots[key]
-	s.entry, s.unsaved = entry, true
-	l.mu.slots[key] = s
+	if !s.entry.SentAt.After(entry.SentAt) {
+		s.entry, s.unsaved = entry, true
+		l.mu.slots[key] = s
+	}
 	l.mu.Unlock()
 	_ = l.reconcile(ctx, key) // maintain retries
 }
@@ -213,7 +214,7 @@ func (l *notificationLog) forget() {
 
 func (l *notificationLog) write(ctx context.Context, keys []string) {
 	var records []outbound.NotificationRecord
-	written := map[string]time.Time{}
+	written := map[string]routing.LogEntry{}
 	now := l.clock.Now()
 	l.mu.Lock()
 	for _, key := range keys {
@@ -221,17 +222,18 @@ func (l *notificationLog) write(ctx context.Context, keys []string) {
 		if !known || !s.needsWrite(now) {
 			continue
 		}
-		record := outbound.NotificationRecord{Key: key, Version: s.version}
-		if s.entry.ExpiresAt.After(now) {
-			record.Value = encodeEntry(s.entry)
-		}
-		records, written[key] = append(records, record), s.entry.SentAt
+		records, written[key] = append(records, outbound.NotificationRecord{Key: key, Version: s.version}), s.entry
 	}
 	l.mu.Unlock()
 	if len(records) == 0 {
 		return
 	}
-	err := l.store.Save(ctx, logKind, records)
+	for i, record := range records {
+		if entry := written[record.Key]; entry.ExpiresAt.After(now) {
+			records[i].Value = encodeEntry(entry, withEverything)
+		}
+	}
+	err := l.save(ctx, records, written)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
@@ -241,7 +243,7 @@ func (l *notificationLog) write(ctx context.Context, keys []string) {
 	l.mu.writeErr = nil
 	for _, record := range records {
 		s := l.mu.slots[record.Key]
-		s.version, s.unsaved = record.Version, !s.entry.SentAt.Equal(written[record.Key])
+		s.version, s.unsaved = record.Version, !s.entry.SentAt.Equal(written[record.Key].SentAt)
 		l.mu.slots[record.Key] = s
 		if record.Value == nil && !s.unsaved {
 			delete(l.mu.slots, record.Key)
@@ -249,23 +251,54 @@ func (l *notificationLog) write(ctx context.Context, keys []string) {
 	}
 }
 
-// encodeEntry drops first the annotations and then the alerts of an entry that is too large.
-func encodeEntry(entry routing.LogEntry) []byte {
-	fits := func() ([]byte, bool) {
-		value, err := json.Marshal(entry)
-		return value, err == nil && len(value) <= entryBytesMax
+// save stores the records of entries, and sets their versions. It shrinks those that the store skips as too large.
+func (l *notificationLog) save(
+	ctx context.Context, records []outbound.NotificationRecord, entries map[string]routing.LogEntry,
+) error {
+	before := slices.Clone(records)
+	err := l.store.Save(ctx, logKind, records)
+	for i := range records {
+		for d := withoutAnnotations; d <= withoutAlerts && records[i].Version == before[i].Version; d++ {
+			if !isTooLarge(err) {
+				return err
+			}
+			records[i].Value = encodeEntry(entries[records[i].Key], d)
+			if err := l.store.Save(ctx, logKind, records[i:i+1]); err != nil && (d == withoutAlerts || !isTooLarge(err)) {
+				return err
+			}
+		}
 	}
-	if value, ok := fits(); ok {
-		return value
+	if isTooLarge(err) {
+		return nil
 	}
-	entry.Firing = slices.Clone(entry.Firing)
-	for i, a := range entry.Firing {
-		entry.Firing[i] = routing.Alert{Source: a.Source, Labels: a.Labels, StartsAt: a.StartsAt}
+	return err
+}
+
+func isTooLarge(err error) bool { return err != nil && fault.From(err).Code() == "record_too_large" }
+
+// detail is how much of an entry is stored.
+type detail int
+
+const (
+	withEverything detail = iota
+	withoutAnnotations
+	withoutAlerts
+)
+
+func encodeEntry(entry routing.LogEntry, d detail) []byte {
+	switch d {
+	case withEverything:
+	case withoutAnnotations:
+		entry.Firing = slices.Clone(entry.Firing)
+		for i, a := range entry.Firing {
+			entry.Firing[i] = routing.Alert{Source: a.Source, Labels: a.Labels, StartsAt: a.StartsAt}
+		}
+	case withoutAlerts:
+		entry.Firing = nil
 	}
-	if value, ok := fits(); ok {
-		return value
+	value, err := json.Marshal(entry)
+	if err != nil && d < withoutAlerts { // an alert has a time beyond the year 9999
+		return encodeEntry(entry, d+1)
 	}
-	entry.Firing = nil
-	value, _ := fits() // if it is still too large, the store reports that
 	return value
 }

@@ -28,6 +28,9 @@ const (
 	cacheAgeMax  = time.Minute
 	// resolvedKept is how long a resolved one is kept, so that the next router knows when it ended.
 	resolvedKept = 15 * time.Minute
+	// maintenanceBackdate is how long before its read maintenance dates its writes, so that they lose against a post that
+	// the read did not see. It covers the duration of that post and the difference of clocks.
+	maintenanceBackdate = time.Minute
 )
 
 // ErrTooManyAlerts is the error at PostedAlertsMax.
@@ -190,6 +193,7 @@ func (p *postedAlerts) maintain(ctx context.Context, now time.Time) error {
 		case now.Sub(a.record.Version.Time()) < renewAfter:
 			continue
 		}
+		a.record.AsOf = metric.Timestamp(now.Add(-maintenanceBackdate).UnixMicro())
 		records = append(records, a.record)
 	}
 	return p.store.Save(ctx, postedKind, records)

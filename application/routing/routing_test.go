@@ -2,6 +2,7 @@ package routing_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"slices"
@@ -44,6 +45,8 @@ type world struct {
 		groups     []uint64                    // that are configured
 		alerts     map[routing.Source][]string // of the groups that report
 		writeErr   error
+		nodeErr    error
+		beforeSave func() // is called once
 		events     []string
 		terms      map[string]outbound.RoutingTerm
 	}
@@ -65,7 +68,11 @@ func (w *world) locked(do func()) {
 }
 
 func (w *world) Save(ctx context.Context, kind string, records []outbound.NotificationRecord) (err error) {
-	w.locked(func() { err = w.mu.writeErr })
+	var before func()
+	w.locked(func() { err, before, w.mu.beforeSave = w.mu.writeErr, w.mu.beforeSave, nil })
+	if before != nil {
+		before()
+	}
 	if err != nil {
 		return err
 	}
@@ -79,8 +86,9 @@ func alert(source routing.Source, name string) routing.Alert {
 	return routing.Alert{Source: source, Labels: map[string]string{"alertname": name}, StartsAt: time.Unix(1, 0)}
 }
 
-func (w *world) snapshots(_ context.Context, known []uint64) (snapshots []routing.Snapshot, _ error) {
+func (w *world) snapshots(_ context.Context, known []uint64) (snapshots []routing.Snapshot, err error) {
 	w.locked(func() {
+		err = w.mu.nodeErr
 		for source, names := range w.mu.alerts {
 			var alerts []routing.Alert
 			for _, name := range names {
@@ -93,7 +101,7 @@ func (w *world) snapshots(_ context.Context, known []uint64) (snapshots []routin
 			snapshots = append(snapshots, s)
 		}
 	})
-	return snapshots, nil
+	return snapshots, err
 }
 
 // note records that a node's dispatcher got alerts. A resolved one has a minus.
@@ -375,12 +383,17 @@ func TestHugeEntryKeepsItsState(t *testing.T) {
 		w.start("a")
 		w.start("b")
 		w.expect(handover+time.Second, "a starts")
+		var noise strings.Builder // does not compress into a record
+		for range 20_000 {
+			noise.WriteString(rand.Text())
+		}
 		wordy := alert(1, "Wordy")
-		wordy.Annotations = map[string]string{"text": strings.Repeat("x", 1<<20)}
+		wordy.Annotations = map[string]string{"text": noise.String()}
 		w.term("a").Record(w.t.Context(), "other", sent("", wordy))
-		w.term("a").Record(w.t.Context(), "key", sent("huge", slices.Repeat([]routing.Alert{alert(1, "Many")}, 10_000)...))
+		w.term("a").Record(w.t.Context(), "many", sent("", slices.Repeat([]routing.Alert{alert(1, "Many")}, 10_000)...))
+		w.term("a").Record(w.t.Context(), "key", sent("huge", alert(1, noise.String())))
 		w.locked(func() { w.mu.owner = "b" })
-		w.expect(handover+time.Second, "a stops", "b starts -Wordy")
+		w.expect(handover+time.Second, "a stops", "b starts -Many -Wordy")
 		w.expectEntry("b", "huge")
 	})
 }
@@ -449,4 +462,64 @@ func TestLimitOfPostedAlerts(t *testing.T) {
 	if err := s.PostAlerts(t.Context(), []routing.Alert{alerts[0], alerts[1], alerts[len(alerts)-1]}); err != nil {
 		t.Errorf("resolving one alert, repeating one and adding one at the limit: %v", err)
 	}
+}
+
+func TestGroupsThatCannotBeCollectedAreAFailure(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a := w.start("a")
+		w.expect(handover+time.Second, "a starts")
+		f := func(nodeErr error, after time.Duration, want string) {
+			w.t.Helper()
+			w.locked(func() { w.mu.nodeErr = nodeErr })
+			time.Sleep(after)
+			if got := a.Failure(); got != want {
+				w.t.Errorf("Failure() = %q, want %q", got, want)
+			}
+		}
+		slow := fault.New(fault.Timeout, "slow", "too slow")
+		f(slow, routing.WaitMax-2*time.Second, "")
+		f(slow, 4*time.Second, "the alerts of 2 rule groups cannot be collected: node a: too slow")
+		f(nil, 2*time.Second, "")
+	})
+}
+
+func TestMaintenanceDoesNotOverwriteAPost(t *testing.T) {
+	f := func(lasts time.Duration) {
+		inWorld(t, func(w *world) {
+			a := w.start("a")
+			post := func(url string, lasts time.Duration) {
+				posted := alert(routing.Posted, "Backup")
+				posted.GeneratorURL, posted.ValidUntil = url, time.Now().Add(lasts)
+				if err := a.PostAlerts(w.t.Context(), []routing.Alert{posted}); err != nil {
+					w.t.Error(err)
+				}
+			}
+			post("first", lasts)
+			time.Sleep(16 * time.Minute)
+			w.locked(func() {
+				w.mu.beforeSave = func() {
+					post("second", time.Hour)
+					time.Sleep(time.Second)
+				}
+			})
+			time.Sleep(5 * time.Minute)
+			records, err := w.Load(w.t.Context(), "routing/alerts")
+			if err != nil || len(records) != 1 || !strings.Contains(string(records[0].Value), "second") {
+				w.t.Errorf("got %v, %v; want the second post", records, err)
+			}
+		})
+	}
+	f(time.Minute) // is deleted
+	f(time.Hour)   // is renewed
+}
+
+func TestLateRecordOfTheSameRouter(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("a")
+		late := sent("old")
+		w.expect(handover+time.Second, "a starts")
+		w.term("a").Record(w.t.Context(), "key", sent("new"))
+		w.term("a").Record(w.t.Context(), "key", late)
+		w.expectEntry("a", "new")
+	})
 }

@@ -96,7 +96,7 @@ func (s *Service) AlertGroups(ctx context.Context) (result inbound.AlertGroups, 
 	began := s.c.Clock.Monotonic()
 	table := routing.NewTable(nil, began)
 	for {
-		if err := s.collect(ctx, table); err != nil {
+		if _, err := s.collect(ctx, table); err != nil {
 			return result, err
 		}
 		result.MissingSources = table.Missing(s.c.Owners.View())
@@ -107,7 +107,8 @@ func (s *Service) AlertGroups(ctx context.Context) (result inbound.AlertGroups, 
 			return result, ctx.Err()
 		}
 	}
-	result.Groups, err = s.c.Router.Group(ctx, table.Changes(s.c.Clock.Now()))
+	table.Changes(s.c.Clock.Now())
+	result.Groups, err = s.c.Router.Group(ctx, table.Firing())
 	for _, g := range result.Groups {
 		for i := range g.Alerts {
 			g.Alerts[i].SilencedBy = s.c.Silences.Matching(g.Alerts[i].Labels)
@@ -151,23 +152,23 @@ func (s *Service) TestAlert(ctx context.Context) []notification.Response {
 	})
 }
 
-// collect updates a table with the alerts of all live nodes and the posted ones. It returns an error if those cannot be
-// read; the table is updated nevertheless.
-func (s *Service) collect(ctx context.Context, table *routing.Table) error {
+// collect updates a table with the alerts of all live nodes and the posted ones. It returns the errors of nodes by
+// their names, and an error if the posted alerts cannot be read; the table is updated nevertheless.
+func (s *Service) collect(ctx context.Context, table *routing.Table) (failed map[string]string, err error) {
 	posted, err := s.posted.snapshot(ctx, s.c.Clock.Now())
 	var nodes []cluster.NodeID
 	for _, report := range s.c.Owners.View().Live {
 		nodes = append(nodes, report.Node)
 	}
 	known := table.Digests()
-	reports, _ := route.Broadcast(ctx, s.c.Peers, nodes, // the table notices whose groups are missing
+	reports, failed := route.Broadcast(ctx, s.c.Peers, nodes,
 		func(ctx context.Context, n outbound.Node) ([]routing.Snapshot, error) { return n.Alerts(ctx, known) })
 	snapshots := slices.Concat(reports...)
 	if err == nil {
 		snapshots = append(snapshots, posted)
 	}
 	table.Update(snapshots, s.c.Owners.View(), s.c.Clock.Now(), s.c.Clock.Monotonic())
-	return err
+	return failed, err
 }
 
 // sleep reports whether d has passed before ctx ended.

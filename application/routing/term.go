@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/health"
@@ -72,11 +75,14 @@ func (s *Service) Failure() string {
 		return ""
 	}
 	t.mu.Lock()
-	dispatcher, err := t.mu.dispatcher, t.mu.failure
+	dispatcher, err, lost := t.mu.dispatcher, t.mu.failure, t.mu.lost
 	t.mu.Unlock()
 	var reasons []string
 	if err != nil {
 		reasons = append(reasons, "the routing state cannot be read or stored: "+fault.From(err).Message())
+	}
+	if lost != "" {
+		reasons = append(reasons, lost)
 	}
 	if dispatcher != nil {
 		for i, f := range dispatcher.Failures() {
@@ -104,12 +110,14 @@ func (c DeliveryCheck) CheckDelivery(context.Context) error {
 // term is the time for which this node routes with one configuration.
 type term struct {
 	*Service
-	wake chan struct{}
-	mu   struct {
+	wake    chan struct{}
+	exiting atomic.Bool // the node shuts down
+	mu      struct {
 		sync.Mutex
 		dispatcher outbound.Dispatcher // nil until enough alerts are known
 		synced     chan struct{}       // closed by the first complete round that starts later; nil if nobody waits
 		failure    error               // of the store
+		lost       string              // why rule groups are not routed
 	}
 }
 
@@ -132,10 +140,11 @@ func (t *term) run(ctx context.Context) {
 	)
 	for {
 		waiting = t.takeWaiters(waiting)
-		err := t.collect(ctx, table)
+		failed, err := t.collect(ctx, table)
 		if ctx.Err() != nil || !lasts() {
 			break
 		}
+		t.setLost(table.Lost(t.c.Owners.View(), t.c.Clock.Monotonic()), failed)
 		if !table.MustWait(t.c.Owners.View(), t.c.Clock.Monotonic()) {
 			dispatcher = t.dispatch(dispatcher, table)
 			for _, synced := range waiting {
@@ -149,6 +158,7 @@ func (t *term) run(ctx context.Context) {
 		t.setFailure(ctx, err)
 		t.awaitNextRound(ctx, len(waiting) > 0)
 	}
+	t.exiting.Store(ctx.Err() != nil)
 	if dispatcher != nil {
 		dispatcher.Stop()
 	}
@@ -213,6 +223,23 @@ func (t *term) setFailure(ctx context.Context, err error) {
 	}
 }
 
+// setLost notes rule groups that are missing while nodes fail to report. If all nodes report, the groups are merely not
+// evaluated, which is no failure of routing.
+func (t *term) setLost(groups int, failed map[string]string) {
+	lost := ""
+	if groups > 0 && len(failed) > 0 {
+		node := slices.Min(slices.Collect(maps.Keys(failed)))
+		lost = fmt.Sprintf("the alerts of %d rule groups cannot be collected: node %s: %s", groups, node, failed[node])
+	}
+	t.mu.Lock()
+	isNew := t.mu.lost == "" && lost != ""
+	t.mu.lost = lost
+	t.mu.Unlock()
+	if isNew {
+		t.c.Observer.TaskFailed("route alerts", errors.New(lost))
+	}
+}
+
 func (t *term) awaitNextRound(ctx context.Context, urgent bool) {
 	if !t.sleep(ctx, roundSpacing) || urgent {
 		return
@@ -245,7 +272,7 @@ func (t *term) Sync(ctx context.Context) error {
 }
 
 // IsOwner implements outbound.RoutingTerm.
-func (t *term) IsOwner() bool { return t.c.Owners.Owns(routerTask) }
+func (t *term) IsOwner() bool { return !t.exiting.Load() && t.c.Owners.Owns(routerTask) }
 
 // LastSent implements outbound.RoutingTerm.
 func (t *term) LastSent(ctx context.Context, key string) (routing.LogEntry, error) {

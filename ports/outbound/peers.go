@@ -78,7 +78,7 @@ type Node interface {
 	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
 	// Conflict (no_receiver) if the node has none.
 	TestAlert(ctx context.Context) ([]notification.Response, error)
-	// Alerts returns the newest alerts of the rule groups that the node evaluates, and nothing if its version has no
+	// Alerts returns the newest alerts of the rule groups that the node evaluates, and fails if its version has no
 	// router. A snapshot whose digest is in known comes without its alerts.
 	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
 }

@@ -147,6 +147,9 @@ func (l *Ledger) Save(ctx context.Context, kind string, records []outbound.Notif
 			batch = nil
 		}
 		first := l.after(r.Version)
+		if r.AsOf != 0 {
+			first = max(r.AsOf, r.Version+1)
+		}
 		r.Version = first + metric.Timestamp(len(values)-1)
 		batch, err = appendSamples(batch, metric.NotificationStoreName, recordTags(kind, r.Key), first, values...)
 		if err != nil {

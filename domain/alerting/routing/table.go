@@ -23,6 +23,7 @@ type Table struct {
 	created, released time.Duration
 	firing            map[string]Alert // by key, as of the last call of Changes
 	changed           bool
+	started           bool // Changes has been called
 }
 
 type source struct {
@@ -96,7 +97,8 @@ func (t *Table) Update(snapshots []Snapshot, view *ownership.View, now time.Time
 		if s.current {
 			s.since = monotonic
 		}
-		if !reported && isRemoved(id, view) && monotonic-s.since >= WaitMax {
+		// Initial alerts that their source has never confirmed may have ended long ago, for example while silenced.
+		if !reported && isRemoved(id, view) && (s.Interval == 0 || monotonic-s.since >= WaitMax) {
 			delete(t.sources, id)
 			t.changed = true
 		}
@@ -104,13 +106,27 @@ func (t *Table) Update(snapshots []Snapshot, view *ownership.View, now time.Time
 }
 
 func isRemoved(id Source, view *ownership.View) bool {
-	return id != Posted && view.Removed(ownership.Task{Kind: ownership.AlertingGroup, ID: uint64(id)})
+	return id != Posted && view.Removed(id.task())
+}
+
+func (s Source) task() ownership.Task {
+	return ownership.Task{Kind: ownership.AlertingGroup, ID: uint64(s)}
 }
 
 // Missing returns the number of sources that have not reported on time in the last update.
 func (t *Table) Missing(view *ownership.View) (count int) {
 	for id, s := range t.sources {
 		if !s.current && !isRemoved(id, view) {
+			count++
+		}
+	}
+	return count
+}
+
+// Lost returns the number of configured rule groups that have been missing for WaitMax or longer.
+func (t *Table) Lost(view *ownership.View, monotonic time.Duration) (count int) {
+	for id, s := range t.sources {
+		if !s.current && monotonic-s.since >= WaitMax && view.Offered(id.task()) {
 			count++
 		}
 	}
@@ -133,7 +149,8 @@ func (t *Table) MustWait(view *ownership.View, monotonic time.Duration) bool {
 }
 
 // Changes returns the alerts that have started, changed or resolved since the last call. An alert that several sources
-// have fires while one of them says so. One that has disappeared is resolved as of now.
+// have fires while one of them says so. One that has disappeared is resolved as of now. The first call also returns
+// the other resolved alerts of the snapshots, since the initial alerts can be incomplete.
 func (t *Table) Changes(now time.Time) (changes []Alert) {
 	if !t.changed {
 		return nil
@@ -165,7 +182,13 @@ func (t *Table) Changes(now time.Time) (changes []Alert) {
 		}
 		changes = append(changes, a)
 	}
-	t.firing, t.changed = firing, false
+	for key, a := range resolved {
+		_, fires := firing[key]
+		if _, fired := t.firing[key]; !t.started && !fires && !fired {
+			changes = append(changes, a)
+		}
+	}
+	t.firing, t.changed, t.started = firing, false, true
 	return changes
 }
 

@@ -40,3 +40,22 @@ func TestTableChoosesSnapshots(t *testing.T) {
 		t.Error("the wait for an unknown member is not bounded")
 	}
 }
+
+func TestNewTableResolves(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	view := ownership.NewView(ownership.Reports{Live: []ownership.Report{
+		{Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1})},
+	}})
+	removed := routing.Alert{Source: 2, Labels: map[string]string{"alertname": "Removed"}}
+	unlisted := routing.Alert{Source: 1, Labels: map[string]string{"alertname": "Unlisted"}, ResolvedAt: now}
+	table := routing.NewTable([]routing.Alert{removed}, 0)
+	table.Update([]routing.Snapshot{routing.NewSnapshot(1, now, time.Minute, []routing.Alert{unlisted})}, view, now, 0)
+	if got := table.Changes(now); len(got) != 2 || got[0].IsFiring() || got[1].IsFiring() || len(table.Firing()) != 0 {
+		t.Errorf("got %+v, want both alerts resolved", got)
+	}
+	unlisted.GeneratorURL = "changed"
+	table.Update([]routing.Snapshot{routing.NewSnapshot(1, now, time.Minute, []routing.Alert{unlisted})}, view, now, 0)
+	if got := table.Changes(now); len(got) != 0 {
+		t.Errorf("got %+v again", got)
+	}
+}
