@@ -83,7 +83,7 @@ func (r *Router) Start(term outbound.RoutingTerm, alerts []routing.Alert) outbou
 			fanout = append(fanout, &integrationStage{d, name, &integrations[i], metrics})
 		}
 		d.receivers[name] = notify.MultiStage{
-			notify.NewMuteStage(d.engine.inhibitor, metrics),
+			notify.NewMuteStage(d.engine.inhibitor, metrics), notify.StageFunc(allowPut),
 			notify.NewTimeActiveStage(c.intervals, metrics), notify.NewTimeMuteStage(c.intervals, metrics),
 			notify.NewMuteStage(silenced, metrics), fanout,
 		}
@@ -123,7 +123,19 @@ func (d *dispatcher) index(c *loadedConfig, alerts []routing.Alert, now time.Tim
 	return converted
 }
 
-type membersKey struct{}
+type (
+	membersKey  struct{}
+	allowPutKey struct{}
+)
+
+// allowPut is the stage after the inhibitor. Until then a flush blocks Put, since an alert that it took as firing could
+// otherwise resolve together with the one that inhibits it, and be sent.
+func allowPut(ctx context.Context, _ *slog.Logger, alerts ...*alert.Alert) (context.Context, []*alert.Alert, error) {
+	if unlock, ok := ctx.Value(allowPutKey{}).(func()); ok {
+		unlock()
+	}
+	return ctx, alerts, nil
+}
 
 // flush is the first stage of the pipeline. It waits until all alerts are known, and passes the group on as it is then.
 func (d *dispatcher) flush(
@@ -139,6 +151,10 @@ func (d *dispatcher) flush(
 	var id groupID
 	id.receiver, _ = notify.ReceiverName(ctx)
 	id.key, _ = notify.GroupKey(ctx)
+	d.putting.RLock()
+	unlock := sync.OnceFunc(d.putting.RUnlock)
+	defer unlock()
+	sending = context.WithValue(sending, allowPutKey{}, unlock)
 	members := d.members(id)
 	alerts := make(alert.AlertSlice, 0, len(members))
 	for _, m := range members {
@@ -164,8 +180,6 @@ func (d *dispatcher) flush(
 }
 
 func (d *dispatcher) members(id groupID) map[model.Fingerprint]member {
-	d.putting.RLock()
-	defer d.putting.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return maps.Clone(d.mu.groups[id])
