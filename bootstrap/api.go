@@ -40,7 +40,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	memory := query.NewResultMemory(int64(n.config.QueryMemory))
 	m.local = &node.Local{Querier: query.NewLocal(m.replication, m.storage.shards, memory)} // see completeLocalNode
 	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}
-	m.numberer = ingest.NewNumberer(m.local, m.storage.shards, system.Entropy{})
+	m.numberer = ingest.NewNumberer(m.local, m.replication, m.storage.shards, system.Entropy{})
 	m.proposer = route.NewProposer(routes, route.Peers{Self: n.self().ID(), Own: m.numberer.Own(m.local), Others: m.peers})
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,

@@ -119,10 +119,12 @@ func (p *pipeline) rebuild() {
 		p.must(err)
 		p.must(p.log.machine.Restore(context.Background(), id, state))
 	}
-	p.numberer = ingest.NewNumberer(p.log, p.store, rand.NewPCG(3, 3)) // always the same process
+	p.numberer = ingest.NewNumberer(p.log, role{leader: true}, p.store, rand.NewPCG(3, 3)) // always the same process
 }
 
-func (p *pipeline) restartLeader() { p.numberer = ingest.NewNumberer(p.log, p.store, p.processes) }
+func (p *pipeline) restartLeader() {
+	p.numberer = ingest.NewNumberer(p.log, role{leader: true}, p.store, p.processes)
+}
 
 func (p *pipeline) SeriesEpoch(id shard.ID) uint32 {
 	if !p.hasReplica {

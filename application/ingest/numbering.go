@@ -17,16 +17,19 @@ import (
 type Numberer struct {
 	outbound.BatchProposer
 
-	series  outbound.ShardWriter
-	process uint64    // see command.Epoch
-	scratch sync.Pool // of *command.SeriesNumbering
+	replicas outbound.ReplicaStatus
+	series   outbound.ShardWriter
+	process  uint64    // see command.Epoch
+	scratch  sync.Pool // of *command.SeriesNumbering
 }
 
 var _ outbound.BatchProposer = (*Numberer)(nil)
 
 // NewNumberer returns a proposer in front of proposer; series knows what this node has applied.
-func NewNumberer(proposer outbound.BatchProposer, series outbound.ShardWriter, entropy outbound.Entropy) *Numberer {
-	c := &Numberer{BatchProposer: proposer, series: series, process: entropy.Uint64()}
+func NewNumberer(
+	proposer outbound.BatchProposer, replicas outbound.ReplicaStatus, series outbound.ShardWriter, entropy outbound.Entropy,
+) *Numberer {
+	c := &Numberer{BatchProposer: proposer, replicas: replicas, series: series, process: entropy.Uint64()}
 	c.scratch.New = func() any { return &command.SeriesNumbering{} }
 	return c
 }
@@ -34,11 +37,20 @@ func NewNumberer(proposer outbound.BatchProposer, series outbound.ShardWriter, e
 // staleNumbers is the outcome of a write with numbers of another epoch. It makes the gateway send keys.
 var staleNumbers = command.AppendOutcome(nil, command.Outcome{Verdict: command.SeriesRemoved})
 
+// rejectStale responds to a write with numbers of another epoch. Only the leader returns an outcome: the gateway takes
+// its sender for the leader, and the numbers may be valid on the real one.
+func (c *Numberer) rejectStale(id shard.ID) ([]byte, error) {
+	if status, _ := c.replicas.Shard(id); !status.Leader {
+		return nil, outbound.ErrNotProposed
+	}
+	return staleNumbers, nil
+}
+
 // Propose implements outbound.Proposer.
 func (c *Numberer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
 	p, ok := c.prepare(id, data)
 	if !ok {
-		return staleNumbers, nil
+		return c.rejectStale(id)
 	}
 	outcome, err := c.BatchProposer.Propose(ctx, id, p.Command)
 	if err != nil {
@@ -53,7 +65,8 @@ func (c *Numberer) ProposeEach(ctx context.Context, commands []outbound.ShardCom
 	for i, one := range commands {
 		p, ok := c.prepare(one.Shard, one.Command)
 		if !ok {
-			onResult(i, staleNumbers, nil)
+			outcome, err := c.rejectStale(one.Shard)
+			onResult(i, outcome, err)
 			continue
 		}
 		p.index = i

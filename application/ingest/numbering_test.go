@@ -38,7 +38,7 @@ func TestSeriesNumbering(t *testing.T) {
 			_, proposed, err = new(command.Decoder).Write(h, body)
 			return []byte("outcome"), err
 		})
-	c := ingest.NewNumberer(proposer, series, rand.NewPCG(1, 1))
+	c := ingest.NewNumberer(proposer, role{leader: true}, series, rand.NewPCG(1, 1))
 	if outcome, err := c.Propose(t.Context(), 3, data); err != nil || string(outcome) != "outcome" {
 		t.Fatalf("Propose=%q, %v", outcome, err)
 	}
@@ -48,5 +48,39 @@ func TestSeriesNumbering(t *testing.T) {
 	proposer.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).Return(nil, outbound.ErrNotProposed)
 	if _, err := c.Propose(t.Context(), 3, data); !errors.Is(err, outbound.ErrNotProposed) {
 		t.Errorf("Propose=%v, want ErrNotProposed", err)
+	}
+}
+
+// role is a node that leads all shards or none.
+type role struct {
+	outbound.ReplicaStatus
+
+	leader bool
+}
+
+func (r role) Shard(id shard.ID) (outbound.ShardStatus, bool) {
+	return outbound.ShardStatus{Shard: id, Leader: r.leader}, true
+}
+
+func TestOnlyTheLeaderRejectsStaleNumbers(t *testing.T) {
+	series := outboundmock.NewMockShardWriter(gomock.NewController(t))
+	series.EXPECT().SeriesEpoch(shard.ID(3)).AnyTimes().Return(uint32(1))
+	var f command.Frame
+	f.EncodeWrite(command.Identity{}, outbound.Columns{
+		Keys: []string{"a"}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{2},
+	})
+	f.Forward(command.Epoch{Process: 7, Local: 1})
+	data := f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1})
+	for _, leader := range []bool{true, false} {
+		check := func(_ int, outcome []byte, err error) {
+			o, _ := command.DecodeOutcome(outcome)
+			if leader && (err != nil || o.Verdict != command.SeriesRemoved) || !leader && !errors.Is(err, outbound.ErrNotProposed) {
+				t.Errorf("leader=%v: verdict %v, %v", leader, o.Verdict, err)
+			}
+		}
+		c := ingest.NewNumberer(nil, role{leader: leader}, series, rand.NewPCG(1, 1))
+		outcome, err := c.Propose(t.Context(), 3, data)
+		check(0, outcome, err)
+		c.ProposeEach(t.Context(), []outbound.ShardCommand{{Shard: 3, Command: data}}, check)
 	}
 }
