@@ -23,8 +23,10 @@ type startingNode struct {
 	reporter        *health.Reporter
 	own             []outbound.ShardStatus
 	placed, impeded []shard.ID
+	under           []shard.ID
 }
 
+func (n *startingNode) UnderReplicated() []shard.ID               { return n.under }
 func (n *startingNode) Placed() []shard.ID                        { return n.placed }
 func (n *startingNode) Impeded([]outbound.ShardStatus) []shard.ID { return n.impeded }
 
@@ -104,5 +106,51 @@ func TestOnlyANewNodeAwaitsItsFirstReplicas(t *testing.T) {
 		empty.want(inbound.Healthy, true, "")
 		empty.placed = []shard.ID{4}
 		empty.want(inbound.Healthy, true, "")
+	})
+}
+
+func TestReplacementAwaitsAllItsReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newStartingNode(t)
+		n.under = []shard.ID{0, 1, 2}
+		n.want(inbound.Starting, false, "shards 0, 1, 2,")
+		for id := range shard.ID(3) {
+			time.Sleep(6 * time.Second) // fake time
+			n.placed = append(n.placed, id)
+			n.own = append(n.own, outbound.ShardStatus{Shard: id, Serving: true, Learner: true})
+			time.Sleep(time.Minute) // fake time
+			n.want(inbound.Degraded, false, "2,")
+			n.own[id].Learner, n.own[id].CaughtUp, n.under = false, true, n.under[1:]
+			if id < 2 {
+				n.want(inbound.Degraded, false, "2,")
+			}
+		}
+		n.want(inbound.Healthy, true, "")
+	})
+}
+
+func TestReplicasThatDoNotComeAreNotAwaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		empty, restarted := newStartingNode(t), newStartingNode(t, 0)
+		empty.under, restarted.under, restarted.own = []shard.ID{5}, []shard.ID{5}, shards(1)
+		restarted.want(inbound.Starting, false, "shard 0,")
+		restarted.own[0].CaughtUp = true
+		restarted.want(inbound.Healthy, true, "")
+		empty.want(inbound.Starting, false, "shard 5,")
+		time.Sleep(11 * time.Second) // fake time
+		empty.want(inbound.Healthy, true, "")
+	})
+}
+
+func TestLearnerIsAwaitedUnlessItsShardIsImpeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newStartingNode(t, 0)
+		n.own = []outbound.ShardStatus{{Shard: 0, Learner: true}} // The leader has not contacted it yet.
+		n.want(inbound.Starting, false, "shard 0,")
+		time.Sleep(time.Minute) // fake time
+		n.want(inbound.Degraded, false, "shard 0,")
+		n.impeded = []shard.ID{0}
+		time.Sleep(time.Minute) // fake time
+		n.want(inbound.Degraded, true, "")
 	})
 }
