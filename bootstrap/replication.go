@@ -42,14 +42,15 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock.Beat(), Entropy: system.Entropy{},
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
-			RetainedBytesMax: uint64(n.config.LogRetention),
+			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
+			DiskShort:        n.disk.IsShort,
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
 		NewMetaMachine: bridge.newMetaMachine, Founding: m.founding, Locate: bridge.locate,
 		Fetch: func(ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
 			return fetcher.Fetch(ctx, from, id, manifest, n.metrics.SnapshotWriter(w))
 		},
-		Logger: n.logger, SingleNode: single, RecreateLogs: single && n.config.RecoverWithoutLog,
+		DiskFull: n.disk.IsFull, Logger: n.logger, SingleNode: single, RecreateLogs: single && n.config.RecoverWithoutLog,
 	})
 	if err != nil {
 		return err

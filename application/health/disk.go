@@ -29,7 +29,7 @@ type Disk struct {
 	ReservedBytes int64              // writes are rejected when less is free
 	Clock         outbound.Clock
 
-	full atomic.Bool
+	full, short atomic.Bool
 }
 
 // Free returns the free bytes, or nil if there is no disk or it cannot be measured.
@@ -46,6 +46,10 @@ func (d *Disk) Free() *int64 {
 
 // IsFull reports the result of the last health check, for callers that must not wait for the disk.
 func (d *Disk) IsFull() bool { return d.full.Load() }
+
+// IsShort reports whether the last health check found less than twice ReservedBytes free. Data that the node can do
+// without must then go, before writes are rejected.
+func (d *Disk) IsShort() bool { return d.short.Load() }
 
 // AwaitSpace returns once there is enough space to open the data, or with the cause when ctx ends. Meanwhile reporter
 // shows what the node waits for.
@@ -92,11 +96,13 @@ func (d *Disk) Explain(err error) error {
 	return errors.Join(ErrNoSpace, err)
 }
 
-// findFull also updates IsFull.
+// findFull also updates IsFull and IsShort.
 func (d *Disk) findFull() (problem string) {
-	if free := d.Free(); free != nil {
+	free := d.Free()
+	if free != nil {
 		problem = DiskFull(*free, d.ReservedBytes)
 	}
+	d.short.Store(free != nil && *free < 2*d.ReservedBytes)
 	d.full.Store(problem != "")
 	return problem
 }

@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -48,6 +49,20 @@ func TestFailureOnAFullDisk(t *testing.T) {
 		}
 		if err := watched.Explain(nil); err != nil {
 			t.Errorf("an orderly stop with %d bytes free: %v", free, err)
+		}
+	}
+}
+
+func TestDiskIsShortBeforeItIsFull(t *testing.T) {
+	gauge := outboundmock.NewMockDiskGauge(gomock.NewController(t))
+	disk := &health.Disk{Gauge: gauge, ReservedBytes: 100}
+	checks := (&health.Inspector{Disk: disk}).Checks()
+	check := checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Code == "disk_full" })]
+	for free, want := range map[int64][2]bool{200: {false, false}, 199: {true, false}, 99: {true, true}} {
+		gauge.EXPECT().FreeBytes().Return(free, nil)
+		check.Find()
+		if got := [2]bool{disk.IsShort(), disk.IsFull()}; got != want {
+			t.Errorf("with %d bytes free: short and full are %v, want %v", free, got, want)
 		}
 	}
 }

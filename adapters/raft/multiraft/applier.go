@@ -3,6 +3,7 @@ package multiraft
 import (
 	"context"
 	"fmt"
+	"sync"
 )
 
 // applyItem is one task for a state machine: entries or a snapshot.
@@ -34,13 +35,17 @@ func (g *group) queueApplies() {
 }
 
 // applyGroups is a worker. A group is in the queue at most once until its tasks are done, so calls for one shard are
-// serial.
-func (n *Node) applyGroups(ctx context.Context) {
+// serial. A group that must be paced waits in a goroutine of waiters, which then queues it again.
+func (n *Node) applyGroups(ctx context.Context, waiters *sync.WaitGroup) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case g := <-n.toApply:
+			if g.takePause() {
+				waiters.Go(func() { n.pace(ctx, g) })
+				continue
+			}
 			if err := g.applyAll(ctx); err != nil {
 				if ctx.Err() == nil {
 					n.fail(&ApplyError{Group: g.id, Err: err})
@@ -48,6 +53,26 @@ func (n *Node) applyGroups(ctx context.Context) {
 				return
 			}
 		}
+	}
+}
+
+// takePause reports whether the group must be paced before this turn. That is at most once per turn.
+func (g *group) takePause() bool {
+	if g.node.cfg.Pace == nil || g.id == MetaGroup {
+		return false
+	}
+	status := g.status()
+	g.apply.Lock()
+	defer g.apply.Unlock()
+	g.apply.paused = !g.apply.paused && !status.CaughtUp && !status.Leads
+	return g.apply.paused
+}
+
+func (n *Node) pace(ctx context.Context, g *group) {
+	n.cfg.Pace(ctx)
+	select {
+	case n.toApply <- g:
+	case <-ctx.Done():
 	}
 }
 

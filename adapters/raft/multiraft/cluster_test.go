@@ -56,6 +56,7 @@ type testCluster struct {
 	quorumLostEntries bool // the quorum lost committed entries
 
 	retentionBudget uint64
+	diskShort       bool
 	snapshotBytes   uint64
 	snapshots       map[string]snapshotOfMember
 }
@@ -107,6 +108,7 @@ func (c *testCluster) start(m *member) {
 	m.core, err = NewReplica(ReplicaConfig{
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
 		RetentionBudget: func() uint64 { return c.retentionBudget },
+		DiskShort:       func() bool { return c.diskShort },
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -87,8 +87,13 @@ type Config struct {
 	Limits   Limits
 	// RetainedBytesMax bounds the entries that stay in the logs of all shards, once storage has them on disk, for
 	// replicas that are absent or catching up. Each shard gets an equal part. For a replica that catches up by a
-	// snapshot, the bound is at least the size of that snapshot.
-	RetainedBytesMax uint64
+	// snapshot, the bound is at least the size of that snapshot. It must not block. Nil means 0.
+	RetainedBytesMax func() uint64
+	// DiskShort reports, at once, whether the disk has no room for such entries. Nil means never.
+	DiskShort func() bool
+	// Pace is called before a shard's follower that is catching up applies more entries. It may block, which delays no
+	// other Raft group, and must return when ctx ends. It may be nil.
+	Pace func(ctx context.Context)
 	// Workers is the number of goroutines that step Raft groups, and also the number that apply entries. The default is
 	// one per CPU, and at least 2.
 	Workers int
@@ -135,6 +140,9 @@ func (c *Config) validate() error {
 	}
 	if c.TailLost == nil {
 		c.TailLost = func(GroupID) {}
+	}
+	if c.RetainedBytesMax == nil {
+		c.RetainedBytesMax = func() uint64 { return 0 }
 	}
 	if c.Observer == nil {
 		c.Observer = nopObserver{}

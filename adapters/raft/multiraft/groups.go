@@ -178,6 +178,7 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 		core, err := NewReplica(ReplicaConfig{
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),
 			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
+			DiskShort:       n.cfg.DiskShort,
 			Limits:          n.cfg.Limits, Logger: raftLogger{n.cfg.Logger.With().Stringer("raft_group", r.group).Logger()},
 		})
 		if err != nil {
@@ -198,7 +199,7 @@ func (n *Node) retentionBudget(id GroupID) uint64 {
 	if set.byID[MetaGroup] != nil {
 		shards--
 	}
-	return n.cfg.RetainedBytesMax / uint64(max(1, shards))
+	return n.cfg.RetainedBytesMax() / uint64(max(1, shards))
 }
 
 // shardOf returns the shard of a Raft group, which must not be the meta group.

@@ -86,7 +86,7 @@ func (n *Node) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	for range n.cfg.Workers {
 		workers.Go(func() { n.stepGroups(running) })
-		workers.Go(func() { n.applyGroups(running) })
+		workers.Go(func() { n.applyGroups(running, &workers) })
 	}
 	workers.Go(func() { n.log.run(running) })
 	workers.Go(func() { n.tickGroups(running) })

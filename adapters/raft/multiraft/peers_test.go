@@ -151,6 +151,12 @@ func newNetwork(t *testing.T, shards int, limits Limits) *network {
 // newNetworkWithFounders makes three nodes, of which only the founders are in the Raft groups at first.
 func newNetworkWithFounders(t *testing.T, shards int, limits Limits, founders ...uint64) *network {
 	t.Helper()
+	return newAdjustedNetwork(t, shards, limits, founders, func(*network, uint64, *Config) {})
+}
+
+// newAdjustedNetwork calls adjust before each node starts.
+func newAdjustedNetwork(t *testing.T, shards int, limits Limits, founders []uint64, adjust func(*network, uint64, *Config)) *network {
+	t.Helper()
 	net := &network{t: t, cut: map[uint64]bool{}}
 	var configs []Config
 	for replica := uint64(1); replica <= 3; replica++ {
@@ -163,6 +169,7 @@ func newNetworkWithFounders(t *testing.T, shards int, limits Limits, founders ..
 				cfg.Shards[i].Founders = founders
 			}
 		}
+		adjust(net, replica, &cfg)
 		net.rigs, configs = append(net.rigs, rig), append(configs, cfg)
 	}
 	for i, rig := range net.rigs {
@@ -419,6 +426,39 @@ func TestLostTransferIsCanceled(t *testing.T) {
 		net.propose(0, "y") // immediately, though raft would wait longer for the transfer
 		if err := change(); err != nil {
 			t.Fatalf("handing over again: %v", err)
+		}
+		net.close()
+	})
+}
+
+func TestPacedShardsOccupyNoApplyWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const shards = 5 // more than workers
+		waiting, room := make(chan struct{}, 1000), make(chan struct{})
+		net := newAdjustedNetwork(t, shards, Limits{}, []uint64{1, 2, 3}, func(net *network, replica uint64, c *Config) {
+			if replica == 3 {
+				net.setCut(replica, true)
+				c.Pace = func(context.Context) {
+					waiting <- struct{}{}
+					<-room
+				}
+			}
+		})
+		for id := range shard.ID(shards) {
+			net.propose(id, "missed")
+		}
+		net.setCut(3, false)
+		time.Sleep(10 * time.Second) // fake time
+		late := net.rigs[2].applier
+		if len(waiting) != shards || len(late.list(0)) > 0 {
+			t.Errorf("%d shards wait, and %q is applied; want %d and nothing", len(waiting), late.list(0), shards)
+		}
+		close(room)
+		time.Sleep(10 * time.Second) // fake time
+		for id := range shard.ID(shards) {
+			if len(late.list(id)) == 0 {
+				t.Errorf("shard %d has applied nothing after its wait", id)
+			}
 		}
 		net.close()
 	})

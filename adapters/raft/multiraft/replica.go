@@ -35,8 +35,10 @@ type ReplicaConfig struct {
 	// RetentionBudget returns how many bytes of entries that storage has on disk may stay in the log for replicas that
 	// are absent or catching up. Nil means none.
 	RetentionBudget func() uint64
-	Limits          Limits
-	Logger          raft.Logger // nil: none
+	// DiskShort suspends RetentionBudget, and the retention for a replica that needs a snapshot. Nil means never.
+	DiskShort func() bool
+	Limits    Limits
+	Logger    raft.Logger // nil: none
 }
 
 // AppliedPoint is the position of a state machine in the log.
@@ -124,6 +126,9 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.RetentionBudget == nil {
 		c.RetentionBudget = func() uint64 { return 0 }
 	}
+	if c.DiskShort == nil {
+		c.DiskShort = func() bool { return false }
+	}
 	confState, err := unmarshalConfState(rec.Applied.Membership)
 	if err != nil {
 		return nil, err
@@ -137,7 +142,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
 	r.reads.nonce = c.ReadNonce
-	r.retention = retention{budget: c.RetentionBudget, durable: rec.Applied.Index}
+	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
 		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax, snapshot: r.offerSnapshot,

@@ -26,9 +26,10 @@ const (
 
 // retention is the state that decides how far the log is truncated.
 type retention struct {
-	budget  func() uint64 // see ReplicaConfig.RetentionBudget
-	durable uint64        // storage has everything up to here on disk
-	age     int           // ticks since the last check
+	budget    func() uint64 // see ReplicaConfig.RetentionBudget
+	diskShort func() bool   // see ReplicaConfig.DiskShort
+	durable   uint64        // storage has everything up to here on disk
+	age       int           // ticks since the last check
 	// needed is the index after which some replica needs the log. A leader computes it and sends it with its
 	// heartbeats, so that its successor has those entries too. It is 0 until the first heartbeat.
 	needed uint64
@@ -36,6 +37,8 @@ type retention struct {
 	// own, which started after electedIndex.
 	electedIndex uint64
 	electedAt    time.Duration
+	// restoring holds the followers that have needed a snapshot from this leader, until they have caught up.
+	restoring map[uint64]bool
 }
 
 // hold is a reason to retain the entries after an index. They are retained only if all of them fit in one of the
@@ -50,6 +53,7 @@ type hold struct {
 func (r *Replica) startRetaining() {
 	t := &r.retention
 	t.electedIndex, t.electedAt, t.needed = r.view.truncated.Index, r.now, r.view.truncated.Index
+	t.restoring = map[uint64]bool{}
 }
 
 // announceNeeded adds retention.needed to a heartbeat, in a field that raft does not use there.
@@ -111,12 +115,12 @@ func (r *Replica) truncate(out *Effects) {
 
 // retainedAfter returns the lowest index up to durable whose hold is within its bounds.
 func (r *Replica) retainedAfter(durable uint64) uint64 {
-	start, lowest := r.view.truncated.Index, durable
+	start, lowest, hasRoom := r.view.truncated.Index, durable, !r.retention.diskShort()
 	consider := func(h hold) {
 		if h.after < start || h.after >= lowest {
 			return
 		}
-		if durable-h.after <= h.entriesMax || r.view.log.Bytes(r.group, h.after+1, durable+1) < h.bytesMax {
+		if durable-h.after <= h.entriesMax || hasRoom && r.view.log.Bytes(r.group, h.after+1, durable+1) < h.bytesMax {
 			lowest = h.after
 		}
 	}
@@ -146,10 +150,16 @@ func (r *Replica) visitLeaderHolds(visit func(hold)) {
 			visit(h)
 			return
 		}
-		// A larger shard takes longer to copy. If the log outgrows the snapshot meanwhile, the link is slower than the
-		// writes, and no bound would help.
-		h.bytesMax = max(h.bytesMax, made.Bytes)
-		if p.State == tracker.StateSnapshot || p.Next <= start {
+		needsSnapshot := p.State == tracker.StateSnapshot || p.Next <= start
+		if needsSnapshot || r.retention.restoring[id] && p.Match < r.applied {
+			r.retention.restoring[id] = true
+			// A larger shard takes longer to copy. If the log outgrows the snapshot meanwhile, the link is slower than
+			// the writes, and no bound would help.
+			h.bytesMax = max(h.bytesMax, made.Bytes)
+		} else {
+			delete(r.retention.restoring, id)
+		}
+		if needsSnapshot {
 			// The snapshot is still being made, or the follower is fetching an older one than the newest.
 			visit(hold{after: start, bytesMax: h.bytesMax})
 			h.after = made.Index

@@ -230,3 +230,32 @@ func TestReplicaFallsBehindWhileCutOff(t *testing.T) {
 	c.release(cut)
 	c.wantCaughtUp(cut, 0)
 }
+
+func TestShortDiskEndsRetention(t *testing.T) {
+	for name, begin := range map[string]func(*testing.T, uint64) (*testCluster, *member, *member){
+		"absent follower": newAbsence, "follower that needs a snapshot": newSlowSnapshot,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, leader, _ := begin(t, 1<<20)
+			c.snapshotBytes = 1 << 20
+			c.writeAndFlush(3)
+			if kept := leader.durable.Index - leader.core.view.truncated.Index; kept < 20 {
+				t.Fatalf("the leader keeps %d flushed entries, want at least 20", kept)
+			}
+			c.diskShort = true
+			c.pass(2 * truncateTicks)
+			c.wantShortLogs()
+		})
+	}
+}
+
+func TestSnapshotSizeIsNoBudgetOnceCaughtUp(t *testing.T) {
+	c, _, late := newSlowSnapshot(t, 0)
+	c.snapshotBytes = 1 << 20
+	c.writeAndFlush(2)
+	c.finishFetch(late)
+	c.wantCaughtUp(late, 1)
+	late.down = true
+	c.writeAndFlush(3)
+	c.wantShortLogs()
+}

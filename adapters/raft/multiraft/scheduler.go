@@ -40,6 +40,7 @@ type group struct {
 	apply struct {
 		sync.Mutex
 		items  []applyItem
+		paused bool // Config.Pace was called for the next turn
 		queued bool
 	}
 	snapshots snapshotWork

@@ -55,3 +55,14 @@ func recoverBlobCorruption(err *error) {
 		panic(panicked)
 	}
 }
+
+// inlineRetainedBytesMax bounds the retained entries of a store without blob files, whose compactions rewrite them all.
+const inlineRetainedBytesMax = 128 << 20
+
+// RetentionLimit returns, at once, how many of the wanted bytes of flushed entries the store should retain.
+func (s *Store) RetentionLimit(wanted uint64) uint64 {
+	if s.features != nil && s.features.Enabled(cluster.LogBlobs) {
+		return wanted
+	}
+	return min(wanted, inlineRetainedBytesMax)
+}

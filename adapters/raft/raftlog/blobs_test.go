@@ -23,6 +23,9 @@ func TestFormatFollowsLevel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if got, limit := store.RetentionLimit(1<<30), []uint64{128 << 20, 1 << 30}[round]; got != limit {
+			t.Errorf("at level %d the store retains %d bytes, want %d", level, got, limit)
+		}
 		for i := range uint64(20) {
 			w := multiraft.LogWrite{Entries: entriesOf(uint64(round)*200+i*10+1, 10, 1000)}
 			if len(m) == 0 {

@@ -84,6 +84,8 @@ type Config struct {
 	// Fetch copies a snapshot of a shard from another node to w, and commits or aborts w.
 	Fetch  func(ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error
 	Logger zerolog.Logger
+	// DiskFull reports, at once, whether writes are rejected for lack of disk space. Nil means never.
+	DiskFull func() bool
 	// SingleNode is set when no other node has replicas. A replica that lost data cannot be replaced then.
 	SingleNode bool
 	// RecreateLogs gives a replica without a log a new one that continues its data. Only a single node may do so: in
@@ -114,8 +116,8 @@ var _ outbound.ReplicaManager = (*Manager)(nil)
 func New(c Config) (*Manager, error) {
 	m := &Manager{c: c}
 	m.mu.running = map[cluster.RaftGroup]cluster.ReplicaID{}
-	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, pacedApplier{m}, snapshots{m}, m.logLost
-	c.Raft.Diverged, c.Raft.TailLost = m.markDiverged, m.logTailLost
+	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
+	c.Raft.Diverged, c.Raft.TailLost, c.Raft.Pace = m.markDiverged, m.logTailLost, m.awaitMemory
 	var err error
 	m.raft, err = multiraft.New(c.Raft)
 	return m, err

@@ -45,11 +45,16 @@ func (s snapshots) Make(ctx context.Context, group multiraft.GroupID) (multiraft
 	return described, err
 }
 
-// Renew implements multiraft.SnapshotStore. Opening a snapshot restarts its idle timer.
+// Renew implements multiraft.SnapshotStore. Opening a snapshot restarts its idle timer. A full disk needs the space
+// of the copy, which a follower may never fetch; storage makes the next one only when it has room for it.
 func (s snapshots) Renew(ctx context.Context, group multiraft.GroupID, made multiraft.Snapshot) bool {
 	id, isShard := group.Shard()
 	if !isShard {
 		return true
+	}
+	if full := s.m.c.DiskFull; full != nil && full() {
+		s.m.c.Storage.ReleaseSnapshot(id, made.Manifest)
+		return false
 	}
 	data, err := s.m.c.Storage.OpenSnapshot(ctx, id, made.Manifest)
 	return err == nil && data.Close() == nil

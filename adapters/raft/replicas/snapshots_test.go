@@ -127,3 +127,19 @@ func TestMetaSnapshotDuringAStart(t *testing.T) {
 		t.Errorf("start=%v, installed=%v", err, installed)
 	}
 }
+
+func TestFullDiskReleasesAnOfferedSnapshot(t *testing.T) {
+	leader, _ := replicaOnLeader(t)
+	full, group := false, multiraft.GroupOf(0)
+	leader.c.DiskFull = func() bool { return full }
+	made, err := snapshots{leader}.Make(t.Context(), group)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, step := range []struct{ full, kept bool }{{false, true}, {true, false}, {false, false}} {
+		full = step.full
+		if kept := (snapshots{leader}).Renew(t.Context(), group, made); kept != step.kept {
+			t.Errorf("step %d: Renew=%v, want %v", i, kept, step.kept)
+		}
+	}
+}
