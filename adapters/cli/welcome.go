@@ -39,7 +39,7 @@ RaftMetrics %s: %s, %s, ready after %.1f s
 
   Console    %s
   Write      %[6]s write cpu_usage=75.5 host=web-1%[7]s
-  Ask        %[6]s query cpu_usage%[7]s
+  Query      %[6]s query cpu_usage%[7]s
   Real data  %[6]s demo%[7]s
   Token      %[8]s
 

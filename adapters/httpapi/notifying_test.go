@@ -20,7 +20,7 @@ type notifications struct{ silence silence.Silence }
 
 // TryNotifying implements inbound.Notifications.
 func (n *notifications) TryNotifying(context.Context) ([]notification.Response, error) {
-	return []notification.Response{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it answered 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
+	return []notification.Response{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it responded with 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
 }
 
 // Silences implements inbound.Notifications.

@@ -55,7 +55,7 @@ type Config struct {
 	Observer outbound.TaskObserver
 }
 
-// Service answers Alertmanager's API on every node, and routes on one of them while Run runs. It is safe for concurrent
+// Service serves Alertmanager's API on every node, and routes on one of them while Run runs. It is safe for concurrent
 // use.
 type Service struct {
 	c         Config

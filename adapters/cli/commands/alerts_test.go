@@ -73,6 +73,6 @@ func TestTestAlert(t *testing.T) {
 	const request = "POST /alerts/test"
 	f := &fake{t: t, results: map[string]string{request: `{"receivers":[{"receiver":"the webhook","accepted":true,"error":null}]}`}}
 	f.expect("alerts test -o csv", 0, "receiver,answer\nthe webhook,took the alert", request)
-	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it answered 404"}]}`
+	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it responded with 404"}]}`
 	f.expect("alerts test -o csv", 1, "a receiver did not accept the alert", request)
 }

@@ -103,9 +103,9 @@ func (s Server) post(ctx context.Context, notifications []notification.Notificat
 	case code/100 == 2:
 		return nil
 	case code >= http.StatusInternalServerError || code == http.StatusTooManyRequests:
-		return fault.Newf(fault.Unavailable, "alertmanager_refused", "%s answered %d %s", s.Name(), code, http.StatusText(code))
+		return fault.Newf(fault.Unavailable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code, http.StatusText(code))
 	default:
-		return fault.Newf(fault.Unprocessable, "alertmanager_refused", "%s answered %d %s", s.Name(), code, http.StatusText(code))
+		return fault.Newf(fault.Unprocessable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code, http.StatusText(code))
 	}
 }
 
